@@ -253,7 +253,7 @@ def _run_and_report(args: Sequence[str], obj: Any) -> int:
             raise
         return _report(refusal, debug)
     except OSError as error:
-        if isinstance(error, FileNotFoundError) and not _current_folder_exists():
+        if isinstance(error, FileNotFoundError) and not _current_directory_exists():
             return _report(Failure("The current directory no longer exists", "Change to another directory: cd"), debug)
         if _output_is_closed():
             _discard_output()
@@ -310,7 +310,7 @@ def _parses(words: Sequence[str]) -> bool:
     return isinstance(command, KafkaCommand) and command.knows_words(context, words[1:])
 
 
-def _current_folder_exists() -> bool:
+def _current_directory_exists() -> bool:
     try:
         os.getcwd()
     except FileNotFoundError:

@@ -43,7 +43,7 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
     early_config.add_cleanup(lambda: sys.meta_path.remove(finder))
 
 
-def _cluster_factory(fixture: str, temporary_folders: pytest.TempPathFactory) -> Iterator[Callable[..., "Cluster"]]:
+def _cluster_factory(fixture: str, temporary_directories: pytest.TempPathFactory) -> Iterator[Callable[..., "Cluster"]]:
     # The clusters end first: a report would wait for nodes that a test has left in a bad state.
     with ExitStack() as reports, ExitStack() as clusters:
 
@@ -53,7 +53,7 @@ def _cluster_factory(fixture: str, temporary_folders: pytest.TempPathFactory) ->
             from kcli.cluster.local_cluster import LocalCluster
             from kcli.testing import Cluster
 
-            cluster = clusters.enter_context(Cluster(temporary_folders.mktemp("kcli-cluster"), **options))
+            cluster = clusters.enter_context(Cluster(temporary_directories.mktemp("kcli-cluster"), **options))
             report = FailureReport(LocalCluster(str(cluster.dir)))
             reports.callback(report.close)
             _reports[fixture].append(report)

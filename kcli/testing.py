@@ -38,7 +38,7 @@ from kcli.cluster.kafka_python_clients import KafkaPythonClients
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_commands import TIMEOUT_S
 from kcli.cluster.node_configs import NodeAddresses
-from kcli.cluster.node_folder import NodeFolder
+from kcli.cluster.node_directory import NodeDirectory
 from kcli.cluster.recording import Recording
 from kcli.errors import Failure
 from kcli.groups import waiting
@@ -97,7 +97,7 @@ class Cluster:
         with self._cluster.locked():
             membership.create_cluster(self._cluster, nodes, configs, secure=secure)
             offer_release(self._cluster, release)
-            self._nodes = {folder.node: folder for folder in self._cluster.folders()}
+            self._nodes = {directory.node: directory for directory in self._cluster.directories()}
             guard.kill_nodes_at_exit(self._cluster.path)
             try:
                 membership.start_on_free_ports(self._cluster)
@@ -107,7 +107,7 @@ class Cluster:
                 local.kill_nodes(list(self._nodes.values()))
                 raise
         self.nodes = tuple(self._nodes)
-        nodes = tuple(local.read_node(folder) for folder in self._nodes.values())
+        nodes = tuple(local.read_node(directory) for directory in self._nodes.values())
         self.bootstrap = node_configs.bootstrap_servers(nodes)
         self.addresses = {node.id: node_configs.bootstrap_servers([node]) for node in nodes if node.port is not None}
         self.schema_registry_urls = node_configs.registry_urls(nodes)
@@ -170,16 +170,16 @@ class Cluster:
 
     def kill(self, *nodes: int) -> None:
         """Kill nodes (kill -9), as in a crash."""
-        for folder in self._folders(nodes):
-            folder.kill()
+        for directory in self._directories(nodes):
+            directory.kill()
 
     def stop(self, *nodes: int) -> None:
         """Stop nodes with a controlled shutdown, which first moves their leaderships to other nodes."""
-        local.stop_nodes(self._folders(nodes))
+        local.stop_nodes(self._directories(nodes))
 
     def start(self, *nodes: int) -> None:
         """Start stopped nodes, and wait until they serve clients."""
-        local.start_nodes(self._folders(nodes))
+        local.start_nodes(self._directories(nodes))
 
     def restart(self, *nodes: int) -> None:
         """Stop nodes if they are running, start them, and wait until they serve clients."""
@@ -188,18 +188,20 @@ class Cluster:
 
     def pause(self, *nodes: int) -> None:
         """Freeze nodes (SIGSTOP): they keep their connections, but do not respond."""
-        for folder in self._folders(nodes):
-            folder.pause()
+        for directory in self._directories(nodes):
+            directory.pause()
 
     def resume(self, *nodes: int) -> None:
         """Resume paused nodes (SIGCONT)."""
-        for folder in self._folders(nodes):
-            folder.resume()
+        for directory in self._directories(nodes):
+            directory.resume()
 
     def partition(self, *sides: Iterable[int]) -> None:
         """Create a network partition between these sets of nodes. Clients still reach every node."""
         partition = network_partition.parse_sides([",".join(map(str, side)) for side in sides], self.nodes)
-        local.set_partition(self._cluster, partition, [local.read_node(folder) for folder in self._nodes.values()])
+        local.set_partition(
+            self._cluster, partition, [local.read_node(directory) for directory in self._nodes.values()]
+        )
 
     def heal(self) -> None:
         """End the network partition."""
@@ -295,18 +297,18 @@ class Cluster:
 
     def state(self, node: int) -> str:
         """Return "running", "paused", "stopped" or "crashed" (it was killed, or exited with an error)."""
-        return self._folders([node])[0].state().status
+        return self._directories([node])[0].state().status
 
     def log(self, node: int) -> str:
         """Return the log of a node since it was created."""
-        return Path(self._folders([node])[0].log).read_text(errors="replace")
+        return Path(self._directories([node])[0].log).read_text(errors="replace")
 
     def close(self) -> None:
         """Close the clients of `producer`, `consumer` and `admin`, and kill all nodes. Their files are kept."""
         with self._clients.closing():
             local.kill_nodes(list(self._nodes.values()))
 
-    def _folders(self, nodes: Sequence[int]) -> list[NodeFolder]:
+    def _directories(self, nodes: Sequence[int]) -> list[NodeDirectory]:
         for node in nodes:
             if node not in self._nodes:
                 raise Failure(f"The cluster has no node {node}: it has {', '.join(map(str, self._nodes))}.")

@@ -10,14 +10,14 @@ import pytest
 
 from kcli.cli import ALIASES
 from tests.support import mentions
-from tests.support.mentions import SOURCE_FOLDERS
+from tests.support.mentions import SOURCE_DIRECTORIES
 from tests.support.pages import PAGES, ROOT, anchors, code_blocks, links, quoted
 
-FOLDERS = (*SOURCE_FOLDERS, "docs", "schemas", "docker")
+DIRECTORIES = (*SOURCE_DIRECTORIES, "docs", "schemas", "docker")
 
 # A path begins with a directory of the repository or a package of the server, or names a module in a directory.
 PATH = re.compile(
-    rf"(?<![\w./~$*<>}}-])((?:{'|'.join(FOLDERS)}|kcli_[a-z]+)/[\w./-]*[\w/]|\w[\w/]*/\w+\.py)(?![\w/-]*[*{{<])"
+    rf"(?<![\w./~$*<>}}-])((?:{'|'.join(DIRECTORIES)}|kcli_[a-z]+)/[\w./-]*[\w/]|\w[\w/]*/\w+\.py)(?![\w/-]*[*{{<])"
 )
 
 # Placeholders in capitals, and the files that the recipes of docs/internals/development.md create.
@@ -55,7 +55,7 @@ def broken_links(page: Path) -> Iterator[str]:
 @cache
 def known_paths() -> set[str]:
     """Return every contiguous sub-path of the repository's files, with and without module and schema extensions."""
-    paths = [path.relative_to(ROOT).parts for folder in FOLDERS for path in (ROOT / folder).rglob("*")]
+    paths = [path.relative_to(ROOT).parts for directory in DIRECTORIES for path in (ROOT / directory).rglob("*")]
     # The directory of a removed package stays behind as long as it has compiled files.
     files = [parts for parts in paths if "__pycache__" not in parts and ROOT.joinpath(*parts).is_file()]
     known = {"/".join(parts[start:end]) for parts in files for end in range(len(parts) + 1) for start in range(end)}

@@ -10,11 +10,11 @@ from kcli.cli import COMMANDS, run
 from kcli.command_line.conventions import NESTED_COMMANDS
 from tests.support.reference import reference
 
-FOLDER = Path(__file__).parent.parent / "docs" / "reference" / "commands"
+DIRECTORY = Path(__file__).parent.parent / "docs" / "reference" / "commands"
 
 
 def written_pages() -> dict[str, str]:
-    return {page.name: page.read_text() for page in FOLDER.iterdir()}
+    return {page.name: page.read_text() for page in DIRECTORY.iterdir()}
 
 
 def test_the_reference_is_current(rewrite: bool) -> None:
@@ -22,9 +22,9 @@ def test_the_reference_is_current(rewrite: bool) -> None:
     pages = reference()
     if rewrite:
         for name in written_pages().keys() - pages.keys():
-            (FOLDER / name).unlink()
+            (DIRECTORY / name).unlink()
         for name, text in pages.items():
-            (FOLDER / name).write_text(text)
+            (DIRECTORY / name).write_text(text)
     assert written_pages() == pages
 
 

@@ -87,15 +87,15 @@ def tool(name: str) -> str:
 @pytest.fixture(scope="module")
 def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Build the wheel as pip does from a git URL: only from the files that git does not ignore."""
-    folder, repository = tmp_path_factory.mktemp("wheel"), tmp_path_factory.mktemp("repository")
+    directory, repository = tmp_path_factory.mktemp("wheel"), tmp_path_factory.mktemp("repository")
     git = tool("git"), "--git-dir", repository, "--work-tree", ROOT
     no_configs = {"GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_SYSTEM": os.devnull}
     run(tool("git"), "init", "--quiet", "--bare", repository, **no_configs)
     run(*git, "add", "--", ROOT, f":(exclude){ROOT / 'tests'}", **no_configs)
     run(*git, "-c", "user.name=test", "-c", "user.email=", "commit", "--quiet", "--message", "All", **no_configs)
     url = f"git+{repository.as_uri()}"
-    run(sys.executable, "-m", "pip", "wheel", "--quiet", "--no-deps", "--wheel-dir", folder, url, KCLI_COMPILE="0")
-    (built,) = folder.glob("*.whl")
+    run(sys.executable, "-m", "pip", "wheel", "--quiet", "--no-deps", "--wheel-dir", directory, url, KCLI_COMPILE="0")
+    (built,) = directory.glob("*.whl")
     return built
 
 
@@ -105,12 +105,12 @@ def environment(tmp_path_factory: pytest.TempPathFactory, wheel: Path) -> Path:
 
     Shared dependencies are at the oldest versions that kcli supports, if those have builds for this Python.
     """
-    folder = tmp_path_factory.mktemp("environment")
-    run(sys.executable, "-m", "venv", "--without-pip", folder)
+    directory = tmp_path_factory.mktemp("environment")
+    run(sys.executable, "-m", "venv", "--without-pip", directory)
     old = [*oldest_versions(), "fastapi==0.100.0"] if sys.version_info < (3, 12) else ["fastapi"]
-    python = folder / "bin" / "python"
+    python = directory / "bin" / "python"
     run(sys.executable, "-m", "pip", "--python", python, "install", "--quiet", "--no-compile", wheel, *old)
-    return folder
+    return directory
 
 
 def run_beside_a_project(commands: str, programs: Path, home: Path) -> None:

@@ -22,13 +22,13 @@ from typing import Any, Generic, NamedTuple, Protocol, TypeVar
 from kcli import guard
 from kcli.changes.outcomes import DONE
 from kcli.errors import Failure, Setup
-from kcli.files import atomic_writes, documents, user_folders
+from kcli.files import atomic_writes, documents, user_directories
 from kcli.printing import print_message
 
 SUFFIX = ".json"
 ACTIVE_AT = "@"
 STAMP_LENGTH = len("20260131-120000")
-OWNER_ONLY_FOLDER = 0o700
+OWNER_ONLY_DIRECTORY = 0o700
 RECEIPTS = "KCLI_JOURNAL_RECEIPTS"
 UNDO = "undo"  # the action of an entry that has undone another one
 Document = dict[str, Any]
@@ -126,9 +126,9 @@ class Journal(Generic[EntryType]):
         self._indent = indent
 
     @property
-    def folder(self) -> str:
+    def directory(self) -> str:
         """The directory of the entries."""
-        return _folder(self.tool)
+        return _directory(self.tool)
 
     def add(self, cluster_id: str | None, what: str, **rest: object) -> str | None:
         """Write an entry for a change that is about to be made; returns its id, or None as `write` does."""
@@ -147,8 +147,8 @@ class Journal(Generic[EntryType]):
                     file.write(f"{self.tool} {entry}\n")
         except OSError as error:
             self._warn(error)
-        except Setup as no_folder:  # a container without a home and with a read-only /tmp
-            print_message(f"The journal cannot be written. {no_folder.message}.")
+        except Setup as no_directory:  # a container without a home and with a read-only /tmp
+            print_message(f"The journal cannot be written. {no_directory.message}.")
         else:
             return entry
         print_message("This change cannot be undone with kcli.")
@@ -157,7 +157,7 @@ class Journal(Generic[EntryType]):
     def complete(self, entry: str, **rest: object) -> None:
         """Add newly known fields to an entry. Errors are printed, not raised."""
         try:
-            with atomic_writes.lock_folder(self.folder):
+            with atomic_writes.lock_directory(self.directory):
                 text = json.dumps({**self._unchecked_document(entry), **rest}, indent=self._indent)
                 atomic_writes.replace_file(self._path(entry), text, secret=True)
         except FileNotFoundError:
@@ -170,7 +170,7 @@ class Journal(Generic[EntryType]):
     def mark_active(self, entry: str) -> None:
         """Make an entry the newest one, for a run that is resumed or has taken long. Errors are only reported."""
         try:
-            with atomic_writes.lock_folder(self.folder):
+            with atomic_writes.lock_directory(self.directory):
                 previous = last_activities(self.tool).get(entry)
                 if previous is not None and previous != _last_activity_of_any_tool():
                     os.close(os.open(self._marker_path(entry, _next_id()), os.O_CREAT, atomic_writes.OWNER_ONLY))
@@ -287,30 +287,30 @@ class Journal(Generic[EntryType]):
         return entry_path(self.tool, entry)
 
     def _marker_path(self, entry: str, activity: str) -> str:
-        return os.path.join(self.folder, f"{entry}{ACTIVE_AT}{activity}")
+        return os.path.join(self.directory, f"{entry}{ACTIVE_AT}{activity}")
 
     def _new_file(self, text: str) -> str:
-        with atomic_writes.lock_folder(self.folder):
+        with atomic_writes.lock_directory(self.directory):
             # Earlier releases made their entries world-readable. Some file systems have no permissions.
             with suppress(OSError):
-                os.chmod(self.folder, OWNER_ONLY_FOLDER)
+                os.chmod(self.directory, OWNER_ONLY_DIRECTORY)
             entry = _next_id()
             atomic_writes.replace_file(self._path(entry), text, secret=True)
             return entry
 
     def _warn(self, error: OSError) -> None:
-        print_message(f"The journal in {self.folder} cannot be written: {error.strerror}.")
+        print_message(f"The journal in {self.directory} cannot be written: {error.strerror}.")
 
 
-def _folder(tool: str = "") -> str:
-    return os.path.join(user_folders.state_folder(), "journal", tool)
+def _directory(tool: str = "") -> str:
+    return os.path.join(user_directories.state_directory(), "journal", tool)
 
 
 def _times_of_all_tools() -> Iterator[str]:
     """Yield the entry ids and activity times in all journals that this user can list."""
-    for tool in os.listdir(_folder()):
+    for tool in os.listdir(_directory()):
         with suppress(OSError):
-            for name in os.listdir(_folder(tool)):
+            for name in os.listdir(_directory(tool)):
                 if name.endswith(SUFFIX) or ACTIVE_AT in name:
                     yield name.removesuffix(SUFFIX).rpartition(ACTIVE_AT)[2]
 
@@ -341,7 +341,7 @@ def last_write(tool: str) -> str:
     second.
     """
     try:
-        seconds = os.stat(_folder(tool)).st_mtime
+        seconds = os.stat(_directory(tool)).st_mtime
     except OSError:
         seconds = None
     return f"{_stamp(seconds)}-{sys.maxsize}"
@@ -349,7 +349,7 @@ def last_write(tool: str) -> str:
 
 def entry_path(tool: str, entry: str) -> str:
     """The file of an entry."""
-    return os.path.join(_folder(tool), entry + SUFFIX)
+    return os.path.join(_directory(tool), entry + SUFFIX)
 
 
 def entry_ids(tool: str) -> list[str]:
@@ -359,13 +359,13 @@ def entry_ids(tool: str) -> list[str]:
 
 def last_activities(tool: str) -> dict[str, str]:
     """Return each entry's time of last activity (in the form of an id) by entry id, newest first. Raises Failure."""
-    folder = _folder(tool)
+    directory = _directory(tool)
     try:
-        names = os.listdir(folder)
+        names = os.listdir(directory)
     except FileNotFoundError:
         return {}
     except OSError as error:
-        raise Failure(f"Cannot read {folder}: {error.strerror}") from error
+        raise Failure(f"Cannot read {directory}: {error.strerror}") from error
     activities = {entry: entry for name in names if (entry := name.removesuffix(SUFFIX)) != name}
     for entry, _, activity in (name.partition(ACTIVE_AT) for name in names if ACTIVE_AT in name):
         if entry in activities:

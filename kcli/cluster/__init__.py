@@ -1,4 +1,4 @@
 """Local servers and clusters: directories, processes, ports and certificates.
 
-`local_cluster` and `node_folder` are the files, `nodes` starts and stops, `membership` creates and changes clusters.
+`local_cluster` and `node_directory` are the files, `nodes` starts and stops, `membership` creates and changes clusters.
 """

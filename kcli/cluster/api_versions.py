@@ -7,7 +7,7 @@ from kcli.cluster.atomic_files import reading, write_atomically, writing
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.nodes import dir_option
 from kcli.errors import Failure
-from kcli_server.model.cluster_folder import API_VERSIONS_RELEASE
+from kcli_server.model.cluster_directory import API_VERSIONS_RELEASE
 
 
 def parse_release(typed: object) -> str | None:
@@ -34,7 +34,7 @@ def offer_release(cluster: LocalCluster, release: str | None) -> None:
     """Choose the release for the next start, and all later ones. Raises Failure if nodes run with another one."""
     if release == offered_release(cluster):
         return
-    if running := next((folder for folder in cluster.folders() if folder.is_alive), None):
+    if running := next((directory for directory in cluster.directories() if directory.is_alive), None):
         raise Failure(
             f"Node {running.node} is {running.state().status}, but API versions can only be changed while the cluster "
             "is down.",

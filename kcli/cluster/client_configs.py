@@ -16,7 +16,7 @@ def librdkafka_config(
 
     password  by default the stored one
     """
-    nodes = [read_node(folder) for folder in cluster.folders()]
+    nodes = [read_node(directory) for directory in cluster.directories()]
     config = {"bootstrap.servers": node_configs.bootstrap_servers(nodes)}
     if not nodes[0].login:
         return config

@@ -12,7 +12,7 @@ from kcli.client.model import LocalNode, Quorum, Topic
 from kcli.cluster import availability, node_configs
 from kcli.errors import Failure, Refused, Unreachable
 from kcli.polling import Polling
-from kcli_server.model.cluster_folder import CONTROL_CLIENT_ID
+from kcli_server.model.cluster_directory import CONTROL_CLIENT_ID
 
 POLL_S = 0.05
 # A node that is queried here may be cut off, or have no controller.

@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from kcli.cluster import log_directories, node_configs
 from kcli.cluster.atomic_files import write_atomically
 from kcli.cluster.local_cluster import LocalCluster
-from kcli.cluster.node_folder import NodeFolder
+from kcli.cluster.node_directory import NodeDirectory
 from kcli.cluster.security_configs import PLAIN
 
 CONTROL_DIRECTORY = os.path.join(sys.prefix, "control")
@@ -27,10 +27,10 @@ def container_cluster() -> LocalCluster | None:
     image.
     """
     cluster = LocalCluster(CONTROL_DIRECTORY)
-    return cluster if cluster.folders() else None
+    return cluster if cluster.directories() else None
 
 
-def create_folder(configs: Mapping[str, str]) -> NodeFolder | None:
+def create_directory(configs: Mapping[str, str]) -> NodeDirectory | None:
     """Create and return the node directory for a server that is about to start. Raises Failure.
 
     Returns None outside the image, and for configs that the server itself will reject.
@@ -42,15 +42,15 @@ def create_folder(configs: Mapping[str, str]) -> NodeFolder | None:
     except (KeyError, ValueError, StopIteration):
         return None
     cluster = LocalCluster(CONTROL_DIRECTORY)
-    cluster.delete_folders([folder for folder in cluster.folders() if not folder.is_alive])
-    folder = cluster.folder(int(description["node.id"]))
-    if folder.is_alive:
+    cluster.delete_directories([directory for directory in cluster.directories() if not directory.is_alive])
+    directory = cluster.directory(int(description["node.id"]))
+    if directory.is_alive:
         return None
-    folder.write_configs(description)
-    write_atomically(folder.log, LOG_NOTE)
-    folder.open_channel()
-    cluster.create_control_folders()
-    return folder
+    directory.write_configs(description)
+    write_atomically(directory.log, LOG_NOTE)
+    directory.open_channel()
+    cluster.create_control_directories()
+    return directory
 
 
 def describe(configs: Mapping[str, str]) -> dict[str, str]:

@@ -6,7 +6,7 @@ from kcli.client.connection import Address
 from kcli.client.model import LocalNode
 from kcli.cluster import node_configs
 from kcli.cluster.local_cluster import LocalCluster, default_path
-from kcli.cluster.node_folder import RUNNING
+from kcli.cluster.node_directory import RUNNING
 from kcli.cluster.nodes import read_node
 from kcli.errors import Failure
 
@@ -16,8 +16,8 @@ LOOPBACK = ("localhost", "127.0.0.1", "::1")
 def _nodes(*, running: bool) -> list[LocalNode]:
     """The nodes of the default cluster; empty if it cannot be read, which `kcli cluster status` reports."""
     try:
-        folders = LocalCluster(default_path()).folders()
-        return [read_node(folder) for folder in folders if not running or folder.state().status == RUNNING]
+        directories = LocalCluster(default_path()).directories()
+        return [read_node(directory) for directory in directories if not running or directory.state().status == RUNNING]
     except Failure:
         return []
 

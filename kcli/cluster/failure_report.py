@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 
 from kcli.cluster.local_cluster import LocalCluster
-from kcli.cluster.node_folder import RUNNING, NodeFolder
+from kcli.cluster.node_directory import RUNNING, NodeDirectory
 from kcli.cluster.recorded_request import RecordedRequest
 from kcli.cluster.recording import Recording
 from kcli.text.units import count_of
@@ -35,29 +35,31 @@ class FailureReport:
     def clear(self) -> None:
         """Discard what has been collected so far, because the next test begins."""
         self._recording.take()
-        self._log_sizes = {folder.node: os.path.getsize(folder.log) for folder in self._logging_nodes()}
+        self._log_sizes = {directory.node: os.path.getsize(directory.log) for directory in self._logging_nodes()}
 
     def text(self) -> str:
         requests = [request for request in self._recording.take() if request.errors != USUAL_ERRORS or request.faults]
         lines = [f"Requests with errors: {len(requests)}" if requests else "No request has had an error."]
         lines += [f"  {line}" for line in request_lines(requests)]
         warnings = [
-            f"  node {folder.node}: {line}" for folder in self._logging_nodes() for line in self._warnings(folder)
+            f"  node {directory.node}: {line}"
+            for directory in self._logging_nodes()
+            for line in self._warnings(directory)
         ]
         lines += ["Warnings of the nodes:", *warnings] if warnings else ["No node has logged a warning."]
-        states = {folder.node: folder.state().status for folder in self.cluster.folders()}
+        states = {directory.node: directory.state().status for directory in self.cluster.directories()}
         lines += [f"Node {node} is {state}." for node, state in states.items() if state != RUNNING]
         return "\n".join(lines)
 
     def close(self) -> None:
         self._recording.close()
 
-    def _logging_nodes(self) -> list[NodeFolder]:
-        return [folder for folder in self.cluster.folders() if os.path.exists(folder.log)]
+    def _logging_nodes(self) -> list[NodeDirectory]:
+        return [directory for directory in self.cluster.directories() if os.path.exists(directory.log)]
 
-    def _warnings(self, folder: NodeFolder) -> list[str]:
-        with open(folder.log, "rb") as file:
-            file.seek(self._log_sizes.get(folder.node, 0))
+    def _warnings(self, directory: NodeDirectory) -> list[str]:
+        with open(directory.log, "rb") as file:
+            file.seek(self._log_sizes.get(directory.node, 0))
             return warning_lines(line.decode(errors="replace").rstrip() for line in file)
 
 

@@ -20,12 +20,12 @@ from kcli.cluster.node_commands import TIMEOUT_S
 from kcli.cluster.nodes import dir_option, read_node
 from kcli.cluster.obstacles import Obstacle, wait_for
 from kcli.errors import Failure
-from kcli.files.atomic_writes import lock_folder
+from kcli.files.atomic_writes import lock_directory
 from kcli.text.spelling import did_you_mean
 from kcli.text.units import count_of
 from kcli_server.interception.rules import Effect, Rule, RulesFile
 from kcli_server.interception.selector import Selector
-from kcli_server.model.cluster_folder import FAULTS, FINISH_FAULTS, FIRED_COUNT, FIRED_SUFFIX, RULES
+from kcli_server.model.cluster_directory import FAULTS, FINISH_FAULTS, FIRED_COUNT, FIRED_SUFFIX, RULES
 
 MAX_RULES = 100
 # A seed that kcli chooses is short enough to type.
@@ -94,11 +94,11 @@ def make_selector(cluster: LocalCluster, request: str | Sequence[str], options: 
 
 
 def _brokers(cluster: LocalCluster) -> list[int]:
-    return [folder.node for folder in cluster.folders() if read_node(folder).port is not None]
+    return [directory.node for directory in cluster.directories() if read_node(directory).port is not None]
 
 
 def _has_registry(cluster: LocalCluster) -> bool:
-    return any(read_node(folder).registry_port for folder in cluster.folders())
+    return any(read_node(directory).registry_port for directory in cluster.directories())
 
 
 def make_rule(cluster: LocalCluster, request: str | Sequence[str], options: FaultOptions) -> Rule:
@@ -135,7 +135,7 @@ def make_rule(cluster: LocalCluster, request: str | Sequence[str], options: Faul
 
 def add_rule(cluster: LocalCluster, rule: Rule) -> Rule:
     """Activate a rule on all nodes, and return it with its id. Raises Failure, in which case the rule is not active."""
-    node_commands.check_channels(cluster.folders())
+    node_commands.check_channels(cluster.directories())
     if rule.effect.stale:
         sync_unless_partitioned(cluster)
     with _locked(cluster):
@@ -148,12 +148,12 @@ def add_rule(cluster: LocalCluster, rule: Rule) -> Rule:
         rule = rule._replace(id=former.last_id + 1)
         _write_rules(cluster, former._replace(last_id=rule.id, rules=(*former.rules, rule)))
         try:
-            node_commands.reload_nodes(cluster.folders())
+            node_commands.reload_nodes(cluster.directories())
         except BaseException:
             _write_rules(cluster, former._replace(last_id=rule.id))
             # The first failure is the one to report.
             with suppress(Failure):
-                node_commands.reload_nodes(cluster.folders())
+                node_commands.reload_nodes(cluster.directories())
             raise
     return rule
 
@@ -216,7 +216,7 @@ def release_rules(cluster: LocalCluster, ids: Collection[int] | None = None) -> 
         }
         if released:
             _write_rules(cluster, former._replace(rules=tuple(released.get(rule, rule) for rule in former.rules)))
-            node_commands.reload_nodes(cluster.folders())
+            node_commands.reload_nodes(cluster.directories())
     _finish_work(cluster, released)
     return [CountedRule(rule, fired_count(cluster, rule)) for rule in released.values()]
 
@@ -226,7 +226,7 @@ def _finish_work(cluster: LocalCluster, rules: Collection[Rule]) -> None:
     effect.
     """
     has_work = any(rule.effect.hold or rule.effect.for_real for rule in rules)
-    are_running = has_work and node_commands.send_command(cluster.folders(), FINISH_FAULTS)
+    are_running = has_work and node_commands.send_command(cluster.directories(), FINISH_FAULTS)
     if are_running and any(rule.effect.for_real for rule in rules):
         sync_unless_partitioned(cluster)
 
@@ -247,7 +247,7 @@ def remove_rules(cluster: LocalCluster, ids: Collection[int] | None = None) -> l
             former = RulesFile()
         updated = former._replace(rules=tuple(rule for rule in former.rules if ids is not None and rule.id not in ids))
         _write_rules(cluster, updated)
-        node_commands.reload_nodes([folder for folder in cluster.folders() if folder.has_channel])
+        node_commands.reload_nodes([directory for directory in cluster.directories() if directory.has_channel])
         removed = [CountedRule(rule, fired_count(cluster, rule)) for rule in former.rules if rule not in updated.rules]
         if unfired := _describe_unfired(removed):
             _write_rules(cluster, updated._replace(never_fired=(*updated.never_fired, *unfired)[-MAX_RULES:]))
@@ -362,7 +362,7 @@ def _locked(cluster: LocalCluster) -> Iterator[None]:
 
     The lock is separate from the cluster's, so that rules can change during a rolling restart.
     """
-    with writing(_path(cluster)), lock_folder(_path(cluster)):
+    with writing(_path(cluster)), lock_directory(_path(cluster)):
         yield
 
 

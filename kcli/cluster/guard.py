@@ -135,9 +135,9 @@ def _kill_heirs(variable: str) -> None:
 def _kill_nodes(cluster: str) -> None:
     from kcli.cluster.local_cluster import LocalCluster  # a slow import, not needed before
 
-    for folder in LocalCluster(cluster).folders():
+    for directory in LocalCluster(cluster).directories():
         with suppress(Failure):
-            folder.kill()
+            directory.kill()
 
 
 if __name__ == "__main__":

@@ -10,44 +10,44 @@ from contextlib import suppress
 from kcli.cluster import processes, servers
 from kcli.cluster.atomic_files import reading, write_atomically, writing
 from kcli.cluster.local_cluster import LocalCluster, default_path
-from kcli.cluster.node_folder import CONFIGS, node_folder_of
+from kcli.cluster.node_directory import CONFIGS, node_directory_of
 from kcli.errors import Failure
-from kcli.files.atomic_writes import lock_folder
+from kcli.files.atomic_writes import lock_directory
 
-NOTED_FOLDERS = "cluster-folders"
+NOTED_DIRECTORIES = "cluster-folders"
 
 
 def note_cluster(cluster: LocalCluster) -> None:
     """Add a cluster's directory to the list of known clusters, and drop directories that no longer exist."""
     # A cluster in --dir must work without a state directory. If unrecorded, it is merely not listed while it is down.
     with suppress(Failure):
-        if cluster.path == default_path() or cluster.path in _noted_folders():
+        if cluster.path == default_path() or cluster.path in _noted_directories():
             return
         with writing(servers.state_dir()):
             os.makedirs(servers.state_dir(), exist_ok=True)
-            with lock_folder(servers.state_dir()):
-                paths = [*filter(os.path.isdir, _noted_folders()), cluster.path]
+            with lock_directory(servers.state_dir()):
+                paths = [*filter(os.path.isdir, _noted_directories()), cluster.path]
                 write_atomically(_notes_path(), "".join(f"{path}\n" for path in paths))
 
 
-def cluster_folders() -> list[str]:
+def cluster_directories() -> list[str]:
     """Return the directories that may hold a cluster, the default first.
 
     Raises Failure: the recorded list cannot be read.
     """
     by_real_path: dict[str, str] = {}
-    for path in (default_path(), *_noted_folders(), *_folders_of_running_clusters()):
+    for path in (default_path(), *_noted_directories(), *_directories_of_running_clusters()):
         by_real_path.setdefault(os.path.realpath(path), path)
     default, *others = by_real_path.values()
     return [default, *sorted(others)]
 
 
-def _folders_of_running_clusters() -> list[str]:
-    folders = (node_folder_of(os.path.join(path, CONFIGS)) for path in processes.working_directories())
-    return [os.path.dirname(folder.path) for folder in folders if folder and folder.has_process_record]
+def _directories_of_running_clusters() -> list[str]:
+    directories = (node_directory_of(os.path.join(path, CONFIGS)) for path in processes.working_directories())
+    return [os.path.dirname(directory.path) for directory in directories if directory and directory.has_process_record]
 
 
-def _noted_folders() -> list[str]:
+def _noted_directories() -> list[str]:
     try:
         with reading(_notes_path()), open(_notes_path(), encoding="utf-8", errors="replace") as file:
             return [path for path in file.read().split("\n") if os.path.isabs(path) and "\0" not in path]
@@ -56,4 +56,4 @@ def _noted_folders() -> list[str]:
 
 
 def _notes_path() -> str:
-    return os.path.join(servers.state_dir(), NOTED_FOLDERS)
+    return os.path.join(servers.state_dir(), NOTED_DIRECTORIES)

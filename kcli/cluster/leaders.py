@@ -9,14 +9,14 @@ from typing import NamedTuple
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.metadata_sync import REPLY_S, sync_unless_partitioned
 from kcli.cluster.node_commands import TIMEOUT_S, send_command
-from kcli.cluster.node_folder import RUNNING
+from kcli.cluster.node_directory import RUNNING
 from kcli.cluster.nodes import dir_option
 from kcli.cluster.own_client import not_running
 from kcli.errors import Failure
 from kcli.text import spelling
 from kcli_protocol.hashing import partition_for
 from kcli_protocol.ids import NO_LEADER, OFFSETS_TOPIC, TRANSACTIONS_TOPIC
-from kcli_server.model.cluster_folder import CREATE_INTERNAL_TOPIC, DESCRIBE_LEADERS, MOVE_LEADER
+from kcli_server.model.cluster_directory import CREATE_INTERNAL_TOPIC, DESCRIBE_LEADERS, MOVE_LEADER
 
 
 class _TopicView(NamedTuple):
@@ -102,7 +102,7 @@ def _coordinator_partition(
 
 def _describe(cluster: LocalCluster, topic: str) -> _TopicView:
     """Return a topic as seen by the node that has the latest metadata."""
-    replies = send_command(cluster.folders(), DESCRIBE_LEADERS, {"topic": topic})
+    replies = send_command(cluster.directories(), DESCRIBE_LEADERS, {"topic": topic})
     if not replies:
         raise not_running(cluster)
     return max(_TopicView(node=node, **reply) for node, reply in replies.items())
@@ -121,7 +121,7 @@ def _check_broker(cluster: LocalCluster, view: _TopicView, node: int) -> None:
     if type(node) is not int or node not in can_lead:
         raise Failure(f"The cluster has no broker {node!r}: it has {', '.join(map(str, can_lead))}.")
     # The controller notices a broker that was killed or paused only after its session timeout.
-    status = next((folder.state().status for folder in cluster.folders() if folder.node == node), RUNNING)
+    status = next((directory.state().status for directory in cluster.directories() if directory.node == node), RUNNING)
     if status != RUNNING or not can_lead[node]:
         raise Failure(
             f"Broker {node} cannot lead: it is {'fenced' if status == RUNNING else status}.",
@@ -135,6 +135,6 @@ def _move(cluster: LocalCluster, view: _TopicView, topic: str, partition: int, t
 
 
 def _send(cluster: LocalCluster, view: _TopicView, name: str, arguments: dict[str, object], timeout_s: float) -> None:
-    folder = cluster.folder(view.node)
-    if not send_command([folder], name, arguments | {"timeout_s": timeout_s}, timeout_s=timeout_s + REPLY_S):
-        raise Failure(f"Node {view.node} is {folder.state().status}, and has not completed the move.", "Try again.")
+    directory = cluster.directory(view.node)
+    if not send_command([directory], name, arguments | {"timeout_s": timeout_s}, timeout_s=timeout_s + REPLY_S):
+        raise Failure(f"Node {view.node} is {directory.state().status}, and has not completed the move.", "Try again.")

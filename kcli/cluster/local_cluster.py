@@ -8,12 +8,12 @@ from contextlib import contextmanager
 
 from kcli.cluster import security_configs, servers
 from kcli.cluster.atomic_files import reading, write_atomically, writing
-from kcli.cluster.node_folder import PREFIX, NodeFolder, is_locked
+from kcli.cluster.node_directory import PREFIX, NodeDirectory, is_locked
 from kcli.cluster.security_configs import ADMIN, USER
 from kcli.errors import Failure, Setup
-from kcli.files.user_folders import CLONE_SCHEMAS
+from kcli.files.user_directories import CLONE_SCHEMAS
 from kcli_protocol.properties import format_properties
-from kcli_server.model.cluster_folder import API_VERSIONS_RELEASE, FAULTS, RECORDINGS
+from kcli_server.model.cluster_directory import API_VERSIONS_RELEASE, FAULTS, RECORDINGS
 
 LOCK = ".lock"
 PARTITION = "partition"
@@ -60,44 +60,46 @@ class LocalCluster:
 
         Does nothing to a cluster that is not secured. Raises Failure.
         """
-        folders = self.folders()
-        if not folders or not security_configs.node_credentials(configs := folders[0].load_configs()):
+        directories = self.directories()
+        if not directories or not security_configs.node_credentials(configs := directories[0].load_configs()):
             return
-        for folder in folders:
-            folder.protect()
+        for directory in directories:
+            directory.protect()
         if not os.path.exists(self._path(CERTIFICATE)):
             write_atomically(self._path(CERTIFICATE), security_configs.authority_of(configs))
 
-    def folders(self) -> list[NodeFolder]:
+    def directories(self) -> list[NodeDirectory]:
         """The nodes' directories, by id; empty if there is no cluster here."""
-        return [folder for folder in self._all_folders() if os.path.exists(folder.configs)]
+        return [directory for directory in self._all_directories() if os.path.exists(directory.configs)]
 
     def missing_configs_file(self) -> str | None:
         """Return the path of the first node's server.properties that is missing, or None if the cluster is complete."""
-        complete = {folder.node for folder in self.folders()}
-        expected = {*range(max((folder.node for folder in self._all_folders()), default=-1) + 1)} - self._removed_ids()
-        return next((self.folder(node).configs for node in sorted(expected - complete)), None)
+        complete = {directory.node for directory in self.directories()}
+        expected = {
+            *range(max((directory.node for directory in self._all_directories()), default=-1) + 1)
+        } - self._removed_ids()
+        return next((self.directory(node).configs for node in sorted(expected - complete)), None)
 
     def remove_unfinished(self) -> None:
         """Remove the nodes of a cluster whose creation was killed. None of them has run, so they have no log."""
-        folders = self._all_folders()
-        names = (name for folder in folders for _, _, names in os.walk(folder.path) for name in names)
+        directories = self._all_directories()
+        names = (name for directory in directories for _, _, names in os.walk(directory.path) for name in names)
         if self.missing_configs_file() and not any(name.endswith(".log") for name in names):
-            self.delete_folders(folders)
+            self.delete_directories(directories)
 
-    def _all_folders(self) -> list[NodeFolder]:
+    def _all_directories(self) -> list[NodeDirectory]:
         """Return all node directories, sorted by id, including incomplete ones."""
         if not os.path.isdir(self.path):
             return []
         with reading(self.path):
             names = os.listdir(self.path)
         ids = (name.removeprefix(PREFIX) for name in names if name.startswith(PREFIX))
-        return [self.folder(node) for node in sorted(int(node) for node in ids if node.isdigit())]
+        return [self.directory(node) for node in sorted(int(node) for node in ids if node.isdigit())]
 
-    def folder(self, node: int) -> NodeFolder:
-        return NodeFolder(self._path(f"{PREFIX}{node}"), node)
+    def directory(self, node: int) -> NodeDirectory:
+        return NodeDirectory(self._path(f"{PREFIX}{node}"), node)
 
-    def create_control_folders(self) -> None:
+    def create_control_directories(self) -> None:
         """Create the directories in which nodes write, before a command of another user can. Raises Failure."""
         for name in (FAULTS, RECORDINGS):
             with writing(self._path(name)):
@@ -120,18 +122,18 @@ class LocalCluster:
         elif os.path.exists(self._path(PARTITION)):
             os.remove(self._path(PARTITION))
 
-    def nodes_to_run(self) -> list[NodeFolder]:
+    def nodes_to_run(self) -> list[NodeDirectory]:
         """Return the running nodes, and the nodes that a command stopped temporarily but failed to restart."""
         nodes = []
         if self.has_file(TO_RESTART):
             with reading(self._path(TO_RESTART)), open(self._path(TO_RESTART), encoding="utf-8") as file:
                 nodes = file.read().split()
-        return [folder for folder in self.folders() if folder.is_alive or str(folder.node) in nodes]
+        return [directory for directory in self.directories() if directory.is_alive or str(directory.node) in nodes]
 
-    def set_nodes_to_restart(self, folders: Sequence[NodeFolder]) -> None:
+    def set_nodes_to_restart(self, directories: Sequence[NodeDirectory]) -> None:
         """Record the nodes that are stopped only temporarily. Raises Failure."""
-        if folders:
-            write_atomically(self._path(TO_RESTART), "".join(f"{folder.node}\n" for folder in folders))
+        if directories:
+            write_atomically(self._path(TO_RESTART), "".join(f"{directory.node}\n" for directory in directories))
         elif self.has_file(TO_RESTART):
             os.remove(self._path(TO_RESTART))
 
@@ -166,7 +168,7 @@ class LocalCluster:
 
     def remove(self) -> None:
         """Remove the cluster's files. Its directory is removed when the lock is released, if it is empty."""
-        self.delete_folders(self.folders())
+        self.delete_directories(self.directories())
         names = REMOVED, PARTITION, CERTIFICATE, USERS, CLONE_STATE, TO_RESTART, API_VERSIONS_RELEASE
         files = [self._path(name) for name in names]
         for name in (CLONE_SCHEMAS, PENDING_SNAPSHOT, FAULTS, RECORDINGS):
@@ -175,26 +177,26 @@ class LocalCluster:
             if os.path.exists(path):
                 os.remove(path)
 
-    def remove_nodes(self, folders: Sequence[NodeFolder]) -> None:
+    def remove_nodes(self, directories: Sequence[NodeDirectory]) -> None:
         """Remove the directories of nodes, and record their ids, which are not used again."""
-        removed_ids = self._removed_ids() | {folder.node for folder in folders}
+        removed_ids = self._removed_ids() | {directory.node for directory in directories}
         write_atomically(self._path(REMOVED), "".join(f"{node}\n" for node in sorted(removed_ids)))
-        self.delete_folders(folders)
+        self.delete_directories(directories)
 
-    def delete_folders(self, folders: Sequence[NodeFolder]) -> None:
+    def delete_directories(self, directories: Sequence[NodeDirectory]) -> None:
         """Delete the directories of nodes; their ids can be used again."""
-        for folder in folders:
-            shutil.rmtree(folder.path, ignore_errors=not os.path.exists(folder.path))
+        for directory in directories:
+            shutil.rmtree(directory.path, ignore_errors=not os.path.exists(directory.path))
 
     def external_directories(self) -> list[str]:
         """The log directories outside the cluster's directory."""
-        paths = {os.path.realpath(path) for folder in self.folders() for path in folder.log_dirs}
+        paths = {os.path.realpath(path) for directory in self.directories() for path in directory.log_dirs}
         inside = os.path.join(os.path.realpath(self.path), "")
         return sorted(path for path in paths if not path.startswith(inside) and os.path.exists(path))
 
     def next_node_id(self) -> int:
         """An id for a new node that no node has or had."""
-        return max((*self._removed_ids(), *(folder.node for folder in self._all_folders())), default=-1) + 1
+        return max((*self._removed_ids(), *(directory.node for directory in self._all_directories())), default=-1) + 1
 
     def _removed_ids(self) -> set[int]:
         try:

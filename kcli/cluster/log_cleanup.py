@@ -12,7 +12,7 @@ from kcli.cluster.own_client import connect_to_running
 from kcli.errors import Failure, Refused, few_of
 from kcli.polling import Polling
 from kcli.text.spelling import did_you_mean
-from kcli_server.model.cluster_folder import APPLY_RETENTION, COMPACT, LED_PARTITIONS
+from kcli_server.model.cluster_directory import APPLY_RETENTION, COMPACT, LED_PARTITIONS
 
 POLL_S = 0.05
 COMPACT_POLICY = "compact"

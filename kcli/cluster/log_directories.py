@@ -44,7 +44,7 @@ def relocated_configs(configs: Mapping[str, str], node: str) -> dict[str, str]:
     node  the node's directory
     """
     cluster = os.path.dirname(node)
-    last_cluster = os.path.dirname(last_node_folder(configs, node))
+    last_cluster = os.path.dirname(last_node_directory(configs, node))
     changes = {}
     for name in (LOG_DIRS, LOG_DIR, METADATA_DIR):
         paths = _split(configs.get(name, ""))
@@ -54,7 +54,7 @@ def relocated_configs(configs: Mapping[str, str], node: str) -> dict[str, str]:
     return changes
 
 
-def last_node_folder(configs: Mapping[str, str], node: str) -> str:
+def last_node_directory(configs: Mapping[str, str], node: str) -> str:
     """Return the path that the node's directory had at its last start. For a copy, that is the original's path."""
     noted = _read_note(os.path.join(node, PLACE_NOTE))
     if noted is not None:
@@ -84,30 +84,30 @@ def _parents(path: str) -> Iterator[str]:
         path = parent
 
 
-def _is_below(path: str, folder: str) -> bool:
-    return os.path.normpath(path).startswith(os.path.join(folder, ""))
+def _is_below(path: str, directory: str) -> bool:
+    return os.path.normpath(path).startswith(os.path.join(directory, ""))
 
 
-def _is_cluster(folder: str) -> bool:
+def _is_cluster(directory: str) -> bool:
     """Whether a directory contains nodes of a local cluster."""
     try:
-        names = os.listdir(folder)
+        names = os.listdir(directory)
     except OSError:
         return False
-    return any(name.startswith("node-") and os.path.exists(os.path.join(folder, name, CONFIGS)) for name in names)
+    return any(name.startswith("node-") and os.path.exists(os.path.join(directory, name, CONFIGS)) for name in names)
 
 
-def claim_directories(configs: Mapping[str, str], node: str, last_folder: str) -> None:
+def claim_directories(configs: Mapping[str, str], node: str, last_directory: str) -> None:
     """Write the node directory's path to a marker file there, and in each external log directory that the node uses.
 
-    last_folder  the result of `last_node_folder`
+    last_directory  the result of `last_node_directory`
     Raises Failure if another node, such as the original of this copy, uses one of the log directories.
     """
     cluster = os.path.realpath(os.path.dirname(node))  # a link in the cluster's directory may lead elsewhere
     paths = (os.path.realpath(os.path.join(node, path)) for path in all_directories(configs))
     elsewhere = [path for path in paths if not _is_below(path, cluster) and os.path.exists(os.path.join(path, META))]
     for path in elsewhere:
-        owner = _read_note(os.path.join(path, OWNER_NOTE)) or last_folder
+        owner = _read_note(os.path.join(path, OWNER_NOTE)) or last_directory
         if path in _directories_of(owner) and not os.path.samefile(owner, node):
             raise Failure(
                 f"{path} belongs to the cluster in {os.path.dirname(owner)}, from which this one was copied: both "

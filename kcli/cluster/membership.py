@@ -16,7 +16,7 @@ from kcli.cluster.atomic_files import writing
 from kcli.cluster.cluster_health import connect, describe_topics
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_configs import NodeAddresses
-from kcli.cluster.node_folder import NodeFolder
+from kcli.cluster.node_directory import NodeDirectory
 from kcli.cluster.nodes import PortTaken, dir_option, read_node
 from kcli.cluster.security_configs import ADMIN, NODE, USER, client_properties, node_security, registry_properties
 from kcli.errors import Failure, Refused, Unreachable
@@ -51,7 +51,7 @@ def create_cluster(
         auth_properties = client_properties(secrets.authority, NODE, secrets.passwords[NODE])
         nodes = [node._replace(login=auth_properties) for node in nodes]
     configs = [
-        node_configs.server_properties(nodes, node, cluster.folder(node.id).data, common_configs) for node in nodes
+        node_configs.server_properties(nodes, node, cluster.directory(node.id).data, common_configs) for node in nodes
     ]
     _create_nodes(cluster, nodes, configs=configs, cluster_id=new_id(), config=config, credentials=credentials)
     if secure:
@@ -62,7 +62,7 @@ def create_cluster(
 
 def add_registry_to_client_properties(cluster: LocalCluster) -> None:
     """Add the schema registry of a secured cluster to the client.properties of its users. Raises Failure."""
-    nodes = [read_node(folder) for folder in cluster.folders()]
+    nodes = [read_node(directory) for directory in cluster.directories()]
     if nodes[0].login and (urls := node_configs.registry_urls(nodes).values()):
         for user in cluster.users():
             if os.path.exists(path := cluster.client_properties(user)):
@@ -76,36 +76,36 @@ def check_count(count: int) -> None:
         raise Failure(f"--count {count}: the count must be at least 1.")
 
 
-def add_brokers(cluster: LocalCluster, count: int, port: int | None, config: Mapping[str, str]) -> list[NodeFolder]:
+def add_brokers(cluster: LocalCluster, count: int, port: int | None, config: Mapping[str, str]) -> list[NodeDirectory]:
     """Write and format the directories of new brokers, with the configs of an existing one, and `config`.
 
     port  the port of the first new broker; None means the port after the last broker's
     Raises Failure.
     """
     check_count(count)
-    folders = cluster.folders()
-    nodes = [read_node(folder) for folder in folders]
-    model = next(folder for folder, node in zip(folders, nodes, strict=True) if node.port is not None)
+    directories = cluster.directories()
+    nodes = [read_node(directory) for directory in directories]
+    model = next(directory for directory, node in zip(directories, nodes, strict=True) if node.port is not None)
     first_id = cluster.next_node_id()
     new_nodes = node_configs.plan_new_brokers(
         nodes, range(first_id, first_id + count), port, local.port_allocator(nodes[0].host)
     )
     configs = [
-        node_configs.configs_of_new_broker(model.load_configs(), node, cluster.folder(node.id).data, config)
+        node_configs.configs_of_new_broker(model.load_configs(), node, cluster.directory(node.id).data, config)
         for node in new_nodes
     ]
     local.check_names([*nodes, *new_nodes])
     if (cluster_id := model.cluster_id) is None:
         raise Failure(f"The cluster id of {model.data} is unknown.", "Restore its meta.properties.")
     _create_nodes(cluster, new_nodes, configs, cluster_id, config)
-    return [cluster.folder(node.id) for node in new_nodes]
+    return [cluster.directory(node.id) for node in new_nodes]
 
 
 def change_addresses(cluster: LocalCluster, addresses: NodeAddresses) -> None:
     """Move the nodes of a stopped cluster to the requested addresses, unless they already have them. Raises Failure."""
-    folders = cluster.folders()
-    before = tuple(map(read_node, folders))
-    running = next((folder for folder in folders if folder.is_alive), None)
+    directories = cluster.directories()
+    before = tuple(map(read_node, directories))
+    running = next((directory for directory in directories if directory.is_alive), None)
     if addresses.port == 0 and running:
         addresses = addresses._replace(port=None)  # any port is fine, so the nodes keep theirs
     if not _is_change(before, addresses):
@@ -126,34 +126,36 @@ def change_addresses(cluster: LocalCluster, addresses: NodeAddresses) -> None:
         )
     local.check_names(after)
     local.check_ports(after, cluster)
-    for folder, node in zip(folders, after, strict=True):
-        folder.change_configs(node_configs.listener_configs(after, node))
+    for directory, node in zip(directories, after, strict=True):
+        directory.change_configs(node_configs.listener_configs(after, node))
     add_registry_to_client_properties(cluster)
 
 
 def start_on_free_ports(cluster: LocalCluster) -> set[int]:
     """Start all nodes, retrying with new ports if another process takes a port meanwhile. Raises Failure."""
-    folders = cluster.folders()
-    if any(folder.is_alive for folder in folders):
-        return local.start_nodes(folders)
+    directories = cluster.directories()
+    if any(directory.is_alive for directory in directories):
+        return local.start_nodes(directories)
     for _ in range(START_ATTEMPTS - 1):
         try:
-            return local.start_nodes(folders)
+            return local.start_nodes(directories)
         except PortTaken:
-            local.kill_nodes(folders)
+            local.kill_nodes(directories)
             change_addresses(cluster, NodeAddresses(port=0))
-    return local.start_nodes(folders)
+    return local.start_nodes(directories)
 
 
-def remove_brokers(cluster: LocalCluster, folders: Sequence[NodeFolder], *, force: bool) -> str:
+def remove_brokers(cluster: LocalCluster, directories: Sequence[NodeDirectory], *, force: bool) -> str:
     """Stop brokers, unregister them, and remove their directories. Returns remarks for the user.
 
     Unless `force`, raises Failure if the brokers hold replicas, or no other broker is running to check that.
     """
-    others, bootstrap, with_replicas, only_there = _check_removal(cluster, folders, force=force)
-    local.stop_nodes([folder for folder in folders if folder.is_alive])
-    still_registered = [node for node in sorted(folder.node for folder in folders) if not _unregister(others, node)]
-    cluster.remove_nodes(folders)
+    others, bootstrap, with_replicas, only_there = _check_removal(cluster, directories, force=force)
+    local.stop_nodes([directory for directory in directories if directory.is_alive])
+    still_registered = [
+        node for node in sorted(directory.node for directory in directories) if not _unregister(others, node)
+    ]
+    cluster.remove_nodes(directories)
     remarks = f"Replicas of {count_of(with_replicas, 'partition')} were removed, too.\n" if with_replicas else ""
     if only_there:
         remarks += f"{count_of(only_there, 'partition')} had no other replica: the records are lost.\n"
@@ -163,10 +165,10 @@ def remove_brokers(cluster: LocalCluster, folders: Sequence[NodeFolder], *, forc
     )
 
 
-def planned_removal(cluster: LocalCluster, folders: Sequence[NodeFolder], *, force: bool) -> list[str]:
+def planned_removal(cluster: LocalCluster, directories: Sequence[NodeDirectory], *, force: bool) -> list[str]:
     """Return the changes that `remove_brokers` would make, for a dry run. Raises the same Failures."""
-    removal = _check_removal(cluster, folders, force=force)
-    changes = [f"remove node {folder.node} and its files" for folder in folders]
+    removal = _check_removal(cluster, directories, force=force)
+    changes = [f"remove node {directory.node} and its files" for directory in directories]
     if removal.with_replicas:
         changes.append(f"remove replicas of {count_of(removal.with_replicas, 'partition')}")
     if removal.only_there:
@@ -187,11 +189,11 @@ class _Removal(NamedTuple):
     only_there: int
 
 
-def _check_removal(cluster: LocalCluster, folders: Sequence[NodeFolder], *, force: bool) -> _Removal:
-    ids = {folder.node for folder in folders}
-    nodes = [read_node(folder) for folder in cluster.folders()]
+def _check_removal(cluster: LocalCluster, directories: Sequence[NodeDirectory], *, force: bool) -> _Removal:
+    ids = {directory.node for directory in directories}
+    nodes = [read_node(directory) for directory in cluster.directories()]
     node_configs.check_removable(nodes, ids)
-    others = local.responding_nodes([folder for folder in cluster.folders() if folder.node not in ids])
+    others = local.responding_nodes([directory for directory in cluster.directories() if directory.node not in ids])
     topics = describe_topics(others)
     label = f"Node {min(ids)}" if len(ids) == 1 else f"Nodes {', '.join(map(str, sorted(ids)))}"
     if topics is None and not force:
@@ -260,20 +262,20 @@ def _create_nodes(
 
     warn_unknown_configs(config)
     local.check_ports(nodes, cluster)
-    folders = [cluster.folder(node.id) for node in nodes]
-    for folder, own_configs in zip(folders, configs, strict=True):
-        storage.parse_node(format_properties(own_configs), folder.configs, config)
+    directories = [cluster.directory(node.id) for node in nodes]
+    for directory, own_configs in zip(directories, configs, strict=True):
+        storage.parse_node(format_properties(own_configs), directory.configs, config)
     levels = features.new_cluster_levels(None, {}, unstable=False, dynamic_quorum=False)
     first_metadata = storage.FirstMetadata(levels, credentials)
     secret = bool(nodes[0].login)
     try:
         # The highest id first: after a crash, the missing ids show that the cluster is incomplete.
-        for folder, own_configs in reversed([*zip(folders, configs, strict=True)]):
-            meta = DirectoryMeta(cluster_id, folder.node, new_id())
-            with writing(folder.data):
-                os.makedirs(folder.path, mode=0o700 if secret else 0o777, exist_ok=True)
-                storage.write_directory(folder.data, meta, first_metadata, wall_clock_ms())
-            folder.write_configs(own_configs, secret=secret)  # last: a directory with configs counts as a node
+        for directory, own_configs in reversed([*zip(directories, configs, strict=True)]):
+            meta = DirectoryMeta(cluster_id, directory.node, new_id())
+            with writing(directory.data):
+                os.makedirs(directory.path, mode=0o700 if secret else 0o777, exist_ok=True)
+                storage.write_directory(directory.data, meta, first_metadata, wall_clock_ms())
+            directory.write_configs(own_configs, secret=secret)  # last: a directory with configs counts as a node
     except BaseException:
-        cluster.delete_folders(folders)
+        cluster.delete_directories(directories)
         raise

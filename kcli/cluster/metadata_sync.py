@@ -6,7 +6,7 @@ from typing import Any
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_commands import TIMEOUT_S, send_command
 from kcli.cluster.own_client import not_running
-from kcli_server.model.cluster_folder import CATCH_UP, METADATA_OFFSET
+from kcli_server.model.cluster_directory import CATCH_UP, METADATA_OFFSET
 
 # The sender waits this much longer than a command's timeout, to receive the node's reason for timing out.
 REPLY_S = 10.0
@@ -17,7 +17,7 @@ def sync_metadata(cluster: LocalCluster, timeout_s: float = TIMEOUT_S) -> None:
 
     Raises Failure if no node runs, or a node lags too long.
     """
-    offsets = send_command(cluster.folders(), METADATA_OFFSET)
+    offsets = send_command(cluster.directories(), METADATA_OFFSET)
     if not offsets:
         raise not_running(cluster)
     send_waiting_command(cluster, CATCH_UP, {"offset": max(offsets.values())}, timeout_s)
@@ -33,4 +33,6 @@ def send_waiting_command(
     cluster: LocalCluster, name: str, arguments: Mapping[str, object], timeout_s: float
 ) -> dict[int, Any]:
     """Like `send_command`, for a command that itself waits up to `timeout_s` on the nodes."""
-    return send_command(cluster.folders(), name, {**arguments, "timeout_s": timeout_s}, timeout_s=timeout_s + REPLY_S)
+    return send_command(
+        cluster.directories(), name, {**arguments, "timeout_s": timeout_s}, timeout_s=timeout_s + REPLY_S
+    )

@@ -15,23 +15,23 @@ from contextlib import suppress
 from typing import Any
 
 from kcli.cluster.atomic_files import reading, writing
-from kcli.cluster.node_folder import RUNNING, NodeFolder
+from kcli.cluster.node_directory import RUNNING, NodeDirectory
 from kcli.errors import Failure
 from kcli.polling import Polling
-from kcli_server.model.cluster_folder import COMMAND_SUFFIX, RELOAD, REPLY_SUFFIX, UNFINISHED_SUFFIX
+from kcli_server.model.cluster_directory import COMMAND_SUFFIX, RELOAD, REPLY_SUFFIX, UNFINISHED_SUFFIX
 
 TIMEOUT_S = 30.0
 FIRST_POLL_S = 0.001
 LONGEST_POLL_S = 0.02
 
 
-def reload_nodes(folders: Sequence[NodeFolder]) -> None:
+def reload_nodes(directories: Sequence[NodeDirectory]) -> None:
     """Make running nodes reload their control files. A stopped or paused node reads them before it serves again."""
-    send_command(folders, RELOAD)
+    send_command(directories, RELOAD)
 
 
 def send_command(
-    folders: Sequence[NodeFolder],
+    directories: Sequence[NodeDirectory],
     name: str,
     arguments: Mapping[str, object] | None = None,
     *,
@@ -45,15 +45,15 @@ def send_command(
     tick    called periodically, to show progress
     raises  Failure: a node rejects the command, or does not reply in time
     """
-    running = [folder for folder in folders if folder.state().status == RUNNING]
+    running = [directory for directory in directories if directory.state().status == RUNNING]
     check_channels(running)
     command_id = f"{time.time_ns()}-{os.urandom(4).hex()}"
-    paths = {folder: os.path.join(folder.commands, command_id) for folder in running}
+    paths = {directory: os.path.join(directory.commands, command_id) for directory in running}
     try:
-        for folder, path in paths.items():
+        for directory, path in paths.items():
             _write_command(path + COMMAND_SUFFIX, json.dumps({"name": name, "arguments": dict(arguments or {})}))
-            if folder.state().pid is not None:
-                folder.signal(signal.SIGURG)
+            if directory.state().pid is not None:
+                directory.signal(signal.SIGURG)
         return _wait_for_replies(paths, name, timeout_s, tick)
     finally:
         for path in paths.values():
@@ -62,13 +62,13 @@ def send_command(
                     os.remove(path + suffix)
 
 
-def check_channels(folders: Sequence[NodeFolder]) -> None:
+def check_channels(directories: Sequence[NodeDirectory]) -> None:
     """Raise Failure if a running node was started by an earlier release of kcli, and so cannot receive commands."""
-    for folder in folders:
-        if not folder.has_channel and folder.is_alive:
-            option = f"--dir {shlex.quote(os.path.dirname(folder.path))}"
+    for directory in directories:
+        if not directory.has_channel and directory.is_alive:
+            option = f"--dir {shlex.quote(os.path.dirname(directory.path))}"
             raise Failure(
-                f"Node {folder.node} was started by an earlier version of kcli that does not support this.",
+                f"Node {directory.node} was started by an earlier version of kcli that does not support this.",
                 f"Restart the nodes: kcli cluster down {option} && kcli cluster up {option}",
             )
 
@@ -82,26 +82,26 @@ def _write_command(path: str, text: str) -> None:
 
 
 def _wait_for_replies(
-    paths: Mapping[NodeFolder, str], name: str, timeout_s: float, tick: Callable[[], None]
+    paths: Mapping[NodeDirectory, str], name: str, timeout_s: float, tick: Callable[[], None]
 ) -> dict[int, Any]:
     results = {}
     waiting = list(paths)
     polling = Polling(timeout_s, FIRST_POLL_S, max_interval_s=LONGEST_POLL_S, tick=tick)
     while waiting:
-        folder = waiting[0]
-        reply = _read_reply(paths[folder] + REPLY_SUFFIX)
-        if reply is None and folder.state().status == RUNNING:
+        directory = waiting[0]
+        reply = _read_reply(paths[directory] + REPLY_SUFFIX)
+        if reply is None and directory.state().status == RUNNING:
             if not polling.pause():
                 raise Failure(
-                    f"Node {folder.node} did not confirm the command {name} within {timeout_s:g} s.",
-                    f"See its log: {folder.log}",
+                    f"Node {directory.node} did not confirm the command {name} within {timeout_s:g} s.",
+                    f"See its log: {directory.log}",
                 )
             continue
-        waiting.remove(folder)
+        waiting.remove(directory)
         if reply is not None and "error" in reply:
-            raise Failure(f"Node {folder.node} cannot do this: {reply['error']}.", f"See its log: {folder.log}")
+            raise Failure(f"Node {directory.node} cannot do this: {reply['error']}.", f"See its log: {directory.log}")
         if reply is not None:
-            results[folder.node] = reply["result"]
+            results[directory.node] = reply["result"]
     return results
 
 

@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from kcli.client.model import LocalNode
 from kcli.cluster import network_partition, node_commands, node_configs, ports, processes, servers
 from kcli.cluster.local_cluster import LocalCluster, default_path
-from kcli.cluster.node_folder import CRASHED, RUNNING, STOPPING, NodeFolder
+from kcli.cluster.node_directory import CRASHED, RUNNING, STOPPING, NodeDirectory
 from kcli.cluster.offline import pending_snapshot
 from kcli.cluster.servers import StartingServer, StartupEvent
 from kcli.cluster.status_text import NodeRow
@@ -29,125 +29,130 @@ class PortTaken(Failure):
     """Another process uses a port that a node needs."""
 
 
-def start_nodes(folders: Sequence[NodeFolder]) -> set[int]:
+def start_nodes(directories: Sequence[NodeDirectory]) -> set[int]:
     """Start the nodes that do not run, and wait until all serve clients. Returns the ids of those that were started.
 
     If interrupted, stops the nodes that it started. Raises Failure if a node does not start; the others keep running.
     """
-    for folder in folders:
-        if folder.state().status == STOPPING:
-            folder.wait_stopped()
-    if folders:
-        _cluster_of(folders[0]).protect()
-        pending_snapshot.install(_cluster_of(folders[0]))
-    stopped = [folder for folder in folders if not folder.is_alive]
+    for directory in directories:
+        if directory.state().status == STOPPING:
+            directory.wait_stopped()
+    if directories:
+        _cluster_of(directories[0]).protect()
+        pending_snapshot.install(_cluster_of(directories[0]))
+    stopped = [directory for directory in directories if not directory.is_alive]
     if stopped:
-        check_ports([read_node(folder) for folder in stopped], _cluster_of(stopped[0]), PORT_RELEASE_S)
-    waiting: dict[StartingServer, NodeFolder] = {}
+        check_ports([read_node(directory) for directory in stopped], _cluster_of(stopped[0]), PORT_RELEASE_S)
+    waiting: dict[StartingServer, NodeDirectory] = {}
     progress = ProgressLine()
     try:
-        for folder in stopped:
-            waiting[folder.start()] = folder
+        for directory in stopped:
+            waiting[directory.start()] = directory
         while waiting:
-            ids = ", ".join(str(folder.node) for folder in waiting.values())
+            ids = ", ".join(str(directory.node) for directory in waiting.values())
             progress.describe(f"{len(stopped) - len(waiting)} of {len(stopped)} nodes are up; waiting for {ids} ")
             _handle_startup_event(waiting, progress)
-        for folder in folders:
-            if folder not in stopped:
-                _wait_until_responding(folder, progress)
+        for directory in directories:
+            if directory not in stopped:
+                _wait_until_responding(directory, progress)
     except KeyboardInterrupt:
         progress.clear()
-        stop_nodes([folder for folder in stopped if folder.is_alive])
+        stop_nodes([directory for directory in stopped if directory.is_alive])
         raise
     finally:
         progress.clear()
         for starting in waiting:
             os.close(starting.ready)
-    return {folder.node for folder in stopped}
+    return {directory.node for directory in stopped}
 
 
-def _handle_startup_event(waiting: dict[StartingServer, NodeFolder], progress: ProgressLine) -> None:
+def _handle_startup_event(waiting: dict[StartingServer, NodeDirectory], progress: ProgressLine) -> None:
     """Wait for the next startup event, and remove a ready node from `waiting`.
 
     Raises Failure if a node cannot start.
     """
     event = servers.next_startup_event(list(waiting), progress.tick)
     if event is None:
-        starting, folder = next(iter(waiting.items()))
-        raise servers.not_ready_failure(starting, f"Node {folder.node}")
+        starting, directory = next(iter(waiting.items()))
+        raise servers.not_ready_failure(starting, f"Node {directory.node}")
     starting, kind = event
-    folder = waiting[starting]
+    directory = waiting[starting]
     if kind is StartupEvent.WAITS:
-        _check_majority(folder)
+        _check_majority(directory)
     elif kind is StartupEvent.ENDED:
-        failure = servers.ended_failure(starting, f"Node {folder.node}")
-        check_ports([read_node(folder)], _cluster_of(folder))  # a port that was taken meanwhile explains it better
+        failure = servers.ended_failure(starting, f"Node {directory.node}")
+        # A port that was taken meanwhile explains it better.
+        check_ports([read_node(directory)], _cluster_of(directory))
         raise failure
     else:
-        _check_identity(folder)
+        _check_identity(directory)
         del waiting[starting]
         os.close(starting.ready)
 
 
-def _wait_until_responding(folder: NodeFolder, progress: ProgressLine) -> None:
+def _wait_until_responding(directory: NodeDirectory, progress: ProgressLine) -> None:
     """Wait for a node that an earlier command has started: it may have had no quorum until now. Raises Failure."""
     polling = Polling(servers.START_TIMEOUT_S, POLL_S, tick=progress.tick)
-    node = read_node(folder)
-    progress.describe(f"Waiting for node {folder.node} ")
+    node = read_node(directory)
+    progress.describe(f"Waiting for node {directory.node} ")
     # A node without a pid runs in another container, where its address may mean something else.
-    while (state := folder.state()).status == RUNNING and state.pid is not None and not _responds(folder, node):
-        _check_majority(folder)
+    while (state := directory.state()).status == RUNNING and state.pid is not None and not _responds(directory, node):
+        _check_majority(directory)
         if not polling.pause():
-            raise Failure(f"Node {folder.node} is running, but is not serving clients.", f"Its log: {folder.log}")
+            raise Failure(f"Node {directory.node} is running, but is not serving clients.", f"Its log: {directory.log}")
 
 
-def _check_majority(folder: NodeFolder) -> None:
+def _check_majority(directory: NodeDirectory) -> None:
     """Raise Failure unless a majority of the controllers is running, which a starting node needs."""
-    cluster = _cluster_of(folder)
+    cluster = _cluster_of(directory)
     controllers = [
-        node_folder for node_folder in cluster.folders() if node_configs.CONTROLLER in read_node(node_folder).roles
+        node_directory
+        for node_directory in cluster.directories()
+        if node_configs.CONTROLLER in read_node(node_directory).roles
     ]
     missing = [
-        str(node_folder.node) for node_folder in controllers if node_folder.state().status not in (RUNNING, STOPPING)
+        str(node_directory.node)
+        for node_directory in controllers
+        if node_directory.state().status not in (RUNNING, STOPPING)
     ]
     if len(missing) * 2 >= len(controllers):
         raise Failure(
-            f"Node {folder.node} has started and is waiting for a majority of the controllers. Not running: "
-            f"{', '.join(missing)} (of {', '.join(str(node_folder.node) for node_folder in controllers)}).",
+            f"Node {directory.node} has started and is waiting for a majority of the controllers. Not running: "
+            f"{', '.join(missing)} (of {', '.join(str(node_directory.node) for node_directory in controllers)}).",
             f"See: kcli cluster start {' '.join(missing)}{dir_option(cluster)}",
         )
 
 
-def _check_identity(folder: NodeFolder) -> None:
+def _check_identity(directory: NodeDirectory) -> None:
     """Check that no other server responds at the node's port. Raises PortTaken."""
-    node = read_node(folder)
+    node = read_node(directory)
     if node.port is None:
         return
-    if ports.broker_identity(*node_configs.address(node), node.login) not in (None, (folder.cluster_id, node.id)):
+    if ports.broker_identity(*node_configs.address(node), node.login) not in (None, (directory.cluster_id, node.id)):
         raise PortTaken(
             f"Node {node.id} is up, but another server responds at {node_configs.bootstrap_servers([node])}.",
             "Something else is receiving connections on that port, such as a container that publishes it.",
         )
 
 
-def stop_nodes(folders: Sequence[NodeFolder]) -> None:
+def stop_nodes(directories: Sequence[NodeDirectory]) -> None:
     """Stop nodes cleanly. Controllers stop last: brokers need them for a controlled shutdown."""
-    controllers = [folder for folder in folders if node_configs.CONTROLLER in read_node(folder).roles]
+    controllers = [directory for directory in directories if node_configs.CONTROLLER in read_node(directory).roles]
     progress = ProgressLine()
-    for group in ([folder for folder in folders if folder not in controllers], controllers):
-        for folder in group:
-            folder.request_stop()
+    for group in ([directory for directory in directories if directory not in controllers], controllers):
+        for directory in group:
+            directory.request_stop()
         try:
-            for folder in group:
-                progress.describe(f"Node {folder.node} stops ")
-                folder.wait_stopped(progress.tick)
+            for directory in group:
+                progress.describe(f"Node {directory.node} stops ")
+                directory.wait_stopped(progress.tick)
         finally:
             progress.clear()
 
 
-def kill_nodes(folders: Sequence[NodeFolder]) -> None:
-    for folder in folders:
-        folder.kill()
+def kill_nodes(directories: Sequence[NodeDirectory]) -> None:
+    for directory in directories:
+        directory.kill()
     processes.reap_children()
 
 
@@ -163,8 +168,8 @@ def check_ports(nodes: Sequence[LocalNode], cluster: LocalCluster, timeout_s: fl
                 )
 
 
-def _cluster_of(folder: NodeFolder) -> LocalCluster:
-    return LocalCluster(os.path.dirname(folder.path))
+def _cluster_of(directory: NodeDirectory) -> LocalCluster:
+    return LocalCluster(os.path.dirname(directory.path))
 
 
 def check_names(nodes: Sequence[LocalNode]) -> None:
@@ -203,14 +208,14 @@ def dir_option(cluster: LocalCluster) -> str:
     return "" if cluster.path == os.path.abspath(default_path()) else f" --dir {shlex.quote(cluster.path)}"
 
 
-def read_node(folder: NodeFolder) -> LocalNode:
+def read_node(directory: NodeDirectory) -> LocalNode:
     """Read a node from its configs. Raises Failure if they are not in the form that kcli cluster writes."""
     try:
-        return node_configs.node_of(folder.load_configs())
+        return node_configs.node_of(directory.load_configs())
     except (KeyError, ValueError) as error:
         problem = f"{error.args[0]} is missing" if isinstance(error, KeyError) else error
         raise Failure(
-            f"{folder.configs} has unexpected contents: {problem}",
+            f"{directory.configs} has unexpected contents: {problem}",
             "Correct the file, or delete the cluster's directory and recreate the cluster.",
         ) from error
 
@@ -218,13 +223,13 @@ def read_node(folder: NodeFolder) -> LocalNode:
 def node_rows(cluster: LocalCluster) -> list[NodeRow]:
     """The nodes and their processes, for a table."""
     rows = []
-    for folder in cluster.folders():
-        state = folder.state()
-        why = folder.exit_reason() if state.status == CRASHED else None
+    for directory in cluster.directories():
+        state = directory.state()
+        why = directory.exit_reason() if state.status == CRASHED else None
         row = NodeRow(
-            node=read_node(folder),
+            node=read_node(directory),
             state=state.status,
-            folder=folder.path,
+            directory=directory.path,
             pid=state.pid,
             rss_bytes=state.rss_bytes,
             uptime_ms=state.uptime_ms,
@@ -234,24 +239,24 @@ def node_rows(cluster: LocalCluster) -> list[NodeRow]:
     return rows
 
 
-def responding_nodes(folders: Sequence[NodeFolder]) -> list[LocalNode]:
+def responding_nodes(directories: Sequence[NodeDirectory]) -> list[LocalNode]:
     """Return the nodes that are running and respond. Another server on a node's port does not count."""
-    running = [(folder, read_node(folder)) for folder in folders if folder.state().status == RUNNING]
-    return [node for folder, node in running if _responds(folder, node)]
+    running = [(directory, read_node(directory)) for directory in directories if directory.state().status == RUNNING]
+    return [node for directory, node in running if _responds(directory, node)]
 
 
-def _responds(folder: NodeFolder, node: LocalNode) -> bool:
+def _responds(directory: NodeDirectory, node: LocalNode) -> bool:
     if node.port is None:
         return ports.responds_to_api_versions(*node_configs.address(node), node.login)
-    return ports.broker_identity(*node_configs.address(node), node.login) == (folder.cluster_id, node.id)
+    return ports.broker_identity(*node_configs.address(node), node.login) == (directory.cluster_id, node.id)
 
 
 def set_partition(cluster: LocalCluster, sides: Sequence[Sequence[int]], nodes: Sequence[LocalNode]) -> None:
     """Partition the network into `sides`, or heal it if there are none. Returns once the change is in effect."""
     cluster.set_partition_text(network_partition.format_sides(sides))
-    folders = cluster.folders()
-    for folder in folders:
-        folder.set_blocked_addresses(network_partition.blocked_addresses(folder.node, sides, nodes))
-    node_commands.reload_nodes([folder for folder in folders if folder.has_channel])
-    if any(folder.is_alive for folder in folders if not folder.has_channel):
+    directories = cluster.directories()
+    for directory in directories:
+        directory.set_blocked_addresses(network_partition.blocked_addresses(directory.node, sides, nodes))
+    node_commands.reload_nodes([directory for directory in directories if directory.has_channel])
+    if any(directory.is_alive for directory in directories if not directory.has_channel):
         time.sleep(BLOCKED_ADDRESSES_S)

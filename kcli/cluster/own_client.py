@@ -7,11 +7,11 @@ from kcli.client.connection import Connection
 from kcli.client.transport.sockets import ROUTES
 from kcli.cluster import node_configs
 from kcli.cluster.local_cluster import LocalCluster
-from kcli.cluster.node_folder import RUNNING, NodeFolder
+from kcli.cluster.node_directory import RUNNING, NodeDirectory
 from kcli.cluster.nodes import dir_option, read_node
 from kcli.cluster.security_configs import PLAIN
 from kcli.errors import Failure
-from kcli_server.model.cluster_folder import CONTROL_CLIENT_ID
+from kcli_server.model.cluster_directory import CONTROL_CLIENT_ID
 
 
 def connect_to_running(cluster: LocalCluster, configs: Mapping[str, str] = {}) -> admin_client.Admin:
@@ -21,8 +21,8 @@ def connect_to_running(cluster: LocalCluster, configs: Mapping[str, str] = {}) -
 
 def own_connection(cluster: LocalCluster, configs: Mapping[str, str] = {}) -> Connection:
     """Return the connection that `connect_to_running` uses, for callers that open it themselves."""
-    running = [folder for folder in cluster.folders() if folder.state().status == RUNNING]
-    nodes = [read_node(folder) for folder in running]
+    running = [directory for directory in cluster.directories() if directory.state().status == RUNNING]
+    nodes = [read_node(directory) for directory in running]
     brokers = [node for node in nodes if node.port is not None]
     if not brokers:
         raise not_running(cluster)
@@ -33,21 +33,21 @@ def own_connection(cluster: LocalCluster, configs: Mapping[str, str] = {}) -> Co
     return Connection(addresses, own_configs)
 
 
-def _route(folder: NodeFolder) -> str | None:
+def _route(directory: NodeDirectory) -> str | None:
     """Return the route `ADVERTISED=ACTUAL` to a broker with an advertised PLAINTEXT listener, or None.
 
     Raises Failure.
     """
-    configs = folder.load_configs()
+    configs = directory.load_configs()
     advertised = node_configs.parse_listeners(configs.get("advertised.listeners", "")).get(PLAIN)
     if advertised is None:
         return None
     if f"{PLAIN}:{PLAIN}" not in configs.get("listener.security.protocol.map", ""):
         raise Failure(
-            f"kcli cluster has no credentials for node {folder.node}, all of whose listeners need TLS or SASL.",
+            f"kcli cluster has no credentials for node {directory.node}, all of whose listeners need TLS or SASL.",
             "Add a listener with the protocol PLAINTEXT. Its port need not be published.",
         )
-    return "{}:{}={}:{}".format(*advertised, *node_configs.address(read_node(folder)))
+    return "{}:{}={}:{}".format(*advertised, *node_configs.address(read_node(directory)))
 
 
 def not_running(cluster: LocalCluster) -> Failure:

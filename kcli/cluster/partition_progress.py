@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from kcli.client.model import TopicPartition
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_commands import send_command
-from kcli_server.model.cluster_folder import END_OFFSETS, FINISHED_OFFSETS
+from kcli_server.model.cluster_directory import END_OFFSETS, FINISHED_OFFSETS
 
 
 def end_offsets(cluster: LocalCluster, topics: Iterable[str]) -> dict[TopicPartition, int]:
@@ -13,7 +13,7 @@ def end_offsets(cluster: LocalCluster, topics: Iterable[str]) -> dict[TopicParti
 
     Clients see only the high watermark, which may still lack records that a producer with acks=1 has written.
     """
-    replies = send_command(cluster.folders(), END_OFFSETS, {"topics": [*topics]})
+    replies = send_command(cluster.directories(), END_OFFSETS, {"topics": [*topics]})
     # A node that is cut off may believe that it still leads, but its leader epoch is lower.
     return {
         TopicPartition(topic, index): end
@@ -28,7 +28,7 @@ def finished_offsets(
 
     Clients see only a count of these offsets. A partition is omitted if no running node reports it. Raises Failure.
     """
-    replies = send_command(cluster.folders(), FINISHED_OFFSETS, {"group": group, "partitions": [*partitions]})
+    replies = send_command(cluster.directories(), FINISHED_OFFSETS, {"group": group, "partitions": [*partitions]})
     return {
         TopicPartition(topic, index): [*map(tuple, ranges)]
         for reply in replies.values()

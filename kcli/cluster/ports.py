@@ -20,7 +20,7 @@ from kcli.errors import Failure
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.frames import RequestHeader, decode_first_api_versions, decode_response_header, request_frame
 from kcli_protocol.primitives import Malformed
-from kcli_server.model.cluster_folder import CONTROL_CLIENT_ID
+from kcli_server.model.cluster_directory import CONTROL_CLIENT_ID
 
 RESPONSE_S = 1.0
 CORRELATION_ID = 0

@@ -13,7 +13,7 @@ from kcli.cluster import processes
 from kcli.cluster.atomic_files import reading, write_atomically
 from kcli.cluster.processes import Process
 
-FOLDER = "folder"
+DIRECTORY = "folder"
 PID_NAMESPACE = "among"
 LOG_START = "log"
 STOP_REQUESTED = "told to stop"
@@ -22,14 +22,14 @@ STOP_REQUESTED = "told to stop"
 class ProcessRecord(NamedTuple):
     """The identity of a node's process, as stored in the node's directory.
 
-    folder          device:inode; empty in records of older versions
+    directory       device:inode; empty in records of older versions
     pid_namespace   the process's pid namespace, which differs between containers
     log_start       the byte position in the node's log file at which this run begins
     stop_requested  if true, the end of the process is not a crash
     """
 
     process: Process
-    folder: str = ""
+    directory: str = ""
     pid_namespace: str = ""
     log_start: int = 0
     stop_requested: bool = False
@@ -40,15 +40,15 @@ class ProcessRecord(NamedTuple):
         return self.pid_namespace in ("", processes.pid_namespace())
 
 
-def create_record(process: Process, folder: str, log_start: int) -> ProcessRecord:
-    return ProcessRecord(process, _device_and_inode(folder), processes.pid_namespace(), log_start)
+def create_record(process: Process, directory: str, log_start: int) -> ProcessRecord:
+    return ProcessRecord(process, _device_and_inode(directory), processes.pid_namespace(), log_start)
 
 
 def write_record(path: str, record: ProcessRecord) -> None:
     """Write the file that says which process a node has. Raises Failure."""
     lines = [
         f"{record.process.pid} {record.process.started}",
-        f"{FOLDER} {record.folder}",
+        f"{DIRECTORY} {record.directory}",
         f"{PID_NAMESPACE} {record.pid_namespace}",
         f"{LOG_START} {record.log_start}",
         *([STOP_REQUESTED] if record.stop_requested else []),
@@ -70,7 +70,7 @@ def read_record(path: str) -> ProcessRecord | None:
     log_start = fields.get(LOG_START, "")
     record = ProcessRecord(
         Process(int(pid), started),
-        fields.get(FOLDER, ""),
+        fields.get(DIRECTORY, ""),
         fields.get(PID_NAMESPACE, ""),
         int(log_start) if log_start.isdigit() else 0,
         STOP_REQUESTED in others,
@@ -78,15 +78,15 @@ def read_record(path: str) -> ProcessRecord | None:
     return record if _belongs_to(record, os.path.dirname(path)) else None
 
 
-def _device_and_inode(folder: str) -> str:
+def _device_and_inode(directory: str) -> str:
     """An identity that a directory keeps when it is moved."""
-    status = os.stat(folder)
+    status = os.stat(directory)
     return f"{status.st_dev}:{status.st_ino}"
 
 
-def _belongs_to(record: ProcessRecord, folder: str) -> bool:
+def _belongs_to(record: ProcessRecord, directory: str) -> bool:
     """Return whether a record belongs to this directory, by the recorded inode or the process's working directory."""
-    if record.folder == _device_and_inode(folder):
+    if record.directory == _device_and_inode(directory):
         return True
-    runs_there = processes.runs_in(record.process, folder) if record.is_visible else None
-    return not record.folder if runs_there is None else runs_there
+    runs_there = processes.runs_in(record.process, directory) if record.is_visible else None
+    return not record.directory if runs_there is None else runs_there

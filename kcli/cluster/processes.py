@@ -69,7 +69,7 @@ def fork_errors() -> Iterator[None]:
 
 
 def spawn(
-    command: Sequence[str], log: str, folder: str, environment: Mapping[str, str], inherited: Sequence[int] = ()
+    command: Sequence[str], log: str, directory: str, environment: Mapping[str, str], inherited: Sequence[int] = ()
 ) -> Process:
     """Start a process in a new session, in the given working directory, with its output appended to `log`.
 
@@ -85,7 +85,7 @@ def spawn(
                 stdin=subprocess.DEVNULL,
                 stdout=out,
                 stderr=subprocess.STDOUT,
-                cwd=folder,
+                cwd=directory,
                 env=environment,
                 start_new_session=True,
                 pass_fds=inherited,
@@ -136,13 +136,13 @@ def send_signal(process: Process, number: signal.Signals) -> bool:
     return True
 
 
-def runs_in(process: Process, folder: str) -> bool | None:
+def runs_in(process: Process, directory: str) -> bool | None:
     """Whether a running process has this directory as its current directory.
 
     Returns None if it has ended, or this is not known.
     """
     try:
-        is_same = os.path.samefile(f"/proc/{process.pid}/cwd", folder)
+        is_same = os.path.samefile(f"/proc/{process.pid}/cwd", directory)
     except OSError:
         return None
     return is_same if process_status(process) else None

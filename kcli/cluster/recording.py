@@ -25,7 +25,7 @@ from kcli.cluster.faults import Selection, make_selector
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.recorded_request import RecordedRequest
 from kcli.errors import Failure
-from kcli_server.model.cluster_folder import RECORDINGS, UNFINISHED_SUFFIX, WATCHER, segment_name, segment_numbers
+from kcli_server.model.cluster_directory import RECORDINGS, UNFINISHED_SUFFIX, WATCHER, segment_name, segment_numbers
 
 
 class Recording(Sequence[RecordedRequest]):
@@ -58,25 +58,25 @@ class Recording(Sequence[RecordedRequest]):
         parent = os.path.join(cluster.path, RECORDINGS)
         with writing(parent), ExitStack() as files:
             os.makedirs(parent, exist_ok=True)
-            self._folder = tempfile.mkdtemp(prefix="", dir=parent)
-            files.callback(shutil.rmtree, self._folder, ignore_errors=True)
+            self._directory = tempfile.mkdtemp(prefix="", dir=parent)
+            files.callback(shutil.rmtree, self._directory, ignore_errors=True)
             # The nodes may run as another user, as with `docker exec --user root`.
             if os.geteuid() == 0 and (owner := os.stat(parent).st_uid) != 0:
-                os.chown(self._folder, owner, -1)
+                os.chown(self._directory, owner, -1)
             # Nodes remove a recording whose file is not locked, so the file gets its name after its lock.
-            path = os.path.join(self._folder, WATCHER)
+            path = os.path.join(self._directory, WATCHER)
             watcher = files.enter_context(open(path + UNFINISHED_SUFFIX, "w", encoding="utf-8"))
             fcntl.flock(watcher, fcntl.LOCK_EX)
             json.dump({"selector": selector._asdict(), "errors_only": errors_only}, watcher)
             watcher.flush()
             os.replace(path + UNFINISHED_SUFFIX, path)
-            node_commands.reload_nodes(cluster.folders())
+            node_commands.reload_nodes(cluster.directories())
             self._files: ExitStack | None = files.pop_all()
 
     @property
     def is_running(self) -> bool:
         """False after `close`, and after the cluster has been wiped."""
-        return os.path.exists(os.path.join(self._folder, WATCHER))
+        return os.path.exists(os.path.join(self._directory, WATCHER))
 
     def take(self) -> list[RecordedRequest]:
         """Remove and return the requests recorded so far. Does not raise if the recording has gaps."""
@@ -95,9 +95,11 @@ class Recording(Sequence[RecordedRequest]):
         if self._files is None:
             return
         try:
-            with writing(self._folder), suppress(FileNotFoundError):
-                os.remove(os.path.join(self._folder, WATCHER))
-            node_commands.reload_nodes([folder for folder in self._cluster.folders() if folder.has_channel])
+            with writing(self._directory), suppress(FileNotFoundError):
+                os.remove(os.path.join(self._directory, WATCHER))
+            node_commands.reload_nodes(
+                [directory for directory in self._cluster.directories() if directory.has_channel]
+            )
             self._read()
         finally:
             self._files.close()
@@ -108,8 +110,8 @@ class Recording(Sequence[RecordedRequest]):
         if self._files is None:
             return
         # The directory is gone if the cluster was wiped.
-        with suppress(FileNotFoundError), reading(self._folder):
-            for node, segments in segment_numbers(os.listdir(self._folder)).items():
+        with suppress(FileNotFoundError), reading(self._directory):
+            for node, segments in segment_numbers(os.listdir(self._directory)).items():
                 self._read_segments(node, segments)
         self._requests.sort(key=attrgetter("time_ns"))
 
@@ -122,7 +124,7 @@ class Recording(Sequence[RecordedRequest]):
             # The node may have deleted it by now, or be writing its last line.
             with (
                 suppress(FileNotFoundError),
-                open(os.path.join(self._folder, segment_name(node, segment)), "rb") as file,
+                open(os.path.join(self._directory, segment_name(node, segment)), "rb") as file,
             ):
                 file.seek(position)
                 lines, newline, _ = file.read().rpartition(b"\n")

@@ -10,13 +10,13 @@ from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.metadata_sync import send_waiting_command, sync_metadata
 from kcli.cluster.node_commands import TIMEOUT_S, check_channels, send_command
-from kcli.cluster.node_folder import PAUSED
+from kcli.cluster.node_directory import PAUSED
 from kcli.cluster.security_configs import MECHANISM, NODE
 from kcli.errors import Failure
 from kcli.polling import Polling
 from kcli.waits import Wait
 from kcli_security import scram
-from kcli_server.model.cluster_folder import FINISH_RESET, RESET_METADATA
+from kcli_server.model.cluster_directory import FINISH_RESET, RESET_METADATA
 
 POLL_S = 0.02
 
@@ -26,11 +26,11 @@ def reset_cluster(cluster: LocalCluster, timeout_s: float = TIMEOUT_S) -> list[i
 
     Raises Failure: a node does not start, or the cluster does not recover in time.
     """
-    check_channels(cluster.folders())
+    check_channels(cluster.directories())
     revived = _end_faults(cluster)
     _reset_metadata(cluster, timeout_s)
     sync_metadata(cluster, timeout_s)
-    brokers = [folder.node for folder in cluster.folders() if local.read_node(folder).port is not None]
+    brokers = [directory.node for directory in cluster.directories() if local.read_node(directory).port is not None]
     send_waiting_command(cluster, FINISH_RESET, {"brokers": brokers}, timeout_s)
     return revived
 
@@ -39,21 +39,21 @@ def _end_faults(cluster: LocalCluster) -> list[int]:
     faults.remove_rules(cluster)
     if cluster.partition_text():
         local.set_partition(cluster, (), ())
-    folders = cluster.folders()
-    resumed = {folder.node for folder in folders if folder.state().status == PAUSED and folder.resume()}
-    started = local.start_nodes(folders)
+    directories = cluster.directories()
+    resumed = {directory.node for directory in directories if directory.state().status == PAUSED and directory.resume()}
+    started = local.start_nodes(directories)
     cluster.set_nodes_to_restart(())
     return sorted(resumed | started)
 
 
 def _reset_metadata(cluster: LocalCluster, timeout_s: float) -> None:
     """Have the active controller reset the metadata, retrying because there may briefly be none after a fault."""
-    folders = cluster.folders()
+    directories = cluster.directories()
     polling = Polling(timeout_s, POLL_S)
-    kept_users = [NODE] if local.read_node(folders[0]).login else []
+    kept_users = [NODE] if local.read_node(directories[0]).login else []
     arguments = {"kept_users": kept_users, "credentials": [*_first_credentials(cluster)]}
     with Wait("an active controller"):
-        while not any(send_command(folders, RESET_METADATA, arguments, timeout_s=timeout_s).values()):
+        while not any(send_command(directories, RESET_METADATA, arguments, timeout_s=timeout_s).values()):
             if not polling.pause():
                 raise Failure(
                     f"The cluster has no active controller after {timeout_s:g} s, so it has not been reset.",

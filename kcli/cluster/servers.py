@@ -14,7 +14,7 @@ from kcli.cluster import processes
 from kcli.cluster.atomic_files import write_atomically, writing
 from kcli.cluster.processes import Process
 from kcli.errors import Failure
-from kcli.files import user_folders
+from kcli.files import user_directories
 from kcli_server.background.import_path import python_path
 
 START_TIMEOUT_S = 60.0
@@ -41,7 +41,7 @@ class RecordedServer(NamedTuple):
 
 def state_dir() -> str:
     """The directory for clusters and records of servers: $XDG_STATE_HOME/kcli-kafka."""
-    return user_folders.state_folder()
+    return user_directories.state_directory()
 
 
 def server_command(config: str, overrides: Sequence[str] = ()) -> list[str]:
@@ -69,7 +69,7 @@ class StartingServer(NamedTuple):
     ready: int
 
 
-def launch_server(command: Sequence[str], log: str, folder: str, inherited: Sequence[int] = ()) -> StartingServer:
+def launch_server(command: Sequence[str], log: str, directory: str, inherited: Sequence[int] = ()) -> StartingServer:
     """Start a server in the background with a command from `server_command`. Raises Failure.
 
     inherited  file descriptors that the command line refers to
@@ -78,7 +78,7 @@ def launch_server(command: Sequence[str], log: str, folder: str, inherited: Sequ
     read_end, write_end = os.pipe()
     try:
         process = processes.spawn(
-            [*command, "--ready", str(write_end)], log, folder, server_environment(), (write_end, *inherited)
+            [*command, "--ready", str(write_end)], log, directory, server_environment(), (write_end, *inherited)
         )
     except BaseException:
         os.close(read_end)
@@ -165,12 +165,12 @@ def log_tail(log: str, log_start: int = 0) -> list[str]:
 
 def record_server(process: Process, node: str, roles: str, config: str) -> None:
     """Write the record that `kcli server-stop` reads. Raises Failure."""
-    folder = _records_folder()
+    directory = _records_directory()
     pid_namespace = processes.pid_namespace()
-    with writing(folder):
-        os.makedirs(folder, exist_ok=True)
+    with writing(directory):
+        os.makedirs(directory, exist_ok=True)
     namespace_number = "".join(filter(str.isdigit, pid_namespace))
-    path = os.path.join(folder, f"{process.pid}{'-' * bool(namespace_number)}{namespace_number}.server")
+    path = os.path.join(directory, f"{process.pid}{'-' * bool(namespace_number)}{namespace_number}.server")
     write_atomically(path, "\n".join([process.started, node, roles, config, pid_namespace]) + "\n")
 
 
@@ -195,15 +195,15 @@ def recorded_servers() -> list[RecordedServer]:
 
 def _read_records() -> Iterator[RecordedServer]:
     """The records of our pid namespace: a container may share the directory, but not the processes."""
-    folder = _records_folder()
-    if not os.path.isdir(folder):
+    directory = _records_directory()
+    if not os.path.isdir(directory):
         return
-    for name in os.listdir(folder):
+    for name in os.listdir(directory):
         pid, _, extension = name.partition(".")
         pid = pid.partition("-")[0]
         if not (pid.isdigit() and extension == "server"):
             continue
-        path = os.path.join(folder, name)
+        path = os.path.join(directory, name)
         with open(path, encoding="utf-8", errors="replace") as file:
             lines = file.read().splitlines()
         if len(lines) in (4, 5) and lines[4:] in ([], [processes.pid_namespace()]):
@@ -211,5 +211,5 @@ def _read_records() -> Iterator[RecordedServer]:
             yield RecordedServer(Process(int(pid), started), node, roles, config, path)
 
 
-def _records_folder() -> str:
+def _records_directory() -> str:
     return os.path.join(state_dir(), "servers")

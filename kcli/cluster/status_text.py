@@ -28,7 +28,7 @@ class NodeRow(NamedTuple):
 
     node: LocalNode
     state: str
-    folder: str
+    directory: str
     pid: int | None = None
     rss_bytes: int | None = None
     uptime_ms: int | None = None
@@ -193,7 +193,7 @@ def status_data(rows: Sequence[NodeRow], path: str, bootstrap: str, partition: s
                 "leaders": row.leaders,
                 "underReplicated": row.under_replicated,
                 "activeController": row.active,
-                "directory": row.folder,
+                "directory": row.directory,
             }
             for row in rows
         ],

@@ -22,12 +22,12 @@ def add_user(cluster: LocalCluster, user: str, *, renew: bool, dry_run: bool = F
     dry_run  only check that it can be done
     """
     security_configs.check_user(user)
-    folders = cluster.folders()
-    if not read_node(folders[0]).login:
+    directories = cluster.directories()
+    if not read_node(directories[0]).login:
         raise Failure(
             "The cluster is not secured, so it has no users.", "To create a secured one: kcli cluster up --secure"
         )
-    brokers = [node for node in responding_nodes(folders) if node.port is not None]
+    brokers = [node for node in responding_nodes(directories) if node.port is not None]
     if not brokers:
         raise Failure(
             "Cannot create a user, because no broker is running.", f"First: kcli cluster up{dir_option(cluster)}"
@@ -45,7 +45,7 @@ def add_user(cluster: LocalCluster, user: str, *, renew: bool, dry_run: bool = F
         if dry_run:
             return cluster.client_properties(user)
         admin.alter_user_scram_credentials(user, [credential], [])
-    authority = security_configs.authority_of(folders[0].load_configs())
+    authority = security_configs.authority_of(directories[0].load_configs())
     cluster.write_client_properties(user, security_configs.client_properties(authority, user, password))
     add_registry_to_client_properties(cluster)
     return cluster.client_properties(user)

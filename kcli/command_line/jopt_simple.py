@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 PAIR_ADVICE = "Pass client configs with --command-property."
 # The metavars of options that take a path.
 FILE = "FILE"
-FOLDER = "DIR"
+DIRECTORY = "DIR"
 # The metavar of options that take one or more pairs: --command-property acks=1 linger.ms=10
 PAIR = "KEY=VALUE"
 # The key in click's context for the value of --context.
@@ -136,7 +136,7 @@ class PathType(click.types.StringParamType):
         return [CompletionItem(incomplete, type=self.name)]
 
 
-_PATH_TYPES = {FOLDER: PathType("dir")} | dict.fromkeys(
+_PATH_TYPES = {DIRECTORY: PathType("dir")} | dict.fromkeys(
     (FILE, f"{FILE},...", f"{FILE}...", "PLAN", "server.properties"), PathType("file")
 )
 
@@ -594,7 +594,7 @@ def take_value(option: click.Option, token: str, rest: list[str], parsed: Given)
     # An empty value comes from a variable that is not set, and must not mean "no file".
     if not value and option.metavar == FILE:
         raise Usage(f"--{name} requires a file name, but its value is empty")
-    if option.metavar not in (FILE, FOLDER) and not spelling.is_text(value):
+    if option.metavar not in (FILE, DIRECTORY) and not spelling.is_text(value):
         raise Usage(f"--{name} {spelling.escaped(value)}: this is not valid UTF-8")
     if parsed.has(name) and not option.multiple:
         raise Failure(f"Found multiple arguments for option {name}, but you asked for only one")

@@ -11,7 +11,7 @@ import click
 from kcli.clock import wall_clock_ms
 from kcli.command_line import options
 from kcli.errors import Failure, Usage
-from kcli.logs import partition_folder, record_lookup, render, replica_comparison
+from kcli.logs import partition_directory, record_lookup, render, replica_comparison
 from kcli.logs.replica_comparison import Comparison
 from kcli.report import Report
 from kcli.text import parse_timestamps as timestamps
@@ -49,8 +49,8 @@ def explain(partition: str, place: str, directory: str | None) -> Report:
     You can also specify the partition by the path of its directory.
     """
     offset, time_ms = _parse_position(place)
-    path, *others = partition_folder.find_partition(partition, directory)
-    segments = partition_folder.find_segments(path)
+    path, *others = partition_directory.find_partition(partition, directory)
+    segments = partition_directory.find_segments(path)
     lookup = (
         record_lookup.find_by_offset(segments, offset)
         if time_ms is None
@@ -96,7 +96,7 @@ def diff(one: str, other: str) -> Report:
     The exit code is 2 if they differ. For compacted topics that is normal: brokers compact independently.
     """
     comparison = replica_comparison.compare_replicas(
-        partition_folder.find_segments(one), partition_folder.find_segments(other)
+        partition_directory.find_segments(one), partition_directory.find_segments(other)
     )
     if (
         comparison.start >= min(comparison.ends)

@@ -10,7 +10,7 @@ import click
 from kcli import server_files
 from kcli.client.connection import properties
 from kcli.cluster import container_node, processes, servers
-from kcli.cluster.node_folder import NodeFolder, node_folder_of
+from kcli.cluster.node_directory import NodeDirectory, node_directory_of
 from kcli.cluster.processes import Process
 from kcli.cluster.servers import StartingServer, StartupEvent
 from kcli.command_line import options
@@ -40,32 +40,34 @@ def command(config: str | None, daemon: bool, override: Sequence[str]) -> None:
     """
     if config is None:
         raise Usage("USAGE: kcli server-start [-daemon] server.properties [--override property=value]*")
-    if folder := node_folder_of(config):
-        folder.prepare_data()  # a copy of a local cluster's directory may still refer to the original's data
+    if directory := node_directory_of(config):
+        directory.prepare_data()  # a copy of a local cluster's directory may still refer to the original's data
     overrides = [text if "=" in text else f"{text}=" for text in server_files.without_units_in_pairs(override)]
     configs = properties.resolve_configs(properties.load(config) | properties.parse_pairs(overrides))
     node = configs.get("node.id", configs.get("broker.id", "")).strip()
     roles = configs.get("process.roles", "").strip()
-    control_folder = _control_folder(configs)
-    arguments = servers.server_command(config, overrides) + (["--local", control_folder.path] if control_folder else [])
+    control_directory = _control_directory(configs)
+    arguments = servers.server_command(config, overrides) + (
+        ["--local", control_directory.path] if control_directory else []
+    )
     if daemon:
-        _start_in_background(arguments, config, overrides, node, roles, control_folder)
+        _start_in_background(arguments, config, overrides, node, roles, control_directory)
         return
     signal.pthread_sigmask(signal.SIG_BLOCK, (signal.SIGTERM,))  # the server handles it once it has started
     process = processes.find_process(os.getpid())  # exec keeps this process for the server
     if process:
-        _record(process, node, roles, config, control_folder)
+        _record(process, node, roles, config, control_directory)
     sys.stdout.flush()
     os.execve(arguments[0], arguments, servers.server_environment())
 
 
-def _control_folder(configs: Mapping[str, str]) -> NodeFolder | None:
+def _control_directory(configs: Mapping[str, str]) -> NodeDirectory | None:
     """Create the directory through which `kcli cluster` controls a containerized node.
 
     On failure, warn and return None.
     """
     try:
-        return container_node.create_folder(configs)
+        return container_node.create_directory(configs)
     except Failure as failure:
         print_message(f"{failure.message}\nkcli cluster will not be able to control this node.")
         return None
@@ -77,7 +79,7 @@ def _start_in_background(
     overrides: Sequence[str],
     node: str,
     roles: str,
-    control_folder: NodeFolder | None,
+    control_directory: NodeDirectory | None,
 ) -> None:
     """Start the server in the background, wait until it responds, and print its state."""
     from kcli.server_files import storage as storage_formats
@@ -87,7 +89,7 @@ def _start_in_background(
     log = _create_log_directory(node)
     starting = servers.launch_server(arguments, log, os.getcwd())
     try:
-        stop_command = _record(starting.process, node, roles, config, control_folder)
+        stop_command = _record(starting.process, node, roles, config, control_directory)
     except BaseException:
         processes.send_signal(starting.process, signal.SIGKILL)  # an unrecorded server would keep running unnoticed
         raise
@@ -95,13 +97,13 @@ def _start_in_background(
     print_result(f"Server {node} {state}, log {log}. Stop it with: {stop_command}")
 
 
-def _record(process: Process, node: str, roles: str, config: str, control_folder: NodeFolder | None) -> str:
+def _record(process: Process, node: str, roles: str, config: str, control_directory: NodeDirectory | None) -> str:
     """Record a server for `kcli server-stop`; return the command that stops it.
 
     If the record cannot be written, this prints a warning and the server starts anyway, as Apache Kafka's does.
     """
-    if control_folder:
-        control_folder.record_process(process)
+    if control_directory:
+        control_directory.record_process(process)
     try:
         servers.record_server(process, node, roles, os.path.abspath(config))
     except Failure as failure:
@@ -135,10 +137,10 @@ def _wait_for_start(starting: StartingServer, address: str) -> str:
 
 def _create_log_directory(node: str) -> str:
     """Create the directory for a background server's log file, and return the file's path."""
-    folder = os.environ.get("LOG_DIR")
+    directory = os.environ.get("LOG_DIR")
     path = (
-        os.path.join(folder, "kafkaServer.out")
-        if folder
+        os.path.join(directory, "kafkaServer.out")
+        if directory
         else os.path.join(servers.state_dir(), "servers", f"node-{node or 'unknown'}.log")
     )
     try:

@@ -30,7 +30,7 @@ def start_commands(addresses: Collection[Address]) -> dict[int, tuple[str, ...]]
     cluster = _running_cluster_at(addresses)
     if cluster is None:
         return {}
-    stopped = [read_node(folder).id for folder in cluster.folders() if not folder.is_alive]
+    stopped = [read_node(directory).id for directory in cluster.directories() if not directory.is_alive]
     return {node: ("cluster", "start", str(node), *shlex.split(dir_option(cluster))) for node in stopped}
 
 
@@ -41,13 +41,13 @@ def _running_cluster_at(addresses: Collection[Address]) -> LocalCluster | None:
     """
     paths = []
     with suppress(Failure):
-        paths = known_clusters.cluster_folders()
+        paths = known_clusters.cluster_directories()
     for path in paths:
         with suppress(Failure, FileNotFoundError):
             cluster = LocalCluster(path)
-            folders = cluster.folders()
-            has_address = default_cluster.has_address([read_node(folder) for folder in folders], addresses)
+            directories = cluster.directories()
+            has_address = default_cluster.has_address([read_node(directory) for directory in directories], addresses)
             # A cluster that is down may have the ports of another one.
-            if has_address and any(folder.is_alive for folder in folders):
+            if has_address and any(directory.is_alive for directory in directories):
                 return cluster
     return None

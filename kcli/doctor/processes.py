@@ -53,9 +53,9 @@ def _resource_use(count: int, limit: str) -> ResourceUse | None:
     return ResourceUse(count, int(limit)) if count and limit.isdigit() else None
 
 
-def _count_files(folder: str) -> int:
+def _count_files(directory: str) -> int:
     try:
-        return len(os.listdir(folder))
+        return len(os.listdir(directory))
     except OSError:  # the process has ended, or belongs to another user
         return 0
 

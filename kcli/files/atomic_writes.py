@@ -10,12 +10,12 @@ OWNER_ONLY = 0o600
 
 
 @contextmanager
-def lock_folder(folder: str) -> Iterator[None]:
+def lock_directory(directory: str) -> Iterator[None]:
     """Create a directory and lock it against other kcli processes for the duration of the block. Raises OSError."""
     import fcntl  # most calls write nothing
 
-    os.makedirs(folder, exist_ok=True)
-    handle = os.open(folder, os.O_RDONLY)
+    os.makedirs(directory, exist_ok=True)
+    handle = os.open(directory, os.O_RDONLY)
     try:
         # Some file systems have no locks: there the last write wins.
         with suppress(OSError):
@@ -30,7 +30,7 @@ def replace_file(
 ) -> None:
     """Replace a file atomically, following symbolic links. After an OSError the file is as it was.
 
-    If other processes may write the same file, the caller must hold `lock_folder`.
+    If other processes may write the same file, the caller must hold `lock_directory`.
 
     errors  as for `str.encode`
     secret  only the owner may read the file; else it keeps its permissions

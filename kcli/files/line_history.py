@@ -5,7 +5,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from kcli.errors import Failure
-from kcli.files import user_folders
+from kcli.files import user_directories
 
 if TYPE_CHECKING:
     from prompt_toolkit.history import History
@@ -26,8 +26,8 @@ def open_history(name: str) -> "History":
                     super().store_string(string)
 
     try:
-        path = os.path.join(user_folders.state_folder(), name)
-        os.makedirs(user_folders.state_folder(), mode=0o700, exist_ok=True)
+        path = os.path.join(user_directories.state_directory(), name)
+        os.makedirs(user_directories.state_directory(), mode=0o700, exist_ok=True)
         with open(os.open(path, os.O_CREAT | os.O_RDWR, 0o600), "r+b") as file:
             os.fchmod(file.fileno(), 0o600)
             if (size := os.fstat(file.fileno()).st_size) > MOST_BYTES:

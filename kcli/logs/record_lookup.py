@@ -12,7 +12,7 @@ from kcli.logs.batches import SegmentBatch, read_batches
 from kcli.logs.checked_records import DumpedRecord
 from kcli.logs.damage import DamagedFile, UnreadableBatch
 from kcli.logs.open_files import open_file, read_file
-from kcli.logs.partition_folder import Segment
+from kcli.logs.partition_directory import Segment
 from kcli.text.format_timestamps import format_utc
 from kcli_protocol.records.batch import MAGIC
 

@@ -9,7 +9,7 @@ from kcli.logs import checked_records
 from kcli.logs.batches import SegmentBatch
 from kcli.logs.checked_records import DumpedRecord
 from kcli.logs.damage import UnreadableBatch
-from kcli.logs.partition_folder import Segment, batches_from
+from kcli.logs.partition_directory import Segment, batches_from
 from kcli_protocol.records.batch import MAGIC, Header
 
 # The fields of a header, with the names in Kafka's tools. Length and CRC are compared last, since they depend on the

@@ -140,9 +140,9 @@ def only_run(cluster_id: str | None) -> Iterator[None]:
     with ExitStack() as stack:
         # Without a directory or locks there is no journal either, which `Recorder` reports.
         with suppress(OSError):
-            os.makedirs(JOURNAL.folder, exist_ok=True)
+            os.makedirs(JOURNAL.directory, exist_ok=True)
             name = hashlib.sha256(str(cluster_id).encode()).hexdigest()[:16]
-            file = stack.enter_context(open(os.path.join(JOURNAL.folder, f"{name}.lock"), "wb"))
+            file = stack.enter_context(open(os.path.join(JOURNAL.directory, f"{name}.lock"), "wb"))
             try:
                 fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:

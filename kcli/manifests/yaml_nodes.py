@@ -43,13 +43,13 @@ def files_of(path: str) -> list[str]:
 
     files = list[str]()
     visited = set[str]()
-    for folder, subfolders, names in os.walk(path, onerror=refuse, followlinks=True):
-        if os.path.realpath(folder) in visited:
+    for directory, subfolders, names in os.walk(path, onerror=refuse, followlinks=True):
+        if os.path.realpath(directory) in visited:
             subfolders.clear()
             continue
-        visited.add(os.path.realpath(folder))
+        visited.add(os.path.realpath(directory))
         subfolders[:] = sorted(name for name in subfolders if not name.startswith("."))
-        for file in (os.path.join(folder, name) for name in names if not name.startswith(".")):
+        for file in (os.path.join(directory, name) for name in names if not name.startswith(".")):
             if file.lower().endswith(SUFFIXES):
                 files.append(file)
             elif os.path.islink(file) and not os.path.exists(file):

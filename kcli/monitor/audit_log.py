@@ -27,8 +27,8 @@ class AuditedCommand(NamedTuple):
 class AuditLog:
     """An append-only log of the commands run from the monitor. The monitors of several clusters share one file."""
 
-    def __init__(self, state_folder: str) -> None:
-        self.path = os.path.join(state_folder, "monitor", "audit.jsonl")
+    def __init__(self, state_directory: str) -> None:
+        self.path = os.path.join(state_directory, "monitor", "audit.jsonl")
 
     def add(self, command: AuditedCommand, event: str, **details: object) -> None:
         """Write a line to disk. Raises Failure."""

@@ -156,6 +156,6 @@ class History:
             ) from error
 
 
-def history_path(state_folder: str, cluster_id: str | None) -> str:
+def history_path(state_directory: str, cluster_id: str | None) -> str:
     """The file with the history of a cluster."""
-    return os.path.join(state_folder, "monitor", f"{quote(cluster_id or 'unnamed', safe='')}.sqlite")
+    return os.path.join(state_directory, "monitor", f"{quote(cluster_id or 'unnamed', safe='')}.sqlite")

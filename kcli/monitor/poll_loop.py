@@ -62,7 +62,7 @@ class PollLoop:
     def __init__(
         self,
         admin: Admin,
-        state_folder: str,
+        state_directory: str,
         interval_s: float,
         alerting: Alerting | None = None,
         *,
@@ -71,7 +71,7 @@ class PollLoop:
     ) -> None:
         """Poll with `admin`.
 
-        state_folder  where the history is kept
+        state_directory  where the history is kept
         cluster       used to reconnect if the broker behind `admin` is down, cut off, or in another cluster
         """
         self.status = PollStatus()
@@ -84,7 +84,7 @@ class PollLoop:
         self._cluster = cluster
         self._own_admin = ExitStack()  # closes the admin client that has replaced `admin`
         self._cluster_changed: str | None = None  # the message for the history of the new cluster
-        self._state_folder = state_folder
+        self._state_directory = state_directory
         self._avoided_brokers = frozenset[int]()
         self._polls: deque[Poll] = deque()
         self._previous: Poll | None = None
@@ -242,7 +242,7 @@ class PollLoop:
 
     def _write_history(self, state: ClusterState, changes: Sequence[ClusterChange]) -> None:
         if self.history is None:
-            self.history = History(history_path(self._state_folder, state.poll.cluster.id))
+            self.history = History(history_path(self._state_directory, state.poll.cluster.id))
         self.history.add(state.poll.at_ms, samples.take_sample(state), changes)
 
     def _remember(self, poll: Poll) -> None:

@@ -19,7 +19,7 @@ import uvicorn
 from starlette.types import ASGIApp
 
 from kcli.errors import Setup
-from kcli.files import documents, user_folders
+from kcli.files import documents, user_directories
 from kcli.monitor.alerting import Alerting, load_configs
 from kcli.monitor.application import Access, create_application
 from kcli.monitor.audit_log import AuditLog
@@ -74,14 +74,14 @@ def serve(
         for cluster in clusters:
             poll_loop = PollLoop(
                 resources.enter_context(cluster.connect()),
-                user_folders.state_folder(),
+                user_directories.state_directory(),
                 interval_s,
                 Alerting(alert_configs, cluster.name) if alert_configs else None,
                 doctor_loop=DoctorLoop(cluster.take_snapshot),
                 cluster=cluster,
             )
             resources.callback(poll_loop.stop)
-            endpoints[cluster.name] = Endpoints(poll_loop, cluster, AuditLog(user_folders.state_folder()))
+            endpoints[cluster.name] = Endpoints(poll_loop, cluster, AuditLog(user_directories.state_directory()))
             resources.callback(endpoints[cluster.name].commands.runner.stop)
         hosts = {*LOOPBACK, address.host.lower(), f"[{address.host.lower()}]"} if passwords is None else None
         application = create_application(endpoints, access, lambda: server.should_exit)
@@ -124,7 +124,7 @@ def server_configs(application: ASGIApp, address: ListenAddress | None = None) -
 
 def _open_browser(url: str) -> None:
     """Open the page through a private file, because other users can see the arguments of the browser's process."""
-    path = os.path.join(user_folders.state_folder(), "monitor", "open.html")
+    path = os.path.join(user_directories.state_directory(), "monitor", "open.html")
     os.makedirs(os.path.dirname(path), exist_ok=True)
     with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:
         file.write(f'<!doctype html><meta http-equiv="refresh" content="0; url={url}"><title>kcli monitor</title>\n')

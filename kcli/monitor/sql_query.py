@@ -69,14 +69,14 @@ def _start(cluster: MonitoredCluster, query: str, messages: IO[bytes], resources
     try:
         stdin = resources.enter_context(unnamed_file(query))
         # The monitor removes the temporary files, which a killed process would leave.
-        folder = resources.enter_context(tempfile.TemporaryDirectory(prefix="kcli-query-"))
+        directory = resources.enter_context(tempfile.TemporaryDirectory(prefix="kcli-query-"))
         process = subprocess.Popen(
             [sys.executable, "-P", "-m", limited_process.__name__, *arguments],
             stdin=stdin,
             stdout=subprocess.PIPE,
             stderr=messages,
             pass_fds=[configs],
-            env=query_environment(os.environ, cluster.connection.configs) | {"TMPDIR": folder},
+            env=query_environment(os.environ, cluster.connection.configs) | {"TMPDIR": directory},
         )
     except OSError as error:
         raise Failure(f"kcli cannot be started: {error.strerror}") from error

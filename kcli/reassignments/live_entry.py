@@ -104,4 +104,4 @@ def stop_runs(entry_ids: Collection[str]) -> None:
 
 
 def _lock_path(entry_id: str) -> str:
-    return os.path.join(JOURNAL.folder, f"{entry_id}.lock")
+    return os.path.join(JOURNAL.directory, f"{entry_id}.lock")

@@ -5,7 +5,7 @@ from contextlib import suppress
 from kcli.client.pipeline.decoding import FetchedBatch, has_leading_zero
 from kcli.records.registry import RegistryRefused, RegistryUnreachable, SchemaSource, subjects
 from kcli.records.registry.client import RegistryClient
-from kcli.records.registry.folder import SchemaFolder, SchemaId
+from kcli.records.registry.directory import SchemaDirectory, SchemaId
 from kcli.records.serialization.framing import HEADER_ENDING
 from kcli_protocol.records.batch import Record
 
@@ -23,7 +23,7 @@ def versions_of(source: SchemaSource, schema_id: SchemaId, context: str, topic_s
     Decoding does not need them, so the list is empty if the registry rejects the request.
     """
     versions: list[tuple[str, int]] = []
-    if isinstance(source, SchemaFolder):
+    if isinstance(source, SchemaDirectory):
         versions = source.versions_of(schema_id, context)
     elif isinstance(source, RegistryClient):
         with suppress(RegistryRefused, RegistryUnreachable):

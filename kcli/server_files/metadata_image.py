@@ -30,7 +30,7 @@ from kcli_server.metadata.metadata_records import (
 from kcli_server.metadata.record_format import decode
 from kcli_server.quorum.metadata_snapshots import SnapshotId, Snapshots
 
-FOLDER = file_names.folder(METADATA_TOPIC, 0)
+DIRECTORY = file_names.directory(METADATA_TOPIC, 0)
 
 
 class LoadedImage(NamedTuple):
@@ -65,25 +65,25 @@ def load_directory(path: str) -> LoadedImage:
 
     path  a log directory of a node, or the directory of the metadata log in it
     """
-    folder = metadata_folder(path)
-    if folder is None:
+    directory = metadata_directory(path)
+    if directory is None:
         raise Failure(
-            f"{path} has no {FOLDER}", "Specify a node's log directory, or its metadata.log.dir if that is set."
+            f"{path} has no {DIRECTORY}", "Specify a node's log directory, or its metadata.log.dir if that is set."
         )
     try:
-        snapshots = Snapshots(OsDisk(), folder).ids()
-        segments = _segments(folder)
+        snapshots = Snapshots(OsDisk(), directory).ids()
+        segments = _segments(directory)
     except OSError as error:
-        raise Failure(f"Cannot read {folder}: {error.strerror}") from error
+        raise Failure(f"Cannot read {directory}: {error.strerror}") from error
     reading = _Replayer()
     for snapshot in reversed(snapshots):
-        if reading.snapshot(os.path.join(folder, snapshot.file_name), snapshot):
+        if reading.snapshot(os.path.join(directory, snapshot.file_name), snapshot):
             break
         reading = _Replayer(reading.troubles)  # an older snapshot, and more of the log, may give the same image
     for segment, following in zip_longest(segments, segments[1:]):  # a node that has never run may have no segment
         if following is None or _base_offset(following) > reading.next_offset:
-            reading.file(os.path.join(folder, segment), live=following is None)
-    return reading.found(folder)
+            reading.file(os.path.join(directory, segment), live=following is None)
+    return reading.found(directory)
 
 
 def registered_directories(path: str, node_id: int) -> set[str]:
@@ -92,28 +92,30 @@ def registered_directories(path: str, node_id: int) -> set[str]:
     path  the log directory with its metadata log
     Raises Failure if the metadata log cannot be read.
     """
-    if metadata_folder(path) is None:
+    if metadata_directory(path) is None:
         return set()
     broker = load_directory(path).image.brokers.get(NodeId(node_id))
     return set() if broker is None else {uuid_text(directory) for directory in broker.directories}
 
 
-def metadata_folder(path: str) -> str | None:
+def metadata_directory(path: str) -> str | None:
     """The directory of the metadata log that `path` is or contains; None if there is none."""
-    inner = os.path.join(path, FOLDER)
+    inner = os.path.join(path, DIRECTORY)
     if os.path.isdir(inner):
         return inner
     return path if os.path.isdir(path) and _segments(path) else None
 
 
-def last_written(folder: str) -> float:
+def last_written(directory: str) -> float:
     """Return the latest modification time of the log segments in a directory; 0 if it has none."""
-    return max((os.path.getmtime(os.path.join(folder, name)) for name in _segments(folder)), default=0)
+    return max((os.path.getmtime(os.path.join(directory, name)) for name in _segments(directory)), default=0)
 
 
-def _segments(folder: str) -> list[str]:
+def _segments(directory: str) -> list[str]:
     return sorted(
-        name for name in os.listdir(folder) if name.endswith(file_names.LOG) and name[: -len(file_names.LOG)].isdigit()
+        name
+        for name in os.listdir(directory)
+        if name.endswith(file_names.LOG) and name[: -len(file_names.LOG)].isdigit()
     )
 
 

@@ -109,9 +109,13 @@ def _read_file(sources: ValueSources, path: str, key: str, parameters: Mapping[s
 
 def _allowed(path: str, parameters: Mapping[str, str]) -> bool:
     """Whether a file is in one of the directories of `allowed.paths`, if that is set."""
-    folders = [posixpath.normpath(folder) for folder in parameters.get("allowed.paths", "").split(",") if folder]
+    directories = [
+        posixpath.normpath(directory) for directory in parameters.get("allowed.paths", "").split(",") if directory
+    ]
     normal_path = posixpath.normpath(path)
-    return not folders or any(f"{normal_path}/".startswith(f"{folder.rstrip('/')}/") for folder in folders)
+    return not directories or any(
+        f"{normal_path}/".startswith(f"{directory.rstrip('/')}/") for directory in directories
+    )
 
 
 _PROVIDERS: Mapping[str, _Look] = {

@@ -25,9 +25,9 @@ from kcli_schemas import InvalidSchema, proto_dialect, read_schema_file
 DEFAULT_NAME = "default"  # the name of a schema that is not imported, as in Confluent's registry
 TIMEOUT_S = 60
 CACHED_SCHEMAS = 256
-MAX_PARENT_FOLDERS = 8  # how many parent directories are searched for imports
+MAX_PARENT_DIRECTORIES = 8  # how many parent directories are searched for imports
 _BUILT_IN = "google/protobuf/"  # protoc's own files are used even if a schema has references to copies of them
-_BUILT_IN_FOLDERS = (_BUILT_IN, "google/type/", "confluent/")
+_BUILT_IN_DIRECTORIES = (_BUILT_IN, "google/type/", "confluent/")
 _NOT_AN_ERROR = re.compile(r"warning: |^WARNING: |^[IW]\d{4} ")
 
 
@@ -68,7 +68,7 @@ def compile_for_records(text: str, references: Mapping[str, str]) -> CompiledPro
     """
 
     def is_available(name: str) -> bool:
-        return name in references or name.startswith(_BUILT_IN_FOLDERS)
+        return name in references or name.startswith(_BUILT_IN_DIRECTORIES)
 
     def simplified(schema: str) -> str:
         return schema if _from_base64("", schema) else proto_dialect.without_custom_options(schema, is_available)
@@ -85,7 +85,7 @@ def compile_for_records(text: str, references: Mapping[str, str]) -> CompiledPro
 def compile_file(path: str) -> CompiledProto:
     """Compile a `.proto` file, with imports from its directory or parent directories. Raises InvalidSchema."""
     file = Path(path).absolute()
-    return _compile(file.name, {file.name: read_schema_file(path)}, file.parents[:MAX_PARENT_FOLDERS])
+    return _compile(file.name, {file.name: read_schema_file(path)}, file.parents[:MAX_PARENT_DIRECTORIES])
 
 
 def to_base64(file: FileDescriptorProto) -> str:
@@ -110,7 +110,7 @@ def _compile_sources(name: str, sources: tuple[tuple[str, str], ...], retains_op
 
 
 def _compile(
-    name: str, sources: Mapping[str, str], folders: Sequence[Path], retains_options: bool = True
+    name: str, sources: Mapping[str, str], directories: Sequence[Path], retains_options: bool = True
 ) -> CompiledProto:
     descriptors = {path: file for path, text in sources.items() if (file := _from_base64(path, text)) is not None}
     texts = {path: text for path, text in sources.items() if path not in descriptors}
@@ -122,7 +122,7 @@ def _compile(
                 name=name,
                 texts=texts,
                 descriptors=descriptor_set,
-                folders=folders,
+                directories=directories,
                 retains_options=retains_options,
             )
     except OSError as error:
@@ -162,7 +162,7 @@ def _run_protoc(
     name: str,
     texts: Mapping[str, str],
     descriptors: FileDescriptorSet,
-    folders: Sequence[Path],
+    directories: Sequence[Path],
     retains_options: bool,
 ) -> list[FileDescriptorProto]:
     """Run protoc, and return the descriptors of the imports of the file `name`, followed by that file's descriptor."""
@@ -175,7 +175,7 @@ def _run_protoc(
     descriptors_path.write_bytes(descriptors.SerializeToString())
     command = [
         *(sys.executable, "-P", "-m", "grpc_tools.protoc"),  # -P: no modules from the working directory
-        *(f"--proto_path={folder}" for folder in (sources, *folders, *_built_in_folders())),
+        *(f"--proto_path={directory}" for directory in (sources, *directories, *_built_in_directories())),
         *(f"--descriptor_set_in={descriptors_path}", f"--descriptor_set_out={result}", "--include_imports"),
         *(["--include_source_info", "--retain_options"] if retains_options else []),
         str(sources / name) if name in texts else name,
@@ -199,11 +199,11 @@ def _write_source(sources: Path, name: str, text: str) -> None:
     (sources / path).write_bytes(proto_dialect.for_protoc(text).encode(errors="replace"))
 
 
-def _built_in_folders() -> list[str]:
+def _built_in_directories() -> list[str]:
     """Return the include paths for confluent/*.proto and google/type/*.proto. protoc has google/protobuf/* built in."""
     common_types = importlib.util.find_spec("google.type")
-    folders = common_types.submodule_search_locations or () if common_types else ()
-    return [str(Path(__file__).with_name("include")), *(f"google/type={folder}" for folder in folders)]
+    directories = common_types.submodule_search_locations or () if common_types else ()
+    return [str(Path(__file__).with_name("include")), *(f"google/type={directory}" for directory in directories)]
 
 
 def _first_error(output: str, name: str) -> str:

@@ -129,7 +129,7 @@ def divide_open_files() -> tuple[int, int]:
 class _Options(NamedTuple):
     path: str
     overrides: Mapping[str, str]
-    folder: str | None
+    directory: str | None
     ready: int | None
     wait_for: int | None
 
@@ -139,7 +139,7 @@ def _parse_arguments(arguments: Sequence[str]) -> _Options:
     rest = list(arguments)
     path = None
     overrides = {}
-    folder = None
+    directory = None
     ready = None
     wait_for = None
     while rest:
@@ -148,7 +148,7 @@ def _parse_arguments(arguments: Sequence[str]) -> _Options:
             name, _, value = rest.pop(0).partition("=")
             overrides[name] = value
         elif word == "--local" and rest:
-            folder = rest.pop(0)
+            directory = rest.pop(0)
         elif word == "--ready" and rest and rest[0].isdigit():
             ready = int(rest.pop(0))
         elif word == "--wait-for" and rest and rest[0].isdigit():
@@ -159,7 +159,7 @@ def _parse_arguments(arguments: Sequence[str]) -> _Options:
             raise ConfigError(USAGE)
     if path is None:
         raise ConfigError(USAGE)
-    return _Options(path, overrides, folder, ready, wait_for)
+    return _Options(path, overrides, directory, ready, wait_for)
 
 
 def read_config(path: str, overrides: Mapping[str, str]) -> NodeConfig:
@@ -174,15 +174,15 @@ def read_config(path: str, overrides: Mapping[str, str]) -> NodeConfig:
     return replace(config, log_dirs=log_dirs, metadata_log_dir=metadata_log_dir)
 
 
-def _check_distinct(path: str, folders: Sequence[str]) -> None:
+def _check_distinct(path: str, directories: Sequence[str]) -> None:
     """Check that no two paths are the same directory, for example by a symbolic link. Raises ConfigError."""
-    folder_by_inode: dict[tuple[int, int], str] = {}
-    for folder in folders:
+    directory_by_inode: dict[tuple[int, int], str] = {}
+    for directory in directories:
         with suppress(OSError):  # a missing or unreadable directory is reported later
-            status = os.stat(folder)
-            same_folder = folder_by_inode.setdefault((status.st_dev, status.st_ino), folder)
-            if same_folder != folder:
-                raise ConfigError(f"{path}: log directories {same_folder} and {folder} are the same directory.")
+            status = os.stat(directory)
+            same_directory = directory_by_inode.setdefault((status.st_dev, status.st_ino), directory)
+            if same_directory != directory:
+                raise ConfigError(f"{path}: log directories {same_directory} and {directory} are the same directory.")
 
 
 def _read_config_file(path: str) -> bytes:
@@ -206,7 +206,7 @@ def _run(config: NodeConfig, disk: Disk, options: _Options) -> str | None:
 async def _serve(config: NodeConfig, disk: Disk, options: _Options) -> str | None:
     workers = SystemWorkers(disk)
     (connections, files) = divide_open_files()
-    local = None if options.folder is None else ControlledNode(options.folder, TcpNetwork())
+    local = None if options.directory is None else ControlledNode(options.directory, TcpNetwork())
     try:
         node = Node(
             config,

@@ -171,8 +171,8 @@ class Node:
 
     async def _start(self) -> None:
         roles = " and ".join(sorted(self.config.process_roles))
-        folders = ", ".join(self.config.log_dirs)
-        logger.info("node %d starts as %s, with %s", self.config.node_id, roles, folders)
+        directories = ", ".join(self.config.log_dirs)
+        logger.info("node %d starts as %s, with %s", self.config.node_id, roles, directories)
         await self._listeners.open()
         await self._open_metrics()
         await self._open_schema_registry()

@@ -30,9 +30,9 @@ CONFIGS = {
 class SecuredCluster(Cluster):
     """A secured cluster. Tests use the unauthenticated listeners; the monitor uses TLS and SASL, with `options`."""
 
-    def __init__(self, folder: Path, kind: type[Node]) -> None:
-        super().__init__(folder, properties=CONFIGS, make=kind)
-        self.secured = Secured(folder)
+    def __init__(self, directory: Path, kind: type[Node]) -> None:
+        super().__init__(directory, properties=CONFIGS, make=kind)
+        self.secured = Secured(directory)
         self.has_registry = kind is Broker
         for node in self.nodes:
             self.secured.ports = {name: free_port() for name in self.secured.ports}

@@ -32,12 +32,12 @@ def main() -> int:
     plan = Plan(args.seconds, args.brokers, args.controllers, args.faults, compacted=args.compacted)
     shape = f"{plan.brokers} combined nodes" if not plan.controllers else f"{plan.brokers}+{plan.controllers} nodes"
     say(f"seed {seed}, {plan.seconds:g} s, {shape}, {','.join(plan.kinds)}")
-    folder = Path(tempfile.mkdtemp(prefix="kcli-chaos-"))
-    campaign = Campaign(plan, folder, seed, say)
+    directory = Path(tempfile.mkdtemp(prefix="kcli-chaos-"))
+    campaign = Campaign(plan, directory, seed, say)
     try:
         report = campaign.run()
     except (AssertionError, TimeoutError) as e:
-        say(f"{e}\nkept in {folder}")
+        say(f"{e}\nkept in {directory}")
         return 1
     say(f"{len(report.faults)} faults, {report.acknowledged} acknowledged, {len(report.anomalies)} anomalies")
     say("longest acknowledgement gap, by fault:")
@@ -49,12 +49,12 @@ def main() -> int:
     for anomaly in report.anomalies[:20]:
         say(f"  {anomaly}")
     if report.anomalies or (args.strict and gaps.over(report.gaps)):
-        say(f"kept in {folder}")
+        say(f"kept in {directory}")
         return 1
     if args.keep:
-        say(f"kept in {folder}")
+        say(f"kept in {directory}")
     else:
-        shutil.rmtree(folder)
+        shutil.rmtree(directory)
     if void := report.void(plan):
         say(f"void: {void}")
         return 2

@@ -92,14 +92,14 @@ class Report:
 
 
 class Campaign:
-    def __init__(self, plan: Plan, folder: Path, seed: int, say: Callable[[str], None]) -> None:
-        self.plan, self.folder, self.rng, self.say = plan, folder, Random(seed), say
+    def __init__(self, plan: Plan, directory: Path, seed: int, say: Callable[[str], None]) -> None:
+        self.plan, self.directory, self.rng, self.say = plan, directory, Random(seed), say
         self.report = Report()
         self._never = threading.Event()
         self._over_ns = 0  # when the last fault had ended and all replicas were in sync
         compacting = COMPACTING if plan.compacted else {}
         self.cluster = Cluster(
-            folder,
+            directory,
             brokers=plan.brokers,
             controllers=plan.controllers,
             properties=PROPERTIES | compacting,
@@ -233,8 +233,8 @@ class Campaign:
         self._never.wait(QUIET_S)
 
     def _save(self, load: Workload, admin: Administrator) -> None:
-        (self.folder / "history.jsonl").write_text("".join(event.json() + "\n" for event in list(load.events)))
-        (self.folder / "admin.jsonl").write_text("".join(event.json() + "\n" for event in list(admin.events)))
+        (self.directory / "history.jsonl").write_text("".join(event.json() + "\n" for event in list(load.events)))
+        (self.directory / "admin.jsonl").write_text("".join(event.json() + "\n" for event in list(admin.events)))
 
     def _measure(self, load: Workload, admin: Administrator) -> None:
         times = gaps.acknowledgements(load.events)
@@ -260,9 +260,9 @@ class Campaign:
         for topic in self.view.topics:
             for partition in topic.partitions:
                 name = f"{topic.name}-{partition.id}"
-                folders = [self.cluster.nodes[replica].data / name for replica in partition.replicas]
+                directories = [self.cluster.nodes[replica].data / name for replica in partition.replicas]
                 anomalies += [
-                    Anomaly("different-bytes", name, difference) for difference in replicas.differences(folders)
+                    Anomaly("different-bytes", name, difference) for difference in replicas.differences(directories)
                 ]
         quorum = [node.data / METADATA for node in self.cluster.controllers]
         anomalies += [Anomaly("forked-metadata", METADATA, fork) for fork in replicas.forks(quorum)]

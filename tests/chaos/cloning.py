@@ -34,9 +34,9 @@ VALUE_BYTES, RATE = 1000, "300kB"  # a run takes a few seconds
 
 
 class Trial:
-    def __init__(self, source: Cluster, folder: Path, seed: int) -> None:
+    def __init__(self, source: Cluster, directory: Path, seed: int) -> None:
         self.source, self.rng, self.kills = source, Random(seed), 0
-        self.cluster = LocalCluster(str(folder / f"clone-{seed}"))
+        self.cluster = LocalCluster(str(directory / f"clone-{seed}"))
         self.topics = RandomTopics(source.bootstrap, seed, replicas=3)
         self.brokers = self.rng.choice([1, 3])
         self.isolation_level = self.rng.choice(["read_committed", "read_committed", "read_uncommitted"])
@@ -57,7 +57,7 @@ class Trial:
             self._finish_in_spite_of_kills(["pull"])
             records = self._compare(starts)
         finally:
-            local.kill_nodes(self.cluster.folders())
+            local.kill_nodes(self.cluster.directories())
         shutil.rmtree(self.cluster.path)
         return f"{self.brokers} brokers, {self.isolation_level}, {self.kills} kills, {records} records"
 
@@ -70,7 +70,7 @@ class Trial:
                 assert b"Traceback" not in (errors := process.communicate(timeout=WAIT_S)[1]), errors.decode()
             if self.cluster.has_file(CLONE_STATE) and self.rng.random() < 0.3:
                 self._up()
-                local.kill_nodes(self.cluster.folders())
+                local.kill_nodes(self.cluster.directories())
         victim = self.rng.choice(self.source.nodes)
         with self._start(words) as process:
             self._wait_for_a_random_moment(process)
@@ -102,7 +102,7 @@ class Trial:
             with admin_of(address) as admin:
                 until(lambda admin=admin: _is_in_sync(admin), WAIT_S, f"all replicas at {address}")
         if self.brokers > 1:  # the other replicas have to have the records, too
-            local.stop_nodes([self.rng.choice(self.cluster.folders())])
+            local.stop_nodes([self.rng.choice(self.cluster.directories())])
         with admin_of(self.source.bootstrap) as admin:
             latest = ends(admin, self.topics.keys)
         return clones.assert_same(self.topics, bootstrap, starts, latest, self.isolation_level)
@@ -118,15 +118,15 @@ def main() -> int:
     parser.add_argument("--seconds", type=float, default=300, help="No new seed begins after this time.")
     parser.add_argument("--seed", type=int, default=0, help="The first one.")
     args = parser.parse_args()
-    folder, deadline, seed = Path(tempfile.mkdtemp(prefix="kcli-cloning-")), monotonic() + args.seconds, args.seed
+    directory, deadline, seed = Path(tempfile.mkdtemp(prefix="kcli-cloning-")), monotonic() + args.seconds, args.seed
     configs = clones.QUICK_CLEANER | {"offsets.topic.num.partitions": "2", "transaction.state.log.num.partitions": "2"}
-    sys.stdout.write(f"The files stay in {folder} if a seed fails.\n")
-    with Cluster(folder / "source", brokers=3, config=configs) as source:
+    sys.stdout.write(f"The files stay in {directory} if a seed fails.\n")
+    with Cluster(directory / "source", brokers=3, config=configs) as source:
         while seed == args.seed or monotonic() < deadline:
-            sys.stdout.write(f"seed {seed}: {Trial(source, folder, seed).run()}: the same as the source\n")
+            sys.stdout.write(f"seed {seed}: {Trial(source, directory, seed).run()}: the same as the source\n")
             sys.stdout.flush()
             seed += 1
-    shutil.rmtree(folder)
+    shutil.rmtree(directory)
     return 0
 
 

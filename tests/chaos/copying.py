@@ -52,8 +52,8 @@ def fill(cluster: Cluster, rng: Random) -> str:
 
 
 class Campaign:
-    def __init__(self, cluster: Cluster, folder: Path, rng: Random) -> None:
-        self.cluster, self.folder, self.rng = cluster, folder, rng
+    def __init__(self, cluster: Cluster, directory: Path, rng: Random) -> None:
+        self.cluster, self.directory, self.rng = cluster, directory, rng
         self.faults = Counter[str]()
         self.interrupted_writes = 0
         self.source = fill(cluster, rng)
@@ -65,7 +65,7 @@ class Campaign:
         target = create_topic(bootstrap, partitions=partitions, replicas=REPLICAS, max_message_bytes=str(max_bytes))
         command = [sys.executable, "-m", "kcli", "copy", self.source, "--to-topic", target, *SMALL_ROUNDS]
         command += ["--bootstrap-server", bootstrap, "--output", "json"]
-        state, paused = self.folder / target, None
+        state, paused = self.directory / target, None
         while True:
             with subprocess.Popen(
                 command,
@@ -147,8 +147,8 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=Random().randrange(1 << 16))
     args = parser.parse_args()
     sys.stdout.write(f"Seed {args.seed}\n")
-    with tempfile.TemporaryDirectory(prefix="kcli-copying-") as folder, Cluster(Path(folder)) as cluster:
-        campaign, deadline = Campaign(cluster, Path(folder), Random(args.seed)), monotonic() + args.seconds
+    with tempfile.TemporaryDirectory(prefix="kcli-copying-") as directory, Cluster(Path(directory)) as cluster:
+        campaign, deadline = Campaign(cluster, Path(directory), Random(args.seed)), monotonic() + args.seconds
         copies = 0
         while monotonic() < deadline:
             name, target = list(TARGETS.items())[copies % len(TARGETS)]

@@ -207,9 +207,9 @@ def main() -> int:
     parser.add_argument("--seconds", type=float, default=300)
     parser.add_argument("--seed", type=int, default=Random().randrange(1 << 30))
     args = parser.parse_args()
-    folder = Path(tempfile.mkdtemp(prefix="kcli-exactly-once-"))
+    directory = Path(tempfile.mkdtemp(prefix="kcli-exactly-once-"))
     say(f"seed {args.seed}, {args.records} records")
-    with Cluster(folder, brokers=3, properties=PROPERTIES) as cluster:
+    with Cluster(directory, brokers=3, properties=PROPERTIES) as cluster:
         campaign = Campaign(cluster, args.records, args.seed)
         wrong = campaign.run(args.seconds)
         for copier in campaign.copiers:
@@ -221,9 +221,9 @@ def main() -> int:
         for line in wrong[:20]:
             say(f"  {line}")
     if wrong:
-        say(f"kept in {folder}")
+        say(f"kept in {directory}")
         return 1
-    shutil.rmtree(folder)
+    shutil.rmtree(directory)
     return 0
 
 

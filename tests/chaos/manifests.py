@@ -40,12 +40,12 @@ def random_manifest(rng: Random) -> dict:
 
 
 class Campaign:
-    def __init__(self, cluster: Cluster, folder: Path, seed: int) -> None:
-        self.cluster, self.folder, self.rng = cluster, folder, Random(seed)
+    def __init__(self, cluster: Cluster, directory: Path, seed: int) -> None:
+        self.cluster, self.directory, self.rng = cluster, directory, Random(seed)
         self.bootstrap = ",".join(node.bootstrap for node in cluster.brokers)
         self.environment = os.environ | {
-            "XDG_STATE_HOME": str(folder),
-            "XDG_CONFIG_HOME": str(folder),
+            "XDG_STATE_HOME": str(directory),
+            "XDG_CONFIG_HOME": str(directory),
             "KCLI_BOOTSTRAP_SERVER": self.bootstrap,
             "PASSWORD": "sesame",
         }
@@ -54,7 +54,7 @@ class Campaign:
     def start(self, *words: str) -> subprocess.Popen:
         command = [sys.executable, "-m", "kcli", *words]
         streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
-        return subprocess.Popen(command, cwd=self.folder, env=self.environment, text=True, **streams)
+        return subprocess.Popen(command, cwd=self.directory, env=self.environment, text=True, **streams)
 
     def kcli(self, *words: str) -> str:
         process = self.start(*words)
@@ -89,7 +89,7 @@ class Campaign:
 
     def round(self, *, undo: bool) -> None:
         manifest, before = random_manifest(self.rng), self.kcli("manifest", "export")
-        (self.folder / "kafka.json").write_text(json.dumps(manifest))
+        (self.directory / "kafka.json").write_text(json.dumps(manifest))
         self.run_with_kills("manifest", "apply", "kafka.json", "--prune", *PACE)
         self.kcli("manifest", "diff", "kafka.json")
         produce(self.bootstrap, next(iter(manifest["topics"])), [b"x" * 10_000] * 50)
@@ -104,10 +104,10 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=1)
     args = parser.parse_args()
     with (
-        tempfile.TemporaryDirectory(prefix="kcli-manifests-") as folder,
-        Cluster(Path(folder), properties=OPEN_WITH_ACLS) as cluster,
+        tempfile.TemporaryDirectory(prefix="kcli-manifests-") as directory,
+        Cluster(Path(directory), properties=OPEN_WITH_ACLS) as cluster,
     ):
-        campaign = Campaign(cluster, Path(folder), args.seed)
+        campaign = Campaign(cluster, Path(directory), args.seed)
         for number in range(1, args.rounds + 1):
             campaign.round(undo=number % 2 == 0)
             sys.stdout.write(f"Round {number} is right, after {campaign.kills} kills so far.\n")

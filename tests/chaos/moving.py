@@ -44,8 +44,8 @@ DRAINED_PARTITIONS, DRAINED = 8, 3
 
 
 class Moving(Campaign):
-    def __init__(self, plan: Plan, folder: Path, seed: int, say: Callable[[str], None]) -> None:
-        super().__init__(plan, folder, seed, say)
+    def __init__(self, plan: Plan, directory: Path, seed: int, say: Callable[[str], None]) -> None:
+        super().__init__(plan, directory, seed, say)
         self.moves = self.cancels = 0
         for node in self.cluster.nodes:
             node.properties["log.segment.delete.delay.ms"] = "1000"
@@ -88,9 +88,9 @@ class Moving(Campaign):
             for replica in partition.replicas
         }
         for node in self.cluster.nodes:
-            for folder in sorted(node.data.glob(f"{TOPIC}-*")):
-                if (node.node_id, folder.name) not in targets:
-                    self.report.anomalies.append(Anomaly("left-over", f"node {node.node_id}", folder.name))
+            for directory in sorted(node.data.glob(f"{TOPIC}-*")):
+                if (node.node_id, directory.name) not in targets:
+                    self.report.anomalies.append(Anomaly("left-over", f"node {node.node_id}", directory.name))
 
 
 def admin_of(cluster: Cluster) -> KafkaAdmin:
@@ -99,9 +99,9 @@ def admin_of(cluster: Cluster) -> KafkaAdmin:
     return connect(Connection(places, configs))
 
 
-def campaign(folder: Path, seed: int, seconds: float) -> int:
+def campaign(directory: Path, seed: int, seconds: float) -> int:
     plan = Plan(seconds, BROKERS, kinds=("kill",), partitions=PARTITIONS)
-    moving = Moving(plan, folder, seed, say)
+    moving = Moving(plan, directory, seed, say)
     report: Report = moving.run()
     say(f"{len(report.faults)} faults, {report.acknowledged} acknowledged, {moving.moves} moves, "
         f"{moving.cancels} cancelled, {len(report.anomalies)} anomalies")  # fmt: skip
@@ -110,9 +110,9 @@ def campaign(folder: Path, seed: int, seconds: float) -> int:
     return 1 if report.anomalies else 0
 
 
-def measured(folder: Path, rate: int) -> int:
+def measured(directory: Path, rate: int) -> int:
     """Move a partition from one broker to another at `rate` bytes a second."""
-    with Cluster(folder, brokers=3) as cluster:
+    with Cluster(directory, brokers=3) as cluster:
         create_topic(cluster.bootstrap, TOPIC, 1, 2)
         values = [b"%09d" % n + bytes(VALUE_BYTES) for n in range(MOVED_BYTES // VALUE_BYTES)]
         sent = produce(cluster.bootstrap, TOPIC, values)
@@ -121,7 +121,7 @@ def measured(folder: Path, rate: int) -> int:
         assert view is not None
         before = next(topic for topic in view.topics if topic.name == TOPIC).partitions[0].replicas
         new = next(broker for broker in range(3) if broker not in before)
-        plan = folder / "plan.json"
+        plan = directory / "plan.json"
         assignment = {"topic": TOPIC, "partition": 0, "replicas": [before[0], new]}
         plan.write_text(json.dumps({"version": 1, "partitions": [assignment]}))
         common = ("--bootstrap-server", cluster.bootstrap, "--reassignment-json-file", str(plan))
@@ -141,15 +141,15 @@ def measured(folder: Path, rate: int) -> int:
         return 0 if MIN_RATIO <= took / expected <= MAX_RATIO and verified.returncode == 0 else 1
 
 
-def applied(folder: Path, seed: int) -> int:
+def applied(directory: Path, seed: int) -> int:
     """Drain a broker with an automatic throttle and one move per broker, despite Ctrl-C and kill -9; then roll back."""
-    os.environ["XDG_STATE_HOME"] = str(folder)
-    with Cluster(folder, brokers=BROKERS, controllers=1) as cluster:
+    os.environ["XDG_STATE_HOME"] = str(directory)
+    with Cluster(directory, brokers=BROKERS, controllers=1) as cluster:
         create_topic(cluster.bootstrap, TOPIC, DRAINED_PARTITIONS, 2)
         values = [b"%09d" % n + bytes(VALUE_BYTES) for n in range(MOVED_BYTES // VALUE_BYTES // 4)]
         for partition in range(DRAINED_PARTITIONS):
             assert not produce(cluster.bootstrap, TOPIC, values, partition=partition).errors
-        plan, before = str(folder / "plan.json"), _replicas(cluster)
+        plan, before = str(directory / "plan.json"), _replicas(cluster)
         common = ("--bootstrap-server", cluster.bootstrap, "--throttle", "auto", "--moves-per-broker", "1")
         assert kcli("reassign", "drain", str(DRAINED), "--plan-file", plan, *common).returncode == 0
 
@@ -218,19 +218,19 @@ def main() -> int:
     parser.add_argument("--apply", action="store_true", help="interrupt, resume and roll back one plan")
     args = parser.parse_args()
     seed = args.seed if args.seed is not None else Random().randrange(1 << 30)
-    folder = Path(tempfile.mkdtemp(prefix="kcli-moving-"))
+    directory = Path(tempfile.mkdtemp(prefix="kcli-moving-"))
     try:
         if args.apply:
-            code = applied(folder, seed)
+            code = applied(directory, seed)
         else:
-            code = measured(folder, args.rate) if args.rate else campaign(folder, seed, args.seconds)
+            code = measured(directory, args.rate) if args.rate else campaign(directory, seed, args.seconds)
     except (AssertionError, TimeoutError) as e:
-        say(f"{e}\nseed {seed}, kept in {folder}")
+        say(f"{e}\nseed {seed}, kept in {directory}")
         return 1
     if code:
-        say(f"seed {seed}, kept in {folder}")
+        say(f"seed {seed}, kept in {directory}")
     else:
-        shutil.rmtree(folder)
+        shutil.rmtree(directory)
     return code
 
 

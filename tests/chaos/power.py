@@ -79,8 +79,8 @@ class JournalingDisk(OsDisk):
         super().sync_volume(path)
         for inode, size in sizes:
             self._journal.note(SYNCED, inode, size)
-        for folder, _, _ in os.walk(self._data):
-            self._journal.note(NAMES, folder)
+        for directory, _, _ in os.walk(self._data):
+            self._journal.note(NAMES, directory)
 
 
 class FragileNode(Broker):
@@ -88,7 +88,7 @@ class FragileNode(Broker):
 
     @property
     def journal(self) -> Path:
-        return self.folder / "journal"
+        return self.directory / "journal"
 
     def start_command(self) -> list[str]:
         return [sys.executable, "-m", "tests.chaos.power", str(self.journal), str(self.data), str(self.config)]
@@ -99,14 +99,14 @@ class FragileNode(Broker):
         return cut(self.journal, self.data, rng)
 
 
-def cut(journal: Path, folder: Path, rng: Random) -> int:
-    """Remove from the files in `folder` what a power cut may destroy; return how many bytes were lost.
+def cut(journal: Path, directory: Path, rng: Random) -> int:
+    """Remove from the files in `directory` what a power cut may destroy; return how many bytes were lost.
 
     Files that are not in the journal are older than it, and keep everything.
     """
     synced, unnamed = read(journal.read_text())
     lost = 0
-    for path in _files(str(folder)):
+    for path in _files(str(directory)):
         status = os.stat(path)
         durable = synced.get(status.st_ino, status.st_size)
         if path in unnamed and rng.random() < 0.5:
@@ -145,8 +145,8 @@ def read(journal: str) -> tuple[dict[int, int], set[str]]:
     return synced, unnamed
 
 
-def _files(folder: str) -> list[str]:
-    return sorted(os.path.join(where, name) for where, _, names in os.walk(folder) for name in names)
+def _files(directory: str) -> list[str]:
+    return sorted(os.path.join(where, name) for where, _, names in os.walk(directory) for name in names)
 
 
 def _main(arguments: Sequence[str]) -> int:

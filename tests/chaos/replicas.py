@@ -22,16 +22,16 @@ class Replica:
     epochs: tuple[tuple[int, int], ...]
 
 
-def load(folder: Path) -> Replica:
+def load(directory: Path) -> Replica:
     """Read a partition's directory. An incomplete batch at its end is ignored."""
     batches: dict[int, bytes] = {}
     start = end = 0
-    for number, segment in enumerate(sorted(folder.glob("*.log"))):
+    for number, segment in enumerate(sorted(directory.glob("*.log"))):
         if number == 0:
             start = end = int(segment.stem)
         for base, last, data in _batches(segment.read_bytes()):
             batches[base], end = data, last + 1
-    path = folder / EPOCHS
+    path = directory / EPOCHS
     return Replica(start, end, batches, tuple(parse_epochs(path.read_bytes())) if path.exists() else ())
 
 
@@ -47,32 +47,32 @@ def _batches(data: bytes) -> Iterator[tuple[int, int, bytes]]:
         at += size
 
 
-def differences(folders: Sequence[Path]) -> list[str]:
+def differences(directories: Sequence[Path]) -> list[str]:
     """List the differences between the replicas in these directories, from the highest log start offset on."""
-    missing = [f"{folder} is missing" for folder in folders if not folder.exists()]
+    missing = [f"{directory} is missing" for directory in directories if not directory.exists()]
     if missing:
         return missing
-    replicas = [load(folder) for folder in folders]
+    replicas = [load(directory) for directory in directories]
     ends = [replica.end for replica in replicas]
     if len(set(ends)) > 1:
-        return [f"{folders[0].name} ends at {ends}"]
+        return [f"{directories[0].name} ends at {ends}"]
     start, end = max(replica.start for replica in replicas), ends[0]
     differences = []
     for base in sorted({base for replica in replicas for base in replica.batches if base >= start}):
         if len({replica.batches.get(base) for replica in replicas}) > 1:
-            differences.append(f"{folders[0].name}: the batches at offset {base} differ")
+            differences.append(f"{directories[0].name}: the batches at offset {base} differ")
             break
     epochs = {tuple(entry for entry in replica.epochs if start < entry[1] < end) for replica in replicas}
     if len(epochs) > 1:
-        differences.append(f"{folders[0].name}: the leader epochs differ: {sorted(epochs)}")
+        differences.append(f"{directories[0].name}: the leader epochs differ: {sorted(epochs)}")
     return differences
 
 
-def forks(folders: Sequence[Path]) -> list[str]:
+def forks(directories: Sequence[Path]) -> list[str]:
     """Report the first offset at which the metadata logs of a quorum have different batches, if any."""
-    logs = [load(folder).batches for folder in folders if folder.exists()]
+    logs = [load(directory).batches for directory in directories if directory.exists()]
     for base in sorted({base for log in logs for base in log}):
         copies = [log[base] for log in logs if base in log]
         if len(set(copies)) > 1:
-            return [f"{folders[0].name}: the batches at offset {base} differ"]
+            return [f"{directories[0].name}: the batches at offset {base} differ"]
     return []

@@ -140,8 +140,8 @@ def main() -> int:
 def run(table: list[tuple[str, Callable[[Bench], str]]], disk: Path | None) -> int:
     failed: list[tuple[str, BaseException]] = []
     width = max(len(name) for name, _ in table)
-    with tempfile.TemporaryDirectory(prefix="kcli-conformance-") as folder:
-        bench = Bench(Path(folder), disk)
+    with tempfile.TemporaryDirectory(prefix="kcli-conformance-") as directory:
+        bench = Bench(Path(directory), disk)
         with bench.stack:
             for name, check in table:
                 started = monotonic()

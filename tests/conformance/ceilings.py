@@ -26,7 +26,7 @@ def quota(kind: type[Node]) -> Callable[[Bench], str]:
     """Return a check that `perf max` finds a rate within 10% of a quota, although the quota allows an initial burst."""
 
     def check(bench: Bench) -> str:
-        with kind(bench.folder / f"ceiling-{kind.__name__}") as broker:
+        with kind(bench.directory / f"ceiling-{kind.__name__}") as broker:
             entity = ("--entity-type", "clients", "--entity-default", "--bootstrap-server", broker.bootstrap)
             altered = kcli("configs", "--alter", *entity, "--add-config", f"producer_byte_rate={QUOTA_BYTES}")
             assert altered.returncode == 0, altered.stderr.decode()
@@ -40,16 +40,16 @@ def quota(kind: type[Node]) -> Callable[[Bench], str]:
 
 def delay(bench: Bench) -> str:
     """Check that `perf max` finds no rate if every response is delayed beyond the latency limit."""
-    folder, port = ("--dir", str(bench.folder / "delayed")), free_port()
+    directory, port = ("--dir", str(bench.directory / "delayed")), free_port()
     try:
         for words in (
             ("up", "--port", str(port), "--controller-port", str(free_port())),
             ("fault", "--request", "Produce", "--delay", "2s"),
         ):
-            done = kcli("cluster", *words, *folder)
+            done = kcli("cluster", *words, *directory)
             assert done.returncode == 0, done.stderr.decode()
         result = search(f"localhost:{port}", "50ms", exit_code=2)
     finally:
-        kcli("cluster", "down", *folder)
+        kcli("cluster", "down", *directory)
     assert (result["records_per_second"], result["limited_by"]) == (None, "cluster"), result["reason"]
     return f"no rate after {len(result['steps'])} steps"

@@ -28,18 +28,18 @@ class Skipped(Exception):
 
 
 class Bench:
-    def __init__(self, folder: Path, disk: Path | None = None) -> None:
-        self.folder, self.disk = folder, disk
+    def __init__(self, directory: Path, disk: Path | None = None) -> None:
+        self.directory, self.disk = directory, disk
         self.stack = ExitStack()
         self._mixed: dict[str, Mixed] = {}
 
     @cached_property
     def ours(self) -> Node:
-        return self.stack.enter_context(Broker(self.folder / "ours"))
+        return self.stack.enter_context(Broker(self.directory / "ours"))
 
     @cached_property
     def theirs(self) -> Node:
-        return self.stack.enter_context(kafka.KafkaBroker(self.folder / "theirs"))
+        return self.stack.enter_context(kafka.KafkaBroker(self.directory / "theirs"))
 
     @cached_property
     def pair(self) -> tuple[Node, Node]:
@@ -47,21 +47,21 @@ class Bench:
         both.
         """
         configs = {"group.min.session.timeout.ms": "1000", "num.partitions": "4"}
-        folder = Path(tempfile.mkdtemp(dir=self.folder))  # a new one when the last try failed
-        ours, theirs = (kind(folder / kind.__name__, configs) for kind in (Broker, kafka.KafkaBroker))
+        directory = Path(tempfile.mkdtemp(dir=self.directory))  # a new one when the last try failed
+        ours, theirs = (kind(directory / kind.__name__, configs) for kind in (Broker, kafka.KafkaBroker))
         return self.stack.enter_context(ours), self.stack.enter_context(theirs)
 
     def mixed(self, arrangement: Arrangement) -> Mixed:
         """Return the mixed cluster for an arrangement, which all steps of that arrangement share."""
         if arrangement.name not in self._mixed:
-            folder = self.folder / f"mixed-{len(self._mixed)}"
-            self._mixed[arrangement.name] = cluster = Mixed(folder, arrangement)
+            directory = self.directory / f"mixed-{len(self._mixed)}"
+            self._mixed[arrangement.name] = cluster = Mixed(directory, arrangement)
             self.stack.push(cluster.stack)
         return self._mixed[arrangement.name]
 
     def moved(self, kind: type[Node], name: str, data: Path) -> Node:
         """Start a node of `kind` on a copy of the data directory `data`."""
-        node = kind(self.folder / name)
+        node = kind(self.directory / name)
         shutil.copytree(data, node.data)
         node.start()
         self.stack.callback(node.stop)
@@ -175,13 +175,13 @@ def other_tools(bench: Bench) -> str:
     node = bench.ours
     run_tool("topics", "--create", "--topic", "other", node=node)
     run_tool("console-producer", "--topic", "other", node=node, stdin=b"a\nb\nc\n")
-    document = bench.folder / "delete.json"
+    document = bench.directory / "delete.json"
     document.write_text('{"partitions": [{"topic": "other", "partition": 0, "offset": 2}], "version": 1}')
     deleted = run_tool("delete-records", "--offset-json-file", str(document), node=node)
     assert "partition: other-0\tlow_watermark: 2" in deleted, deleted
     assert run_tool("get-offsets", "--topic", "other", "--time", "earliest", node=node) == "other:0:2\n"
-    folders = run_tool("log-dirs", "--describe", "--topic-list", "other", node=node)
-    assert '"partition":"other-0"' in folders, folders
+    directories = run_tool("log-dirs", "--describe", "--topic-list", "other", node=node)
+    assert '"partition":"other-0"' in directories, directories
     status = kafka.tool("metadata-quorum", "--bootstrap-server", node.bootstrap, "describe", "--status")
     assert b"LeaderId:               0" in status.stdout, _tail(status)
     result = kafka.tool("cluster", "cluster-id", "--bootstrap-server", node.bootstrap)
@@ -191,7 +191,7 @@ def other_tools(bench: Bench) -> str:
 
 def dump_log(bench: Bench) -> str:
     """Check that Kafka's dump tool reads every file that our broker wrote, and finds nothing wrong."""
-    node = Broker(bench.folder / "dumped", {"log.segment.bytes": "1048576", "log.index.interval.bytes": "1024"})
+    node = Broker(bench.directory / "dumped", {"log.segment.bytes": "1048576", "log.index.interval.bytes": "1024"})
     with node:
         for number in range(3):
             run_tool(
@@ -227,15 +227,15 @@ def unpacked(bench: Bench) -> Path:
     assert bench.disk
     if bench.disk.is_dir():
         return bench.disk
-    target = bench.folder / "disk"
+    target = bench.directory / "disk"
     extract(bench.disk, target)
     return next(path.parent for path in sorted(target.rglob("meta.properties")))
 
 
-def extract(archive: Path, folder: Path) -> None:
+def extract(archive: Path, directory: Path) -> None:
     """Extract an archive with tar, which keeps files inside the directory: tarfile cannot do that before 3.11.4."""
-    folder.mkdir(exist_ok=True)
-    subprocess.run(["tar", "-xf", archive, "-C", folder], check=True)
+    directory.mkdir(exist_ok=True)
+    subprocess.run(["tar", "-xf", archive, "-C", directory], check=True)
 
 
 def _tail(done: Done) -> str:

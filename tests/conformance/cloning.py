@@ -36,14 +36,14 @@ def clone_of(kind: type[Node]) -> Callable[[Bench], str]:
     """Return a check that a read-only user can clone and pull, and that Apache Kafka starts on the clone's files."""
 
     def check(bench: Bench) -> str:
-        folder = bench.folder / f"cloning-{kind.__name__}"
+        directory = bench.directory / f"cloning-{kind.__name__}"
         source, cluster = (
-            kind(folder / "source", clones.QUICK_CLEANER | AUTHORIZER),
-            LocalCluster(str(folder / "clone")),
+            kind(directory / "source", clones.QUICK_CLEANER | AUTHORIZER),
+            LocalCluster(str(directory / "clone")),
         )
-        secured = Secured(folder)
+        secured = Secured(directory)
         source.properties |= secured.properties(source)
-        bench.stack.callback(lambda: local.kill_nodes(cluster.folders()))
+        bench.stack.callback(lambda: local.kill_nodes(cluster.directories()))
         with source:
             topics = RandomTopics(source.bootstrap, seed=7)
             topics.write()
@@ -66,21 +66,21 @@ def clone_of(kind: type[Node]) -> Callable[[Bench], str]:
             topics.write()
             run("cluster", "down", "--dir", cluster.path)
             run("cluster", "pull", "--dir", cluster.path)
-            return _start_kafka_on(cluster, folder / "kafka", topics, starts)
+            return _start_kafka_on(cluster, directory / "kafka", topics, starts)
 
     return check
 
 
 def without_a_leader(bench: Bench) -> str:
     """Check that a partition whose source broker is down is skipped by the clone, and copied by a later pull."""
-    cluster = LocalCluster(str(bench.folder / "cloning-outage" / "clone"))
-    bench.stack.callback(lambda: local.kill_nodes(cluster.folders()))
+    cluster = LocalCluster(str(bench.directory / "cloning-outage" / "clone"))
+    bench.stack.callback(lambda: local.kill_nodes(cluster.directories()))
 
     def logs(output: str) -> list[tuple[int, int, int]]:
         partitions = json.loads(output)["clone"]["partitions"]
         return [(entry["partition"], entry["startOffset"], entry["endOffset"]) for entry in partitions]
 
-    with Cluster(bench.folder / "cloning-outage" / "source", brokers=2, controllers=1) as source:
+    with Cluster(bench.directory / "cloning-outage" / "source", brokers=2, controllers=1) as source:
         run("topics", "--create", "--topic", "t", "--replica-assignment", "0,1", "--bootstrap-server", source.bootstrap)
         for partition in range(2):
             produce(source.bootstrap, "t", [b"v"] * 10, partition=partition)
@@ -121,12 +121,12 @@ def _compare(topics: RandomTopics, bootstrap: str, starts: dict | None = None) -
     return starts
 
 
-def _start_kafka_on(cluster: LocalCluster, folder: Path, topics: RandomTopics, starts: dict) -> str:
+def _start_kafka_on(cluster: LocalCluster, directory: Path, topics: RandomTopics, starts: dict) -> str:
     """Start Apache Kafka on the clone's files, and check its records, its group's offsets, and that it accepts
     writes.
     """
-    kafka, name = KafkaBroker(folder), topics.names["transactions"]
-    shutil.copytree(cluster.folder(0).data, kafka.data)
+    kafka, name = KafkaBroker(directory), topics.names["transactions"]
+    shutil.copytree(cluster.directory(0).data, kafka.data)
     try:
         kafka.start()
         until(lambda: _has_leaders(kafka), WAIT_S, "leaders")

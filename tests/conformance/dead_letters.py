@@ -30,12 +30,12 @@ EXPECTED = {  # by topic: exception, stage, consumers
 
 
 def of_frameworks(bench: Bench) -> str:
-    node, folder = bench.ours, bench.folder / "dead-letters"
-    folder.mkdir()
+    node, directory = bench.ours, bench.directory / "dead-letters"
+    directory.mkdir()
 
     def call(*words: str) -> dict:
         options = ("--bootstrap-server", node.bootstrap, "--output", "json")
-        result = kcli(*words, *options, XDG_STATE_HOME=str(folder))
+        result = kcli(*words, *options, XDG_STATE_HOME=str(directory))
         assert result.returncode == 0, result.stderr
         return json.loads(result.stdout)
 
@@ -50,7 +50,7 @@ def of_frameworks(bench: Bench) -> str:
         produce(node.bootstrap, topic, [b"{broken"], partition=1, key=b"ann", headers=[("trace", b"7")])
     group_configs = "share.auto.offset.reset=earliest,errors.deadletterqueue.topic.name=dlq.share"
     call("configs", "--alter", "--group", "share", "--add-config", group_configs)
-    with _running(_connect(node, folder), folder), _running(_others(node, folder), folder):
+    with _running(_connect(node, directory), directory), _running(_others(node, directory), directory):
         for topic, expected in EXPECTED.items():
             group = dead_letter_group(topic, 1)
             assert (group["origin"], group["exception"], group["stage"], group["consumers"]) == (topic, *expected), (
@@ -69,7 +69,7 @@ def of_frameworks(bench: Bench) -> str:
     return f"{len(EXPECTED)} kinds of letters were grouped, replayed, and left after their second failure"
 
 
-def _connect(node: Node, folder: Path) -> list[str]:
+def _connect(node: Node, directory: Path) -> list[str]:
     files = {
         "worker.properties": {
             "bootstrap.servers": node.bootstrap,
@@ -89,29 +89,29 @@ def _connect(node: Node, folder: Path) -> list[str]:
         },
     }
     for name, configs in files.items():
-        (folder / name).write_text("".join(f"{key}={value}\n" for key, value in configs.items()))
-    source, services = SOURCES / "dead_letters" / "Sink.java", folder / "META-INF" / "services"
-    built(program("javac"), "-cp", f"{kafka.libs()}/*", "-d", str(folder), str(source), folder=folder)
+        (directory / name).write_text("".join(f"{key}={value}\n" for key, value in configs.items()))
+    source, services = SOURCES / "dead_letters" / "Sink.java", directory / "META-INF" / "services"
+    built(program("javac"), "-cp", f"{kafka.libs()}/*", "-d", str(directory), str(source), directory=directory)
     services.mkdir(parents=True)
     (services / "org.apache.kafka.connect.sink.SinkConnector").write_text("Sink\n")
-    return [*kafka.java("org.apache.kafka.connect.cli.ConnectStandalone", *SMALL_JVM, also=[folder]), *files]
+    return [*kafka.java("org.apache.kafka.connect.cli.ConnectStandalone", *SMALL_JVM, also=[directory]), *files]
 
 
-def _others(node: Node, folder: Path) -> list[str]:
+def _others(node: Node, directory: Path) -> list[str]:
     """Compile the Streams, Spring and share group application, and return its command line.
 
     Spring is last on the class path, so that the clients of Apache Kafka's release are used.
     """
     jars = [Path(f"{libs}/*") for libs in (kafka.streams_libs(), kafka.spring_libs())]
     source = SOURCES / "dead_letters" / "Failing.java"
-    built(program("javac"), "-cp", ":".join(map(str, jars)), "-d", str(folder), str(source), folder=folder)
-    return [*kafka.java("Failing", *SMALL_JVM, also=[folder, *jars]), node.bootstrap]
+    built(program("javac"), "-cp", ":".join(map(str, jars)), "-d", str(directory), str(source), directory=directory)
+    return [*kafka.java("Failing", *SMALL_JVM, also=[directory, *jars]), node.bootstrap]
 
 
 @contextmanager
-def _running(command: list[str], folder: Path) -> Iterator[None]:
-    log = folder / f"{Path(command[-1]).stem}.log"
-    with log.open("w") as output, subprocess.Popen(command, cwd=folder, stdout=output, stderr=output) as process:
+def _running(command: list[str], directory: Path) -> Iterator[None]:
+    log = directory / f"{Path(command[-1]).stem}.log"
+    with log.open("w") as output, subprocess.Popen(command, cwd=directory, stdout=output, stderr=output) as process:
         try:
             yield
         except TimeoutError as error:

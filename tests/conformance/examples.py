@@ -34,20 +34,20 @@ EXAMPLES = {
 
 def of_the_guide(language: str) -> Callable[[Bench], str]:
     def check(bench: Bench) -> str:
-        example, files, folder = EXAMPLES[language], named_files(GUIDE), bench.folder / f"example-{language}"
+        example, files, directory = EXAMPLES[language], named_files(GUIDE), bench.directory / f"example-{language}"
         program(example.runner)
-        folder.mkdir()
+        directory.mkdir()
         for name in example.project:
-            shutil.copy(SOURCES / name, folder)
+            shutil.copy(SOURCES / name, directory)
         for name in (example.test, "kafka.yaml"):
-            (folder / name).write_text(files[name])
+            (directory / name).write_text(files[name])
         if example.install:
-            built(*example.install, folder=folder)
+            built(*example.install, directory=directory)
         lines = (line for block in code_blocks(GUIDE, "shell") for line in block.splitlines())
         (line,) = (line for line in lines if f" -- {example.runner} " in line)
         result = subprocess.run(
             shlex.split(line),
-            cwd=folder,
+            cwd=directory,
             env=os.environ | {"PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}"},
             stdin=subprocess.DEVNULL,
             capture_output=True,

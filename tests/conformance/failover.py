@@ -17,16 +17,16 @@ END_S = 180
 
 def failover(bench: Bench) -> str:
     """Check that leader kills lose and duplicate no records, and that neither tool exits with an error."""
-    with Cluster(bench.folder / "failover") as cluster:
+    with Cluster(bench.directory / "failover") as cluster:
         create_topic(cluster.bootstrap, TOPIC, partitions=1, replicas=3, min_insync_replicas="2")
-        got = bench.folder / "consumed"
+        got = bench.directory / "consumed"
         consumer = _tool(
             got,
             "console-consumer",
             *("--topic", TOPIC, "--partition", "0", "--offset", "earliest", "--max-messages", str(RECORDS)),
             *("--bootstrap-server", cluster.bootstrap, "--timeout-ms", str(END_S * 1000)),
         )
-        offsets_file = bench.folder / "produced"
+        offsets_file = bench.directory / "produced"
         producer = _tool(
             offsets_file,
             "producer-perf-test",

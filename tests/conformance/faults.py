@@ -51,7 +51,7 @@ SCENES = {
 
 
 def java_reactions(bench: Bench) -> str:
-    with Cluster(bench.folder / "faults", brokers=3) as cluster:
+    with Cluster(bench.directory / "faults", brokers=3) as cluster:
         for name in SCENES:
             create_topic(cluster.bootstrap, name, replicas=3)
             if name.startswith("read-"):
@@ -66,7 +66,7 @@ def java_reactions(bench: Bench) -> str:
 
 
 def random_faults(bench: Bench) -> str:
-    with Cluster(bench.folder / "random-faults", brokers=3, config={"offsets.topic.num.partitions": "3"}) as cluster:
+    with Cluster(bench.directory / "random-faults", brokers=3, config={"offsets.topic.num.partitions": "3"}) as cluster:
         create_topic(cluster.bootstrap, "transactions", replicas=3)
         create_topic(cluster.bootstrap, "numbers", partitions=3, replicas=3)
         with cluster.fault(random=True, seed=SEED) as fault:

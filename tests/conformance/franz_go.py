@@ -26,7 +26,7 @@ RUN_S = 900
 
 def own_tests(bench: Bench) -> str:
     tests = kafka.cache() / "clients" / "franz_go" / "kgo.test"
-    built(program("go"), "test", "-c", "-o", str(tests), PACKAGE, folder=SOURCES / "franz_go")
+    built(program("go"), "test", "-c", "-o", str(tests), PACKAGE, directory=SOURCES / "franz_go")
     ours, theirs = (_run(tests, node) for node in bench.pair)
     passed = set(PASSED.findall(theirs))
     assert passed, f"no test passes on Apache Kafka:\n{theirs[-3000:]}"

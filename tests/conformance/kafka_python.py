@@ -37,8 +37,8 @@ class SpawnedService:
 
 def as_client_of(release: str) -> Callable[[Bench], str]:
     def check(bench: Bench) -> str:
-        folder = _fetched()
-        ours, theirs = (_run(folder, node, release) for node in bench.pair)
+        directory = _fetched()
+        ours, theirs = (_run(directory, node, release) for node in bench.pair)
         passed = [name for name, result in theirs.items() if result == "passed"]
         assert passed, "no test passes on Apache Kafka"
         worse = [f"{name}: {ours.get(name, 'not run')}" for name in passed if ours.get(name) != "passed"]
@@ -52,15 +52,15 @@ def _fetched() -> Path:
     """Download and unpack the source distribution of the installed kafka-python, and return its directory."""
     release = version("kafka-python")
     home = kafka.cache() / "clients"
-    folder = home / f"kafka_python-{release}"
-    if not (folder / "test" / "service.py").exists():
+    directory = home / f"kafka_python-{release}"
+    if not (directory / "test" / "service.py").exists():
         options = ["--no-binary", "kafka-python", "--no-deps", f"kafka-python=={release}", "-d", str(home)]
         _pip("download", *options)
-        extract(Path(f"{folder}.tar.gz"), home)
+        extract(Path(f"{directory}.tar.gz"), home)
         _pip("install", "--target", str(home / "codecs"), "lz4", "python-snappy", "zstandard")
-        (folder / "test" / "__init__.py").touch()  # otherwise Python's own `test` package is imported
-        (folder / "test" / "service.py").write_text(SERVICE)
-    return folder
+        (directory / "test" / "__init__.py").touch()  # otherwise Python's own `test` package is imported
+        (directory / "test" / "service.py").write_text(SERVICE)
+    return directory
 
 
 def _pip(*args: str) -> None:
@@ -69,21 +69,21 @@ def _pip(*args: str) -> None:
     assert result.returncode == 0, f"pip {args[0]} failed:\n{result.stderr[-2000:]}"
 
 
-def _run(folder: Path, node: Node, release: str) -> dict[str, str]:
+def _run(directory: Path, node: Node, release: str) -> dict[str, str]:
     """Run the integration tests against `node`, and return "passed", "failed" or "skipped" for each test."""
     address = f"kafka://{node.bootstrap}"
     environment = {
         "KAFKA_VERSION": release,
         "KAFKA_URI": address,
         "ZOOKEEPER_URI": address,
-        "KAFKA_ROOT": str(folder),
-        "PYTHONPATH": str(folder.parent / "codecs"),
+        "KAFKA_ROOT": str(directory),
+        "PYTHONPATH": str(directory.parent / "codecs"),
     }
-    report = node.folder / f"kafka-python-{release}.xml"
+    report = node.directory / f"kafka-python-{release}.xml"
     options = [f"--junitxml={report}", "test/integration", *(f"--ignore=test/integration/{name}" for name in SECURE)]
     subprocess.run(
         [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", *options],
-        cwd=folder,
+        cwd=directory,
         env={**os.environ, **environment},
         capture_output=True,
         timeout=RUN_S,

@@ -123,15 +123,15 @@ ARRANGEMENTS = (
 class Mixed:
     """One mixed cluster, with the operations that the steps need."""
 
-    def __init__(self, folder: Path, arrangement: Arrangement) -> None:
-        self.folder, self.arrangement = folder, arrangement
+    def __init__(self, directory: Path, arrangement: Arrangement) -> None:
+        self.directory, self.arrangement = directory, arrangement
         self.stack = ExitStack()
         self.nodes: list[Member] = []
         self.topics: list[str] = []
         self.votes: set[tuple[str, str]] = set()  # the kinds of voter and of elected controller in the elections so far
         for node_id, kind in enumerate(arrangement.kinds):
             member_type = OurMember if kind == OURS else TheirMember
-            node = member_type(folder / f"node-{node_id}", SMALL, node_id=node_id)
+            node = member_type(directory / f"node-{node_id}", SMALL, node_id=node_id)
             own_tool = (kind == OURS) != arrangement.crosswise
             node.formatted_by = OursFormat() if own_tool else TheirsFormat()
             self.nodes.append(node)

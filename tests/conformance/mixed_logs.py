@@ -51,10 +51,10 @@ class FoundLog:
         return voter_sets
 
 
-def read_log(folder: Path) -> FoundLog:
-    """Read every complete batch of the segments in `folder`; a tail that is being written is left out."""
+def read_log(directory: Path) -> FoundLog:
+    """Read every complete batch of the segments in `directory`; a tail that is being written is left out."""
     batches: dict[int, bytes] = {}
-    segments = sorted(folder.glob("*.log"))
+    segments = sorted(directory.glob("*.log"))
     start = end = int(segments[0].stem) if segments else 0
     for path in segments:
         data = path.read_bytes()

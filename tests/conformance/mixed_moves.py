@@ -77,7 +77,7 @@ def by_reassignment(cluster: Mixed) -> str:
 
 def _reassign(cluster: Mixed, topic: str, target: Member) -> None:
     """Move partition 0 to `target` alone. Retries if the tool picks one of our brokers, which do not forward this."""
-    plan = cluster.folder / f"{topic}.json"
+    plan = cluster.directory / f"{topic}.json"
     moves = [{"topic": topic, "partition": 0, "replicas": [target.node_id]}]
     plan.write_text(json.dumps({"version": 1, "partitions": moves}))
     command = ("reassign-partitions", "--bootstrap-server", cluster.of(THEIRS).bootstrap)

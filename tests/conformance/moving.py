@@ -144,7 +144,7 @@ def _groups_move(bench: Bench, source: Path, committed: Offsets, kinds: tuple[ty
 def move(origin: type[Node], target: type[Node]) -> Callable[[Bench], str]:
     def check(bench: Bench) -> str:
         name = f"{origin.__name__}-{target.__name__}"
-        node = origin(bench.folder / f"{name}-before")
+        node = origin(bench.directory / f"{name}-before")
         with node:
             fill(node, transactions=origin is KafkaBroker)
             before, committed = content(node), offsets(node)
@@ -169,7 +169,7 @@ def move_shares(bench: Bench) -> str:
     for number, kind in enumerate((Broker, KafkaBroker, Broker, KafkaBroker)):
         name = f"shares-{number}"
         if source is None:
-            node = bench.stack.enter_context(kind(bench.folder / name))
+            node = bench.stack.enter_context(kind(bench.directory / name))
             create_topic(node.bootstrap, "jobs")
             run_tool("configs", "--alter", *earliest, node=node)
         else:

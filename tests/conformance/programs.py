@@ -22,9 +22,9 @@ def walk(name: str) -> Callable[[Bench], str]:
     """Return a check that runs the client `name`: a directory of tests/conformance/clients, and a key of BUILDS."""
 
     def check(bench: Bench) -> str:
-        folder = kafka.cache() / "clients" / name
-        folder.mkdir(parents=True, exist_ok=True)
-        command = BUILDS[name](SOURCES / name, folder)
+        directory = kafka.cache() / "clients" / name
+        directory.mkdir(parents=True, exist_ok=True)
+        command = BUILDS[name](SOURCES / name, directory)
         ours, theirs = (_steps(command, node) for node in bench.pair)
         missing = [step for step in theirs[0] if step not in ours[0]]
         assert not missing, f"{', '.join(missing)}: passed on Apache Kafka, not here\n{ours[1][-3000:]}"
@@ -48,27 +48,29 @@ def program(name: str) -> str:
     return path
 
 
-def built(*command: str, folder: Path) -> None:
-    result = subprocess.run(command, cwd=folder, capture_output=True, text=True, timeout=BUILD_S, check=False)
+def built(*command: str, directory: Path) -> None:
+    result = subprocess.run(command, cwd=directory, capture_output=True, text=True, timeout=BUILD_S, check=False)
     assert result.returncode == 0, f"{' '.join(command[:3])} failed:\n{(result.stdout + result.stderr)[-3000:]}"
 
 
-def _java(source: Path, folder: Path) -> list[str]:
-    built(program("javac"), "-cp", f"{kafka.libs()}/*", "-d", str(folder), str(source / "Walk.java"), folder=source)
+def _java(source: Path, directory: Path) -> list[str]:
+    built(
+        program("javac"), "-cp", f"{kafka.libs()}/*", "-d", str(directory), str(source / "Walk.java"), directory=source
+    )
     logging = f"-Dlog4j2.configurationFile={kafka.libs().parent}/tools.xml"
-    return kafka.java("Walk", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", logging, also=[folder])
+    return kafka.java("Walk", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", logging, also=[directory])
 
 
-def _go(source: Path, folder: Path) -> list[str]:
-    built(program("go"), "build", "-o", str(folder / "walk"), ".", folder=source)
-    return [str(folder / "walk")]
+def _go(source: Path, directory: Path) -> list[str]:
+    built(program("go"), "build", "-o", str(directory / "walk"), ".", directory=source)
+    return [str(directory / "walk")]
 
 
-def _node(source: Path, folder: Path) -> list[str]:
+def _node(source: Path, directory: Path) -> list[str]:
     for file in source.iterdir():
-        shutil.copy(file, folder)
-    built(program("npm"), "install", "--no-package-lock", "--no-audit", "--no-fund", folder=folder)
-    return [program("node"), str(folder / "walk.js")]
+        shutil.copy(file, directory)
+    built(program("npm"), "install", "--no-package-lock", "--no-audit", "--no-fund", directory=directory)
+    return [program("node"), str(directory / "walk.js")]
 
 
 BUILDS: dict[str, Callable[[Path, Path], list[str]]] = {

@@ -9,7 +9,7 @@ from tests.support.places import place_for
 FOR_BOTH = Path(__file__).parent.parent / "golden" / "records"
 FOR_KAFKA = Path(__file__).parent / "records"  # records of behavior that only Apache Kafka's broker has
 FAILURES = Path(__file__).parent.parent / "golden" / "failures"  # for calls under the names of Kafka's scripts
-FOLDERS = (FOR_BOTH, FOR_KAFKA, FAILURES)
+DIRECTORIES = (FOR_BOTH, FOR_KAFKA, FAILURES)
 CALL_S = 60
 
 
@@ -22,12 +22,12 @@ class _KilledBroker(kafka.KafkaBroker):
 
 
 def names() -> list[str]:
-    return sorted(path.stem for folder in FOLDERS for path in folder.glob("*.record"))
+    return sorted(path.stem for directory in DIRECTORIES for path in directory.glob("*.record"))
 
 
 def path_of(name: str) -> Path:
     """The path of the record with this name."""
-    paths = [folder / f"{name}.record" for folder in FOLDERS]
+    paths = [directory / f"{name}.record" for directory in DIRECTORIES]
     return next(filter(Path.exists, paths), paths[0])
 
 

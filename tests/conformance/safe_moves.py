@@ -30,9 +30,9 @@ class Moved(Cluster):
     none.
     """
 
-    def __init__(self, folder: Path, make: type[Node]) -> None:
-        super().__init__(folder / "nodes", brokers=NODES, properties=SMALL_INTERNAL_TOPICS, make=make)
-        self.folder = folder
+    def __init__(self, directory: Path, make: type[Node]) -> None:
+        super().__init__(directory / "nodes", brokers=NODES, properties=SMALL_INTERNAL_TOPICS, make=make)
+        self.directory = directory
 
     def fill(self) -> None:
         placed = ",".join(["3:0", "0:3", "1:3", "3:2"])
@@ -43,7 +43,9 @@ class Moved(Cluster):
             produce(self.bootstrap, "orders", values, partition=partition)
 
     def run(self, tool: str, *args: str) -> tuple[str, int]:
-        done = kcli(tool, "--bootstrap-server", self.bootstrap, *args, cwd=self.folder, XDG_STATE_HOME=str(self.folder))
+        done = kcli(
+            tool, "--bootstrap-server", self.bootstrap, *args, cwd=self.directory, XDG_STATE_HOME=str(self.directory)
+        )
         return _output_and_code(done)
 
     def part(self, *args: str) -> tuple[str, int]:
@@ -51,14 +53,14 @@ class Moved(Cluster):
         word, *rest = args
         done = kcli(
             "reassign", word, "--bootstrap-server", self.bootstrap, *rest,
-            cwd=self.folder, XDG_STATE_HOME=str(self.folder), seconds=120,
+            cwd=self.directory, XDG_STATE_HOME=str(self.directory), seconds=120,
         )  # fmt: skip
         return _output_and_code(done)
 
     def begin(self, *args: str) -> RunningKcli:
         word, *rest = args
         line = ("reassign", word, "--bootstrap-server", self.bootstrap, *rest)
-        return RunningKcli(*line, cwd=self.folder, XDG_STATE_HOME=str(self.folder))
+        return RunningKcli(*line, cwd=self.directory, XDG_STATE_HOME=str(self.directory))
 
     def moving(self) -> list[Any]:
         output, _ = self.run("reassign", "--list", "--output", "json")
@@ -161,7 +163,7 @@ def shared(cluster: Moved) -> None:
     assert cluster.run(*standing, "--alter", "--add-config", f"{FOLLOWER_RATE}=70000000")[1] == 0
     for name, topic, replicas in (("long", "orders", [0, 2]), ("short", "audit", [0, 3])):
         entry = {"topic": topic, "partition": 0, "replicas": replicas}
-        (cluster.folder / f"{name}.json").write_text(json.dumps({"version": 1, "partitions": [entry]}))
+        (cluster.directory / f"{name}.json").write_text(json.dumps({"version": 1, "partitions": [entry]}))
     with cluster.begin("apply", "long.json", "--throttle", "1kB", *POLL_INTERVAL) as client:
         until(cluster.moving, WAIT_S, "the long move to begin", SLOW_STEP_S)
         line = (
@@ -174,7 +176,7 @@ def shared(cluster: Moved) -> None:
             cluster.bootstrap,
             *POLL_INTERVAL,
         )
-        with RunningKcli(*line, cwd=cluster.folder, XDG_STATE_HOME=str(cluster.folder / "other")) as other:
+        with RunningKcli(*line, cwd=cluster.directory, XDG_STATE_HOME=str(cluster.directory / "other")) as other:
             output, code = _output_and_code(other.wait(WAIT_S))
         assert (code, "A lower throttle of 1.0 kB/s stays on brokers 0, 3." in output) == (0, True), output
         assert f"{FOLLOWER_RATE}=1000 " in cluster.run(*standing[:-1], "3", "--describe")[0]
@@ -193,7 +195,7 @@ def superseded(cluster: Moved) -> None:
     """A reassignment whose new target is its original replicas never completes, so a rollback cancels it first."""
     for name, replicas in (("there", [0, 2]), ("back", [3, 0])):
         entry = {"topic": "orders", "partition": 0, "replicas": replicas}
-        (cluster.folder / f"{name}.json").write_text(json.dumps({"version": 1, "partitions": [entry]}))
+        (cluster.directory / f"{name}.json").write_text(json.dumps({"version": 1, "partitions": [entry]}))
         execute = ("--execute", "--additional", "--throttle", "1000", "--reassignment-json-file", f"{name}.json")
         assert cluster.run("reassign", *execute)[1] == 0
     [move] = cluster.moving()
@@ -207,7 +209,7 @@ def on(make: type[Node]) -> Callable[[Bench], str]:
 
     def check(bench: Bench) -> str:
         for scenario in (emptied, stopped, steered, shared, superseded):
-            with Moved(bench.folder / f"safe-{scenario.__name__}", make) as cluster:
+            with Moved(bench.directory / f"safe-{scenario.__name__}", make) as cluster:
                 cluster.fill()
                 scenario(cluster)
         return "a drain, a run that aborts, a run that is stopped, two operators, and a superseded move"

@@ -31,8 +31,8 @@ def count_words(protocol: str) -> Callable[[Bench], str]:
     """Return a check that runs the word count on both brokers, with `protocol` as its group.protocol."""
 
     def check(bench: Bench) -> str:
-        folder = _classes()
-        words = sum(_live(kind(bench.folder / f"{protocol}-{kind.__name__}"), protocol, folder) for kind in KINDS)
+        directory = _classes()
+        words = sum(_live(kind(bench.directory / f"{protocol}-{kind.__name__}"), protocol, directory) for kind in KINDS)
         return f"{words} words on both brokers, through a restart of the application and a kill of the broker"
 
     return check
@@ -44,7 +44,7 @@ def move(bench: Bench) -> str:
     """
     written, data = Counter[bytes](), None
     for part, kind in enumerate((kafka.KafkaBroker, Broker, kafka.KafkaBroker)):
-        node = kind(bench.folder / f"streams-{part}")
+        node = kind(bench.directory / f"streams-{part}")
         if data is None:
             node.format()
         else:
@@ -64,11 +64,11 @@ def move(bench: Bench) -> str:
 
 def _classes() -> Path:
     """Compile the application, and return the directory of its classes."""
-    folder = kafka.cache() / "clients" / "streams"
-    folder.mkdir(parents=True, exist_ok=True)
+    directory = kafka.cache() / "clients" / "streams"
+    directory.mkdir(parents=True, exist_ok=True)
     source = SOURCES / "streams" / "WordCount.java"
-    built(program("javac"), "-cp", f"{kafka.streams_libs()}/*", "-d", str(folder), str(source), folder=folder)
-    return folder
+    built(program("javac"), "-cp", f"{kafka.streams_libs()}/*", "-d", str(directory), str(source), directory=directory)
+    return directory
 
 
 KINDS: tuple[type[Node], ...] = (Broker, kafka.KafkaBroker)
@@ -104,11 +104,11 @@ def _make_topics(node: Node) -> None:
 @contextmanager
 def _application(node: Node, protocol: str, classes: Path, *, killed: bool = False) -> Iterator[None]:
     """Run the application during the block; then stop it cleanly with SIGTERM, or with SIGKILL if `killed`."""
-    log = node.folder / "application.log"
+    log = node.directory / "application.log"
     logging = f"-Dlog4j2.configurationFile={kafka.libs().parent}/tools.xml"
     options = ("-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", logging)
     start = kafka.java("WordCount", *options, also=[classes, kafka.streams_libs() / "*"])
-    state = str(node.folder / "state")
+    state = str(node.directory / "state")
     with log.open("ab") as out:
         running = subprocess.Popen(
             [*start, node.bootstrap, protocol, APPLICATION, state], stdin=subprocess.DEVNULL, stdout=out, stderr=out

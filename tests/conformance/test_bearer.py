@@ -83,9 +83,9 @@ def test_librdkafka_authenticates_with_an_unsigned_token(node: Node) -> None:
     consumer.close()
 
 
-def configs(folder: Path, url: str, secret: str = SECRET) -> Path:
+def configs(directory: Path, url: str, secret: str = SECRET) -> Path:
     """Write a client.properties file for Kafka's tools, and return its path."""
-    path = folder / "client.properties"
+    path = directory / "client.properties"
     path.write_text(
         "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\n"
         f"sasl.login.callback.handler.class={HANDLERS.format('Login')}\nsasl.oauthbearer.token.endpoint.url={url}\n"

@@ -42,9 +42,9 @@ def avro(name: str, *references: Reference, **fields: str) -> Schema:
     return Schema(AVRO, json.dumps({"type": "record", "name": name, "fields": field_list}), references)
 
 
-def started(folder) -> Iterator[Side]:
+def started(directory) -> Iterator[Side]:
     address = f"127.0.0.1:{free_port()}"
-    with Broker(folder, {"schema.registry.listener": address}) as node:
+    with Broker(directory, {"schema.registry.listener": address}) as node:
         yield Side(node.bootstrap, RegistryClient({"schema.registry.url": f"http://{address}"}))
 
 

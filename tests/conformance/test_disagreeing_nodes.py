@@ -31,7 +31,7 @@ def test_mismatched_cluster_id_or_voters_are_logged_as_errors(cluster: Described
     stranger = Broker(tmp_path / "stranger", configs, node_id=7)
     stranger.properties["listeners"] = f"PLAINTEXT://{HOST}:{stranger.port}"
     stranger.write_config()
-    formatted = kcli("storage", "format", "-t", OTHER_CLUSTER, "-c", str(stranger.config), cwd=stranger.folder)
+    formatted = kcli("storage", "format", "-t", OTHER_CLUSTER, "-c", str(stranger.config), cwd=stranger.directory)
     assert formatted.returncode == 0
     stranger.launch()
     try:

@@ -21,8 +21,10 @@ from tests.support.waiting import SLOW_STEP_S, until
 class Member(Broker):
     """A combined node of a dynamic quorum; the extra positional arguments are passed to the format command."""
 
-    def __init__(self, folder: Path, node_id: int, first_port: int, *asked: str, **properties: str) -> None:
-        super().__init__(folder, {name.replace("_", "."): value for name, value in properties.items()}, node_id=node_id)
+    def __init__(self, directory: Path, node_id: int, first_port: int, *asked: str, **properties: str) -> None:
+        super().__init__(
+            directory, {name.replace("_", "."): value for name, value in properties.items()}, node_id=node_id
+        )
         self.asked = asked
         del self.properties["controller.quorum.voters"]
         self.properties["controller.quorum.bootstrap.servers"] = f"{HOST}:{first_port or self.controller_port}"

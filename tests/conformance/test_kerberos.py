@@ -51,8 +51,8 @@ def address(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node], r
         yield f"localhost:{port}"
 
 
-def client_config(realm: kerberos.Realm, folder: Path, principal: str) -> Path:
-    path, name = folder / "client.properties", f"{principal}@{kerberos.REALM}"
+def client_config(realm: kerberos.Realm, directory: Path, principal: str) -> Path:
+    path, name = directory / "client.properties", f"{principal}@{kerberos.REALM}"
     path.write_text(
         "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=GSSAPI\nsasl.kerberos.service.name=kafka\n"
         f"sasl.jaas.config={KEY.format(realm.key_of(name), name)}\n"

@@ -139,16 +139,16 @@ def can_make_machines() -> bool:
         return False
 
 
-def write_page(page: str, folder: Path) -> str:
+def write_page(page: str, directory: Path) -> str:
     """Write the files that a page shows into a directory. Return the line that runs the page's commands there."""
     text = (ROOT / page).read_text()
-    folder.mkdir()
+    directory.mkdir()
     for name, content in FILE.findall(text):
-        (folder / name).write_text(content)
+        (directory / name).write_text(content)
     commands = "\n".join(COMMANDS.findall(text))
     assert commands, f"{page} has no commands to run"
-    (folder / "commands.sh").write_text(commands)
-    return f"(cd {folder.name} && bash -ex commands.sh) > {folder.name}.txt 2>&1"
+    (directory / "commands.sh").write_text(commands)
+    return f"(cd {directory.name} && bash -ex commands.sh) > {directory.name}.txt 2>&1"
 
 
 def write_program(path: Path, fork_server: socket.socket) -> None:
@@ -170,19 +170,19 @@ def run_pages(pages: list[str], home: Path) -> dict[str, str]:
         "PATH": f"{home / 'bin'}{os.pathsep}{os.environ['PATH']}",
         "PYTHONPATH": str(ROOT),
     }
-    folders = {page: home / Path(page).stem for page in pages}
+    directories = {page: home / Path(page).stem for page in pages}
     with forks.listening_socket() as listener:
         write_program(home / "bin" / "kcli", listener)
         lines = [
             "ip link set lo up",
             f"coproc {shlex.join(forks.server_command('kcli', listener))}",
-            *(write_page(page, folder) for page, folder in folders.items()),
+            *(write_page(page, directory) for page, directory in directories.items()),
         ]
         command = [*NEW_MACHINE, "bash", "-ec", "\n".join(lines)]
         result = subprocess.run(
             command, cwd=home, env=environment, pass_fds=[listener.fileno()], timeout=SECONDS, check=False
         )
-    logs = {page: folder.with_suffix(".txt") for page, folder in folders.items()}
+    logs = {page: directory.with_suffix(".txt") for page, directory in directories.items()}
     printed = {page: log.read_text() for page, log in logs.items() if log.exists()}
     assert result.returncode == 0, "\n".join(f"{page}:\n{text}" for page, text in list(printed.items())[-1:])
     return printed

@@ -64,14 +64,14 @@ PRINTED_LINE = '{"by":{"full_name":"Ann"},"at":"1970-01-01T00:00:01Z","count":"7
 class Shop:
     """A cluster with a registry, and a new topic in it."""
 
-    def __init__(self, cluster, calls, folder, registry):
-        self.bootstrap, self.registry, self._calls, self.folder = cluster.bootstrap, registry, calls, folder
+    def __init__(self, cluster, calls, directory, registry):
+        self.bootstrap, self.registry, self._calls, self.directory = cluster.bootstrap, registry, calls, directory
         self.topic = create_topic(self.bootstrap)
 
     def kcli(self, line, *more, stdin=""):
         """Run kcli without a registry option, and return standard output, standard error and the exit code."""
         arguments = [*line.split(), *more, "--topic", self.topic, "--bootstrap-server", self.bootstrap]
-        result = self._calls.kcli(arguments, stdin.encode(), self.folder)
+        result = self._calls.kcli(arguments, stdin.encode(), self.directory)
         return result.stdout.decode(), result.stderr.decode(), result.returncode
 
     def context(self, field=MessageField.VALUE, headers=None):

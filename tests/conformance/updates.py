@@ -63,7 +63,7 @@ STATE_VIEWS = (
 
 def through_both_releases(bench: Bench) -> str:
     """Run 4.3.1, ours, 4.4.0 and ours again on one directory; each must keep all earlier records, offsets and users."""
-    node: Node = _with_users(FormerKafkaBroker(bench.folder / "both-releases"))
+    node: Node = _with_users(FormerKafkaBroker(bench.directory / "both-releases"))
     _format(node, "--add-scram", _credential("user-0"))
     bench.stack.callback(lambda: node.stop())
     node.start()
@@ -92,7 +92,7 @@ def only_formatted(bench: Bench) -> str:
     """Check that the first start uses the features and users passed to `format`, whichever side formats and starts."""
     pairs = ((FormerKafkaBroker, Broker), (KafkaBroker, Broker), (Broker, KafkaBroker))
     for formatter, server in pairs:
-        formatted = _with_users(formatter(bench.folder / f"formatted-by-{formatter.__name__}"))
+        formatted = _with_users(formatter(bench.directory / f"formatted-by-{formatter.__name__}"))
         _format(
             formatted, "--release-version", "4.2", "--feature", "share.version=0", "--add-scram", _credential("ann")
         )
@@ -110,8 +110,8 @@ def from_release(commit: str, *, node_by_node: bool) -> Callable[[Bench], str]:
 
     def check(bench: Bench) -> str:
         configs = {"min.insync.replicas": "2", "offsets.topic.replication.factor": "3"}
-        make = _release(commit, bench.folder / f"source-{commit}")
-        with Cluster(bench.folder / f"release-{commit}", properties=configs, make=make) as cluster:
+        make = _release(commit, bench.directory / f"source-{commit}")
+        with Cluster(bench.directory / f"release-{commit}", properties=configs, make=make) as cluster:
             topic = create_topic(cluster.bootstrap, "codecs", partitions=3, replicas=3)
             for number, group in enumerate(moving.GROUPS[:8]):
                 moving.commit(cluster.nodes[0], group, number)
@@ -140,7 +140,7 @@ def journal_of_release(commit: str) -> Callable[[Bench], str]:
     """Return a check that the current kcli can list and undo the changes that an earlier release journaled."""
 
     def check(bench: Bench) -> str:
-        directory = bench.folder / f"journal-{commit}"
+        directory = bench.directory / f"journal-{commit}"
         directory.mkdir()
         paths = _check_out(commit, directory / "source")
         (directory / "kafka.yaml").write_text(
@@ -154,7 +154,7 @@ def journal_of_release(commit: str) -> Callable[[Bench], str]:
             produce(node.bootstrap, "orders", [b"a", b"b", b"c"])
             initial = _state(node)
             old_entries = _history(node)
-            environment = {**os.environ, "PYTHONPATH": paths, "XDG_STATE_HOME": str(node.folder / "state")}
+            environment = {**os.environ, "PYTHONPATH": paths, "XDG_STATE_HOME": str(node.directory / "state")}
             for line in changes:
                 command = [sys.executable, "-m", "kcli", *line.split(), "--bootstrap-server", node.bootstrap]
                 result = subprocess.run(command, cwd=directory, env=environment, capture_output=True, check=False)
@@ -258,7 +258,7 @@ def _format(node: Node, *options: str) -> None:
 
 
 def _authenticate(node: Node, user: str) -> None:
-    configs = node.folder / "client.properties"
+    configs = node.directory / "client.properties"
     configs.write_text(
         f"security.protocol=SASL_PLAINTEXT\nsasl.mechanism={SCRAM}\n"
         f'sasl.jaas.config={LOGIN_MODULE} username="{user}" password="{user}";\n'
@@ -269,7 +269,7 @@ def _authenticate(node: Node, user: str) -> None:
 
 
 def _run(node: Node, tool: str, *words: str) -> str:
-    result = kcli(tool, *words, "--bootstrap-server", node.bootstrap, XDG_STATE_HOME=str(node.folder / "state"))
+    result = kcli(tool, *words, "--bootstrap-server", node.bootstrap, XDG_STATE_HOME=str(node.directory / "state"))
     assert result.returncode == 0, f"kcli {tool} {' '.join(words)}: {(result.stdout + result.stderr).decode()}"
     return result.stdout.decode()
 

@@ -39,15 +39,15 @@ def walk(make: Make, *, theirs: bool) -> Callable[[Bench], str]:
     """
 
     def check(bench: Bench) -> str:
-        folder = bench.folder / f"walk-{'tool' if theirs else 'kcli'}"
-        folder.mkdir()
-        with Cluster(folder / "nodes", brokers=NODES, make=make) as cluster:
-            place = records.Place(folder, cluster.bootstrap)
+        directory = bench.directory / f"walk-{'tool' if theirs else 'kcli'}"
+        directory.mkdir()
+        with Cluster(directory / "nodes", brokers=NODES, make=make) as cluster:
+            place = records.Place(directory, cluster.bootstrap)
 
             def run(tool: str, args: Sequence[str], stdin: bytes) -> "subprocess.CompletedProcess[bytes]":
                 if theirs:
-                    return kafka.tool(tool, *args, stdin=stdin, cwd=folder)
-                return kcli(tool, *args, stdin=stdin, cwd=folder, XDG_STATE_HOME=str(folder))
+                    return kafka.tool(tool, *args, stdin=stdin, cwd=directory)
+                return kcli(tool, *args, stdin=stdin, cwd=directory, XDG_STATE_HOME=str(directory))
 
             calls = walks.play(records.parse(WALK.read_text()), place, run, {})
         return f"{calls} calls print the same"
@@ -59,13 +59,13 @@ def side_by_side(bench: Bench) -> str:
     """Compare the output of kcli and Kafka's tool for moves between brokers and between log directories on Kafka's
     nodes.
     """
-    folder = bench.folder / "side-by-side"
-    folder.mkdir()
-    cluster = Cluster(folder / "nodes", brokers=NODES, make=SmallKafkaBroker)
+    directory = bench.directory / "side-by-side"
+    directory.mkdir()
+    cluster = Cluster(directory / "nodes", brokers=NODES, make=SmallKafkaBroker)
     for node in cluster.nodes:
         node.properties["log.dirs"] = f"{node.data},{node.data}-more"
     with cluster:
-        pair = Pair(folder, cluster.bootstrap)
+        pair = Pair(directory, cluster.bootstrap)
         pair.kcli("topics", "--create", "--topic", "slow", "--replica-assignment", "0:1:2")
         walks.fill(cluster.bootstrap, "slow")
         _between_brokers(pair)
@@ -76,20 +76,20 @@ def side_by_side(bench: Bench) -> str:
 class Pair:
     """kcli and Kafka's tool on one cluster."""
 
-    def __init__(self, folder: Path, bootstrap: str) -> None:
-        self.folder, self.bootstrap, self.compared = folder, bootstrap, 0
+    def __init__(self, directory: Path, bootstrap: str) -> None:
+        self.directory, self.bootstrap, self.compared = directory, bootstrap, 0
 
     def write(self, name: str, *partitions: dict[str, object]) -> tuple[str, str]:
-        (self.folder / name).write_text(json.dumps({"version": 1, "partitions": partitions}))
+        (self.directory / name).write_text(json.dumps({"version": 1, "partitions": partitions}))
         return "--reassignment-json-file", name
 
     def kcli(self, tool: str, *args: str) -> tuple[str, int]:
         command = (tool, "--bootstrap-server", self.bootstrap, *args)
-        result = kcli(*command, cwd=self.folder, XDG_STATE_HOME=str(self.folder))
+        result = kcli(*command, cwd=self.directory, XDG_STATE_HOME=str(self.directory))
         return result.stdout.decode(), result.returncode
 
     def theirs(self, *args: str) -> tuple[str, int]:
-        result = kafka.tool(TOOL, "--bootstrap-server", self.bootstrap, *args, cwd=self.folder)
+        result = kafka.tool(TOOL, "--bootstrap-server", self.bootstrap, *args, cwd=self.directory)
         return result.stdout.decode(), result.returncode
 
     def same(self, *args: str) -> str:

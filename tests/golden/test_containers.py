@@ -24,21 +24,23 @@ def ours(given: dict[str, str], mounted: str | None) -> str:
     return plan.server_properties(given, mounted or "", DEFAULT)
 
 
-def theirs(env: dict[str, str], mounted: str | None, folder: Path) -> str:
+def theirs(env: dict[str, str], mounted: str | None, path: Path) -> str:
     """The output of Apache Kafka's own wrapper. Without a cluster id it does not format a directory."""
-    folders = [folder / name for name in ("default", "mounted", "final")]
-    for directory in folders:
+    directories = [path / name for name in ("default", "mounted", "final")]
+    for directory in directories:
         directory.mkdir(exist_ok=True)
         (directory / "server.properties").unlink(missing_ok=True)
-    (folders[0] / "server.properties").write_text(DEFAULT)
-    (folders[2] / "server.properties").write_text("")
+    (directories[0] / "server.properties").write_text(DEFAULT)
+    (directories[2] / "server.properties").write_text("")
     if mounted is not None:
-        (folders[1] / "server.properties").write_text(mounted)
-    options = [word for name, directory in zip("DMF", folders, strict=True) for word in (f"-{name}", str(directory))]
+        (directories[1] / "server.properties").write_text(mounted)
+    options = [
+        word for name, directory in zip("DMF", directories, strict=True) for word in (f"-{name}", str(directory))
+    ]
     words = [*kafka.java("kafka.docker.KafkaDockerWrapper"), "setup", *options]
     variables = {name: value for name, value in env.items() if name != "CLUSTER_ID"}
     subprocess.run(words, env=SHELL | variables, capture_output=True, check=False)
-    return (folders[2] / "server.properties").read_text()
+    return (directories[2] / "server.properties").read_text()
 
 
 @pytest.fixture

@@ -30,14 +30,14 @@ CONFIG = re.compile(r"^# ([a-z.]+)=(\S+)$", re.MULTILINE)
 class Brokers:
     """Starts one broker for each set of configs in the texts."""
 
-    def __init__(self, folder: Path, kind: type[Node], stack: ExitStack) -> None:
-        self._folder, self._kind, self._stack = folder, kind, stack
+    def __init__(self, directory: Path, kind: type[Node], stack: ExitStack) -> None:
+        self._directory, self._kind, self._stack = directory, kind, stack
         self._running: dict[tuple[tuple[str, str], ...], Node] = {}
 
     def of(self, text: str) -> Node:
         configs = tuple(CONFIG.findall(text))
         if configs not in self._running:
-            node = self._kind(self._folder / str(len(self._running)), PROPERTIES | dict(configs))
+            node = self._kind(self._directory / str(len(self._running)), PROPERTIES | dict(configs))
             self._running[configs] = self._stack.enter_context(node)
             for topic, partitions in TOPICS.items():
                 create_topic(node.bootstrap, topic, partitions=partitions)

@@ -10,7 +10,7 @@ from tests.support import datadriven
 from tests.support.world import Script, run
 
 COLUMNS = 80
-FOLDERS = (
+DIRECTORIES = (
     "brokers",
     "configs",
     "context",
@@ -26,8 +26,8 @@ FOLDERS = (
 KAFKAS_TEXTS = ("errors.txt", "tool.txt")
 TEXTS = [
     path
-    for folder in FOLDERS
-    for path in sorted((Path(__file__).parent / folder).glob("*.txt"))
+    for directory in DIRECTORIES
+    for path in sorted((Path(__file__).parent / directory).glob("*.txt"))
     if path.name not in KAFKAS_TEXTS
 ]
 # Two blanks separate the cells of a row.

@@ -15,28 +15,28 @@ from kcli.errors import Failure
 ARM = "cpython-313-linux-aarch64-glibc-2.36"
 
 
-def unpack(platform: str, folder: Path) -> Path:
+def unpack(platform: str, directory: Path) -> Path:
     (program,) = program_archive.programs_for([platform]).values()
-    with open(folder / "packed", "wb") as file:
+    with open(directory / "packed", "wb") as file:
         try:
             program.pack(file)
         except Failure as failure:
             pytest.skip(f"{failure.message}")
-    with tarfile.open(folder / "packed") as archive:
-        archive.extractall(folder / "program")
-    return folder / "program"
+    with tarfile.open(directory / "packed") as archive:
+        archive.extractall(directory / "program")
+    return directory / "program"
 
 
 def test_archive_copied_to_hosts_runs_without_installed_packages(tmp_path: Path) -> None:
-    folder = unpack(own_platform(), tmp_path)
+    directory = unpack(own_platform(), tmp_path)
     python = getattr(sys, "_base_executable", sys.executable)  # outside of the virtual environment, without packages
     line = [python, "-P", "-c", "import kcli.cli, kcli_server.node; print(kcli.__file__)"]
-    out = subprocess.run(line, env={"PYTHONPATH": str(folder)}, capture_output=True, text=True, check=True).stdout
-    assert out == f"{folder}/kcli/__init__.py\n"
+    out = subprocess.run(line, env={"PYTHONPATH": str(directory)}, capture_output=True, text=True, check=True).stdout
+    assert out == f"{directory}/kcli/__init__.py\n"
 
 
 def test_archive_for_another_platform_has_that_platforms_packages(tmp_path: Path) -> None:
-    folder = unpack(ARM, tmp_path)
-    compiled = [name for _, _, names in os.walk(folder) for name in names if ".cpython-" in name]
+    directory = unpack(ARM, tmp_path)
+    compiled = [name for _, _, names in os.walk(directory) for name in names if ".cpython-" in name]
     assert compiled
     assert all("cpython-313-aarch64" in name for name in compiled)

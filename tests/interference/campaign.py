@@ -65,9 +65,9 @@ def play_all(scenarios, jobs, sample, seed):
 
 def _play_safely(arguments):
     CLOCK.detach()
-    with tempfile.TemporaryDirectory() as folder:
+    with tempfile.TemporaryDirectory() as directory:
         try:
-            return _play(Stage(arguments[0], Path(folder)), *arguments[1:])
+            return _play(Stage(arguments[0], Path(directory)), *arguments[1:])
         except Exception:
             return Tally(arguments[0].line, 0, [traceback.format_exc()])
 

@@ -55,11 +55,11 @@ class Cluster(SimNodes):
 
     node_class = Node
 
-    def __init__(self, cluster_id, layout, ports, folder):
+    def __init__(self, cluster_id, layout, ports, directory):
         self.id = cluster_id
         self.layout = layout
         self._ports = ports
-        self._folder = folder
+        self._directory = directory
         other_nodes = layout.brokers - 1 + layout.observers
         super().__init__(Random(cluster_id), combined=1, brokers=other_nodes, make=self.node_class)
         for node in self.nodes:
@@ -80,7 +80,7 @@ class Cluster(SimNodes):
             "controller.listener.names": "CONTROLLER",
             "listeners": ",".join(listeners[role] for role in roles.split(",")),
             "listener.security.protocol.map": f"INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT,CLIENT:{protocol}",
-            "log.dirs": self._folder / node.host,
+            "log.dirs": self._directory / node.host,
         }
         if not is_observer:
             client = f"CLIENT://127.0.0.1:{self._ports[node.id]}"
@@ -90,16 +90,16 @@ class Cluster(SimNodes):
         return "".join(f"{name}={value}\n" for name, value in properties.items())
 
     def properties_file(self, node_id):
-        return self._folder / f"node{node_id}.properties"
+        return self._directory / f"node{node_id}.properties"
 
     def _format(self, node):
         """Format a real directory with kcli, and copy its files to the node's simulated disk."""
-        self._folder.mkdir(exist_ok=True)
+        self._directory.mkdir(exist_ok=True)
         self.properties_file(node.id).write_text(self.config(node))
         quorum = "--standalone" if node.id == 0 else "--no-initial-controllers"
         with contextlib.redirect_stdout(io.StringIO()):
             assert cli.run(["storage", "format", "-t", self.id, "-c", str(self.properties_file(node.id)), quorum]) == 0
-        for path in filter(Path.is_file, (self._folder / node.host).rglob("*")):
+        for path in filter(Path.is_file, (self._directory / node.host).rglob("*")):
             node.disk.make_dirs(str(path.parent))
             node.disk.replace(str(path), path.read_bytes())
 

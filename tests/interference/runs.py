@@ -79,14 +79,14 @@ def changed_keys(former, facts):
 class Stage:
     """A scenario with two clusters that are ready for its command."""
 
-    def __init__(self, scenario, folder):
+    def __init__(self, scenario, directory):
         self.scenario = scenario
-        self.site = site = Site(scenario.layout, folder)
+        self.site = site = Site(scenario.layout, directory)
         self._topic_ids = {}
-        self._home = folder / "user"
-        self._colleague_home = folder / "colleague"
+        self._home = directory / "user"
+        self._colleague_home = directory / "colleague"
         for name, text in scenarios.FILES.items():
-            (folder / name).write_text(text.replace("{address}", site.address))
+            (directory / name).write_text(text.replace("{address}", site.address))
         for home in (self._home, self._colleague_home):
             site.require([self._context_line(), f"context use {CONTEXT}"], home)
         for cluster in reversed(site.clusters):
@@ -104,7 +104,7 @@ class Stage:
             line += f" --schema-registry http://127.0.0.1:{self.site.registry_port}"
         if self.scenario.layout.has_authentication:
             jaas = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="ann" password="secret";'
-            (self.site.folder / "ann.properties").write_text(
+            (self.site.directory / "ann.properties").write_text(
                 f"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config={jaas}\n"
             )
             line += " --command-config ann.properties"
@@ -123,11 +123,11 @@ class Stage:
         self.site.require(commits, self._colleague_home)
 
     def _expand(self, line):
-        folder = self.site.folder / self.site.cluster.id
+        directory = self.site.directory / self.site.cluster.id
         if "{observer}" in line:
-            meta = (folder / "node1" / "meta.properties").read_text()
+            meta = (directory / "node1" / "meta.properties").read_text()
             line = line.replace("{observer}", re.search(r"directory\.id=(\S+)", meta)[1])
-        return line.replace("{cluster}", str(folder))
+        return line.replace("{cluster}", str(directory))
 
     def facts(self):
         """Return the cluster's facts, with each topic ID replaced by who created the topic, since IDs differ between

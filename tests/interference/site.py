@@ -58,8 +58,8 @@ class Site:
     `cluster` is the one of `clusters` that currently serves the ports.
     """
 
-    def __init__(self, layout, folder, cluster_class=Cluster, cluster_ids=CLUSTER_IDS):
-        self.folder = folder
+    def __init__(self, layout, directory, cluster_class=Cluster, cluster_ids=CLUSTER_IDS):
+        self.directory = directory
         self.loop = SimLoop()
         self._listeners = {
             socket.create_server(("127.0.0.1", 0)): target
@@ -69,7 +69,7 @@ class Site:
         self.addresses = [f"127.0.0.1:{port}" for port in ports]
         self.address = self.addresses[0]
         self.clusters = [
-            self.wait(_start(cluster_class, cluster_id, layout, ports, folder)) for cluster_id in cluster_ids
+            self.wait(_start(cluster_class, cluster_id, layout, ports, directory)) for cluster_id in cluster_ids
         ]
         self.cluster = self.clusters[0]
         self._running = []
@@ -215,8 +215,8 @@ class _Command:
         return await connection.upstream.exchange(request)
 
 
-async def _start(cluster_class, cluster_id, layout, ports, folder):
-    cluster = cluster_class(cluster_id, layout, ports, folder / cluster_id)
+async def _start(cluster_class, cluster_id, layout, ports, directory):
+    cluster = cluster_class(cluster_id, layout, ports, directory / cluster_id)
     await cluster.up()
     return cluster
 
@@ -236,7 +236,7 @@ def _read(descriptor):
 def _become_command(site, line, home, output):
     """Run a kcli command in this forked process, and exit. On a terminal, it leads the foreground process group."""
     try:
-        os.chdir(site.folder)
+        os.chdir(site.directory)
         words, _, input_file = line.partition(" < ")
         words, _, output_file = words.partition(" > ")
         if os.isatty(output):

@@ -34,7 +34,7 @@ def main() -> int:
     exit_code = 0
     for name in names:
         try:
-            parts.measure(name, options.rounds, options.scale, options.folder)
+            parts.measure(name, options.rounds, options.scale, options.directory)
         except librdkafka.Unavailable as error:
             say(f"{name} was not measured: {error}")
             exit_code = 1

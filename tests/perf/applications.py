@@ -52,7 +52,7 @@ class Applications:
     """The JVM in which the clients run. It ends when the current benchmark part ends."""
 
     def __init__(self, bench: Bench) -> None:
-        values = bench.folder / "values.json"
+        values = bench.directory / "values.json"
         values.write_text("".join(f"{value}\n" for value in json_values()))
         self._java = bench.stack.enter_context(closing(JavaProgram("Applications.java", str(values))))
 

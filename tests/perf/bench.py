@@ -140,8 +140,8 @@ def rates(what: str, size_mb: float, runs: tuple[Sequence[Ran], Sequence[Ran]]) 
 class Bench:
     """The context of a benchmark section: its directory, its scale, and a lazily started node of each system."""
 
-    def __init__(self, stack: ExitStack, folder: Path, rounds: int, scale: float) -> None:
-        self.rounds, self.scale, self.folder, self.stack = rounds, scale, folder, stack
+    def __init__(self, stack: ExitStack, directory: Path, rounds: int, scale: float) -> None:
+        self.rounds, self.scale, self.directory, self.stack = rounds, scale, directory, stack
         self._nodes: dict[type[Node], Node] = {}
 
     def records(self, count: int) -> int:
@@ -163,7 +163,7 @@ class Bench:
 
     def _node(self, kind: type[Node]) -> Node:
         if kind not in self._nodes:
-            self._nodes[kind] = self.stack.enter_context(kind(self.folder / kind.__name__, AT_ONCE))
+            self._nodes[kind] = self.stack.enter_context(kind(self.directory / kind.__name__, AT_ONCE))
         return self._nodes[kind]
 
 

@@ -145,8 +145,8 @@ def calibration() -> float:
 
 @contextlib.contextmanager
 def server() -> Iterator[tuple[str, int, int]]:
-    with tempfile.TemporaryDirectory() as folder:
-        command = [sys.executable, "-m", "tests.perf.data_plane_server", f"{folder}/data"]
+    with tempfile.TemporaryDirectory() as directory:
+        command = [sys.executable, "-m", "tests.perf.data_plane_server", f"{directory}/data"]
         with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
             assert process.stdout is not None
             try:

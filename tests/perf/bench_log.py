@@ -29,10 +29,10 @@ CONFIGS = LogConfig(segment_bytes=(1 << 31) - 1)
 ROUNDS = 5
 
 
-def opened(folder: str, *, clean: bool = False, leo: int = 0) -> PartitionLog:
+def opened(directory: str, *, clean: bool = False, leo: int = 0) -> PartitionLog:
     return PartitionLog.open(
         LogContext(OpenFiles(OsDisk()), NoOwner()),
-        folder,
+        directory,
         CONFIGS,
         now_ms=0,
         timestamp_ms=NOW,
@@ -62,8 +62,8 @@ def line(what: str, figure: str) -> None:
     sys.stdout.write(f"{what:44} {figure}\n")
 
 
-def appends(folder: str, size: int, together: int, producer_id: int) -> PartitionLog:
-    log = opened(folder)
+def appends(directory: str, size: int, together: int, producer_id: int) -> PartitionLog:
+    log = opened(directory)
     template = produced(size, producer_id)
     count = batch.header(template).count
     rounds = max(2, 400 * MB // (len(template) * together))
@@ -112,34 +112,34 @@ def reads(log: PartitionLog, max_bytes: int) -> None:
     line(f"read anywhere, {max_bytes} bytes", f"{(time.perf_counter() - begin) / 997 * 1e6:7.2f} us")
 
 
-def starts(folder: str, log: PartitionLog) -> None:
+def starts(directory: str, log: PartitionLog) -> None:
     log.close()
     size = log.size / MB
     begin = time.perf_counter()
-    again = opened(folder, clean=True, leo=log.leo)
+    again = opened(directory, clean=True, leo=log.leo)
     line(f"open {size:.0f} MB after a clean stop", f"{(time.perf_counter() - begin) * 1e3:7.2f} ms")
     again.close()
     begin = time.perf_counter()
-    again = opened(folder)
+    again = opened(directory)
     took = time.perf_counter() - begin
     line(f"recover {size:.0f} MB", f"{took * 1e3:7.2f} ms, {size / took:6.0f} MB/s")
     assert again.leo == log.leo
 
 
 def main() -> None:
-    folder = sys.argv[1] if len(sys.argv) > 1 else tempfile.mkdtemp(prefix="bench-log-")
+    directory = sys.argv[1] if len(sys.argv) > 1 else tempfile.mkdtemp(prefix="bench-log-")
     chunk = os.urandom(MB)
     line("this machine: crc32c of 1 MB", f"{1 / best(lambda: batch.crc32c(chunk), 50) * MB / 1e3:7.2f} GB/s")
     try:
         for n, (size, together) in enumerate(((16_384, 1), (16_384, 8), (1_000_000, 1), (100, 50))):
             for producer_id in (-1, 7):
-                log = appends(f"{folder}/bench{n}{'i' if producer_id >= 0 else 'p'}-0", size, together, producer_id)
-        log = appends(f"{folder}/reads-0", 16_384, 8, 7)
+                log = appends(f"{directory}/bench{n}{'i' if producer_id >= 0 else 'p'}-0", size, together, producer_id)
+        log = appends(f"{directory}/reads-0", 16_384, 8, 7)
         for max_bytes in (1 << 20, 16_384):
             reads(log, max_bytes)
-        starts(f"{folder}/reads-0", log)
+        starts(f"{directory}/reads-0", log)
     finally:
-        shutil.rmtree(folder, ignore_errors=True)
+        shutil.rmtree(directory, ignore_errors=True)
 
 
 if __name__ == "__main__":

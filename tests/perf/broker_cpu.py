@@ -48,12 +48,14 @@ THREE_BROKERS = [
 
 
 def single(bench: Bench) -> Iterator[Row]:
-    brokers = {side: bench.stack.enter_context(kind(bench.folder / side.name)) for side, kind in _kinds().items()}
+    brokers = {side: bench.stack.enter_context(kind(bench.directory / side.name)) for side, kind in _kinds().items()}
     yield from _rows(bench, "1 broker", brokers, ONE_BROKER)
 
 
 def cluster(bench: Bench) -> Iterator[Row]:
-    trios = {side: bench.stack.enter_context(Trio(kind, bench.folder / side.name)) for side, kind in _kinds().items()}
+    trios = {
+        side: bench.stack.enter_context(Trio(kind, bench.directory / side.name)) for side, kind in _kinds().items()
+    }
     yield from _rows(bench, "3 brokers", trios, THREE_BROKERS)
 
 

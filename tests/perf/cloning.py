@@ -18,7 +18,7 @@ RECORDS = 3_000_000
 
 def cloning(bench: Bench) -> Iterator[Row]:
     node, count = bench.ours, bench.records(RECORDS)
-    empty, clone = bench.folder / "empty-clone", bench.folder / "clone"
+    empty, clone = bench.directory / "empty-clone", bench.directory / "clone"
 
     def pull() -> Ran:
         shutil.copytree(empty, clone)

@@ -37,14 +37,14 @@ LIBRDKAFKA_RECORDS = 150_000
 
 def trios(bench: Bench, stack: ExitStack) -> tuple[Trio, Trio]:
     """Both clusters, running at the same time; one is idle while the other is measured."""
-    ours, theirs = (stack.enter_context(Trio(kind, bench.folder / kind.__name__)) for kind in KINDS)
+    ours, theirs = (stack.enter_context(Trio(kind, bench.directory / kind.__name__)) for kind in KINDS)
     return ours, theirs
 
 
 @contextmanager
 def alone(bench: Bench, kind: type[Node], topic: str, partitions: int) -> Iterator[Trio]:
     """Run a new cluster with this topic, and no other cluster, because even an idle one takes CPU time."""
-    with TemporaryDirectory(dir=bench.folder) as folder, Trio(kind, Path(folder)) as trio:
+    with TemporaryDirectory(dir=bench.directory) as directory, Trio(kind, Path(directory)) as trio:
         trio.create([topic], partitions)
         trio.wait_in_sync(partitions, [topic])
         yield trio
@@ -52,7 +52,7 @@ def alone(bench: Bench, kind: type[Node], topic: str, partitions: int) -> Iterat
 
 def starting(bench: Bench) -> Iterator[Row]:
     """Measure the time from starting formatted nodes until each of them knows all three."""
-    trios_of_both = [Trio(kind, bench.folder / f"start-{kind.__name__}") for kind in KINDS]
+    trios_of_both = [Trio(kind, bench.directory / f"start-{kind.__name__}") for kind in KINDS]
     for trio in trios_of_both:
         trio.format()
 
@@ -191,10 +191,10 @@ class Many:
     rss_mb: float = 0
 
 
-def many_of(kind: type[Node], folder: Path, describe: Callable[[Trio], list[str]], topics: int, rounds: int) -> Many:
+def many_of(kind: type[Node], directory: Path, describe: Callable[[Trio], list[str]], topics: int, rounds: int) -> Many:
     """Measure a cluster of this kind with `topics` topics of ten partitions each."""
     results = Many()
-    with Trio(kind, folder) as trio:
+    with Trio(kind, directory) as trio:
         started = perf_counter()
         trio.create((f"many-{number:04}" for number in range(topics)), PARTITIONS)
         results.created = perf_counter() - started
@@ -220,12 +220,14 @@ def many(bench: Bench) -> Iterator[Row]:
 
     def ours() -> Many:
         describe = [KCLI, "topics", "--describe", "--bootstrap-server"]
-        return many_of(KINDS[0], bench.folder / "ours", lambda trio: [*describe, trio.bootstrap], topics, bench.rounds)
+        return many_of(
+            KINDS[0], bench.directory / "ours", lambda trio: [*describe, trio.bootstrap], topics, bench.rounds
+        )
 
     def theirs() -> Many:
         describe = kafka.tool_command("topics", "--describe", "--bootstrap-server")
         return many_of(
-            KINDS[1], bench.folder / "theirs", lambda trio: [*describe, trio.bootstrap], topics, bench.rounds
+            KINDS[1], bench.directory / "theirs", lambda trio: [*describe, trio.bootstrap], topics, bench.rounds
         )
 
     (first,), (second,) = in_turn(1, ours, theirs)

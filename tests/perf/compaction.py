@@ -58,7 +58,7 @@ class Compacted(NamedTuple):
 
 
 def compaction(bench: Bench) -> Iterator[Row]:
-    nodes = [bench.stack.enter_context(kind(bench.folder / kind.__name__, CONFIGS)) for kind in (Broker, StockKafka)]
+    nodes = [bench.stack.enter_context(kind(bench.directory / kind.__name__, CONFIGS)) for kind in (Broker, StockKafka)]
     for load in LOADS:
         scaled = load._replace(records=bench.records(load.records), keys=max(1, int(load.keys * bench.scale)))
         runs = in_turn(bench.rounds, *(partial(_compact, scaled, node) for node in nodes), written=100 * MB)

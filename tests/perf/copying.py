@@ -16,9 +16,9 @@ RECORDS, PARTITIONS = 1_000_000, 4
 
 def copy(bench: Bench) -> Iterator[Row]:
     """Measure the copy rate in thousands of records per second, without the startup of either process."""
-    file, count, node = bench.folder / "lines.txt", bench.records(RECORDS), bench.ours
+    file, count, node = bench.directory / "lines.txt", bench.records(RECORDS), bench.ours
     file.write_text("\n".join(lines()))
-    bench.stack.enter_context(patch.dict(os.environ, XDG_STATE_HOME=str(bench.folder)))
+    bench.stack.enter_context(patch.dict(os.environ, XDG_STATE_HOME=str(bench.directory)))
 
     def copied(source: str, options: tuple[str, ...]) -> float:
         with topic(node, PARTITIONS) as target:

@@ -28,8 +28,8 @@ def cores(bench: Bench) -> Iterator[Row]:
     count = bench.records(RECORDS) // CLIENTS
     for brokers in BROKERS:
         with (
-            TemporaryDirectory(dir=bench.folder) as folder,
-            Cluster(Path(folder), brokers=brokers, properties=AT_ONCE) as cluster,
+            TemporaryDirectory(dir=bench.directory) as directory,
+            Cluster(Path(directory), brokers=brokers, properties=AT_ONCE) as cluster,
         ):
             sides = (partial(_shared, node, count) for node in (cluster, bench.theirs))
             ours, theirs = in_turn(bench.rounds, *sides, written=count * CLIENTS * RECORD_BYTES)

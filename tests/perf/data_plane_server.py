@@ -18,8 +18,8 @@ from kcli_server.system_ports import SystemClock, SystemRng
 from tests.support.data_plane import LISTENER, DataPlane
 
 
-async def serve(folder: str) -> None:
-    plane = DataPlane(OsDisk(), SystemClock(), SystemRng(), dirs=(folder,), bench=4)
+async def serve(directory: str) -> None:
+    plane = DataPlane(OsDisk(), SystemClock(), SystemRng(), dirs=(directory,), bench=4)
 
     def serve(peer: ConnectionPeer) -> Service:
         return authentication.service(plane.broker, peer, LISTENER, apis.BROKER)

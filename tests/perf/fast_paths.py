@@ -104,17 +104,17 @@ WORKS = {
 }
 
 
-def measured(work: Work, rounds: int, scale: float, folder: Path) -> Iterator[dict[str, Figures]]:
+def measured(work: Work, rounds: int, scale: float, directory: Path) -> Iterator[dict[str, Figures]]:
     """Yield each round's figures, keyed by the fast path that was disabled."""
     with ExitStack() as stack:
         clusters: dict[str, Cluster] = {}
         for off in (AS_IT_IS, *work.paths):
             configs = {**AT_ONCE, "fast.paths.off": off}
             if work.nodes == 1:
-                node = stack.enter_context(Broker(folder / f"without-{off}", configs))
+                node = stack.enter_context(Broker(directory / f"without-{off}", configs))
                 clusters[off] = Cluster([node], node.bootstrap)
             else:
-                trio = stack.enter_context(Trio(Broker, folder / f"without-{off}", configs))
+                trio = stack.enter_context(Trio(Broker, directory / f"without-{off}", configs))
                 clusters[off] = Cluster(trio.nodes, trio.bootstrap)
             work.prepare(clusters[off], scale)
         sleep(SETTLED_S)
@@ -147,8 +147,8 @@ def main() -> None:
     say("Median and best round; how many times as much without a path: median (half of the rounds), best")
     for name in options.only or WORKS:
         rounds: list[dict[str, Figures]] = []
-        with tempfile.TemporaryDirectory(prefix="kcli-fast-paths-") as folder:
-            for figures in measured(WORKS[name], options.rounds, options.scale, Path(folder)):
+        with tempfile.TemporaryDirectory(prefix="kcli-fast-paths-") as directory:
+            for figures in measured(WORKS[name], options.rounds, options.scale, Path(directory)):
                 rounds.append(figures)
                 say(f"{name}, round {len(rounds)} of {options.rounds}")
         for line in table(rounds):

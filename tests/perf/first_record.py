@@ -24,13 +24,13 @@ def first_record(bench: Bench) -> Iterator[Row]:
 
     def ours() -> float:
         began = monotonic()
-        with Cluster(tempfile.mkdtemp(dir=bench.folder)) as cluster:
+        with Cluster(tempfile.mkdtemp(dir=bench.directory)) as cluster:
             _write_and_read(cluster.bootstrap)
             return monotonic() - began
 
     def theirs() -> float:
         began = monotonic()
-        with StockKafka(Path(tempfile.mkdtemp(dir=bench.folder))) as node:
+        with StockKafka(Path(tempfile.mkdtemp(dir=bench.directory))) as node:
             _write_and_read(node.bootstrap)
             seconds = monotonic() - began
             node.kill()

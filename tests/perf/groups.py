@@ -84,7 +84,7 @@ def nodes(bench: Bench) -> tuple[Node, Node]:
     """Start a kcli broker and an Apache Kafka broker, each with the test topic and a ready group coordinator."""
     started = []
     for kind in (Broker, StockKafka):
-        node = bench.stack.enter_context(kind(bench.folder / kind.__name__, PROPERTIES))
+        node = bench.stack.enter_context(kind(bench.directory / kind.__name__, PROPERTIES))
         create_topic(node.bootstrap, "shared", partitions=PARTITIONS)
         with librdkafka_consumer(node.bootstrap, {"group.id": "first"}) as consumer:
             until(partial(_coordinated, consumer), WAIT_S, f"{node.bootstrap} to coordinate")

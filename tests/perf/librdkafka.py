@@ -58,7 +58,7 @@ def version() -> str:
 
 def librdkafka(bench: Bench) -> Iterator[Row]:
     version()
-    system = System(bench.stack.enter_context(Broker(bench.folder / "broker", QUICK_DELETION)), tools.ours)
+    system = System(bench.stack.enter_context(Broker(bench.directory / "broker", QUICK_DELETION)), tools.ours)
 
     # Reading first warms up the broker for the producers.
     for label, configs in READ.items():

@@ -26,10 +26,10 @@ def manifest_text(topics: int) -> str:
 
 def manifests(bench: Bench) -> Iterator[Row]:
     """Time each manifest command as a whole process. The apply, which creates everything, runs once."""
-    topics, file = max(TOPICS_OF_USER, int(TOPICS * bench.scale)), bench.folder / "kafka.yaml"
+    topics, file = max(TOPICS_OF_USER, int(TOPICS * bench.scale)), bench.directory / "kafka.yaml"
     file.write_text(manifest_text(topics))
-    broker = bench.stack.enter_context(Broker(bench.folder / "broker", OPEN_WITH_ACLS))
-    bench.stack.enter_context(patch.dict(os.environ, XDG_STATE_HOME=str(bench.folder)))
+    broker = bench.stack.enter_context(Broker(bench.directory / "broker", OPEN_WITH_ACLS))
+    bench.stack.enter_context(patch.dict(os.environ, XDG_STATE_HOME=str(bench.directory)))
     cluster = ("--bootstrap-server", broker.bootstrap)
     for name, rounds, arguments in (
         ("check", bench.rounds, (str(file),)),

@@ -51,13 +51,13 @@ def monitor(port: int) -> Iterator[None]:
         thread.join()
 
 
-def measured(rounds: int, scale: float, folder: Path) -> Iterator[dict[str, Figures]]:
+def measured(rounds: int, scale: float, directory: Path) -> Iterator[dict[str, Figures]]:
     """Yield each round's figures, with and without a metrics scraper."""
     with ExitStack() as stack:
         port = free_port()
         clusters: dict[str, Cluster] = {}
         for kind, configs in {AS_IT_IS: {"metrics.listener": f"localhost:{port}"}, MONITOR: {}}.items():
-            node = stack.enter_context(Broker(folder / f"node-{len(clusters)}", {**AT_ONCE, **configs}))
+            node = stack.enter_context(Broker(directory / f"node-{len(clusters)}", {**AT_ONCE, **configs}))
             clusters[kind] = Cluster([node], node.bootstrap)
             fill(clusters[kind], scale)
         stack.enter_context(monitor(port))
@@ -70,10 +70,10 @@ def measured(rounds: int, scale: float, folder: Path) -> Iterator[dict[str, Figu
                 yield {kind: rates[kind] for kind in clusters}
 
 
-def many(folder: Path) -> str:
+def many(directory: Path) -> str:
     """Measure and describe the CPU cost of the metrics page with PARTITIONS partitions."""
     port = free_port()
-    with Broker(folder, {"metrics.listener": f"localhost:{port}"}) as node:
+    with Broker(directory, {"metrics.listener": f"localhost:{port}"}) as node:
         create_topic(node.bootstrap, "many", PARTITIONS, 1)
         sleep(SETTLED_S)
         cluster, spent = Cluster([node], node.bootstrap), list[float]()
@@ -91,9 +91,9 @@ def main() -> None:
     parser.add_argument("--scale", type=float, default=1.0)
     options = parser.parse_args()
     say("With a monitor: median and best round; how many times as much without: median (half of the rounds), best")
-    with tempfile.TemporaryDirectory(prefix="kcli-monitored-") as folder:
-        rounds = list(measured(options.rounds, options.scale, Path(folder)))
-        for line in (*table(rounds), many(Path(folder) / "many")):
+    with tempfile.TemporaryDirectory(prefix="kcli-monitored-") as directory:
+        rounds = list(measured(options.rounds, options.scale, Path(directory)))
+        for line in (*table(rounds), many(Path(directory) / "many")):
             say(line)
 
 

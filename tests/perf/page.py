@@ -43,7 +43,7 @@ def main() -> int:
         say(str(error))
         return 1
     for name in options.only or parts.OF_THE_PAGE:
-        _measure(run, name, options.folder)
+        _measure(run, name, options.directory)
         options.results.parent.mkdir(parents=True, exist_ok=True)
         options.results.write_text(run.to_json())
         _write(blocks(run))
@@ -79,11 +79,11 @@ def _earlier_run(path: Path) -> Run:
     return run
 
 
-def _measure(run: Run, name: str, folder: Path | None) -> None:
+def _measure(run: Run, name: str, directory: Path | None) -> None:
     started = monotonic()
     run.rows[name] = None
     try:
-        run.rows[name] = parts.measure(name, run.rounds, run.scale, folder)
+        run.rows[name] = parts.measure(name, run.rounds, run.scale, directory)
     except Exception:
         traceback.print_exc()
     say(f"{name}: {'failed' if run.rows[name] is None else 'done'} after {monotonic() - started:.0f} s")

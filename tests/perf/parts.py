@@ -96,11 +96,14 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--folder", type=Path, help="For the data of both systems. Default: that for temporary files.")
 
 
-def measure(name: str, rounds: int, scale: float, data_folder: Path | None) -> list[Row]:
+def measure(name: str, rounds: int, scale: float, data_directory: Path | None) -> list[Row]:
     """Run a part, and print its rows as they come, under the subject of their table."""
     rows: list[Row] = []
-    with tempfile.TemporaryDirectory(prefix=f"kcli-perf-{name}-", dir=data_folder) as folder, ExitStack() as stack:
-        for row in ALL[name](Bench(stack, Path(folder), rounds, scale)):
+    with (
+        tempfile.TemporaryDirectory(prefix=f"kcli-perf-{name}-", dir=data_directory) as directory,
+        ExitStack() as stack,
+    ):
+        for row in ALL[name](Bench(stack, Path(directory), rounds, scale)):
             if not rows or row.table != rows[-1].table:
                 say(f"\n{row.table.subject if row.table else name}")
             say(str(row))

@@ -42,7 +42,7 @@ def power(bench: Bench) -> Iterator[Row]:
 
 
 def _cut(bench: Bench, kind: type[Node], topics: list[str]) -> Back:
-    with Trio(kind, bench.folder / kind.__name__) as trio:
+    with Trio(kind, bench.directory / kind.__name__) as trio:
         trio.create(topics, PARTITIONS)
         _is_whole(trio, len(topics))
         _write(trio.bootstrap, topics)

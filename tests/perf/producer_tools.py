@@ -30,8 +30,8 @@ def producer_tools(bench: Bench) -> Iterator[Row]:
     librdkafka.version()
     records = max(librdkafka.MIN_WRITTEN_RECORDS, bench.records(RECORDS))
     warm_jvm = bench.stack.enter_context(closing(WarmTools()))
-    kafka_broker = System(bench.stack.enter_context(StockKafka(bench.folder / "kafka", QUICK_DELETION)), warm_jvm)
-    kcli_broker = System(bench.stack.enter_context(Broker(bench.folder / "kcli", QUICK_DELETION)), tools.ours)
+    kafka_broker = System(bench.stack.enter_context(StockKafka(bench.directory / "kafka", QUICK_DELETION)), warm_jvm)
+    kcli_broker = System(bench.stack.enter_context(Broker(bench.directory / "kcli", QUICK_DELETION)), tools.ours)
 
     def perf_test(system: System, tool: Tool, configs: librdkafka.Configs) -> Callable[[], Measurement]:
         return partial(librdkafka.write_with_perf_test, system, tool, records, configs)

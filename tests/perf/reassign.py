@@ -77,7 +77,7 @@ def _timed(do: Callable[[], object]) -> float:
 
 def tools(bench: Bench) -> Iterator[Row]:
     topics = max(1, int(TOPICS * bench.scale))
-    with Trio(Broker, bench.folder / "trio") as trio:
+    with Trio(Broker, bench.directory / "trio") as trio:
         yield from _both(bench, trio, ["small"])
         trio.create([f"many-{number:04}" for number in range(topics)], PARTITIONS)
         trio.wait_in_sync(topics * PARTITIONS)
@@ -89,22 +89,22 @@ def _both(bench: Bench, trio: Trio, names: Sequence[str]) -> Iterator[Row]:
     if names == ["small"]:
         trio.create(names, PARTITIONS)
         trio.wait_in_sync(PARTITIONS)
-    folder, count = bench.folder, len(names) * PARTITIONS
-    chosen, plan = folder / f"topics-{count}.json", folder / f"plan-{count}.json"
+    directory, count = bench.directory, len(names) * PARTITIONS
+    chosen, plan = directory / f"topics-{count}.json", directory / f"plan-{count}.json"
     chosen.write_text(json.dumps({"version": 1, "topics": [{"topic": name} for name in names]}))
     generate = ("--generate", "--topics-to-move-json-file", str(chosen), "--broker-list", _ids())
-    output = subprocess.run(_ours(folder, trio, *generate), capture_output=True, check=True).stdout.decode()
+    output = subprocess.run(_ours(directory, trio, *generate), capture_output=True, check=True).stdout.decode()
     plan.write_text(output.splitlines()[-1])
     plan_option = ("--reassignment-json-file", str(plan))
     for action in (generate, ("--execute", *plan_option, "--additional"), ("--verify", *plan_option)):
-        ours = _ours(folder, trio, *action)
+        ours = _ours(directory, trio, *action)
         theirs = kafka.tool_command(TOOL, "--bootstrap-server", trio.bootstrap, *action)
         runs = in_turn(bench.rounds, partial(process, ours), partial(process, theirs))
         yield processes(f"reassign {action[0]}, {count:,} partitions", runs)
 
 
-def _ours(folder: Path, trio: Trio, *args: str) -> list[str]:
-    return ["env", f"XDG_STATE_HOME={folder}", KCLI, TOOL, "--bootstrap-server", trio.bootstrap, *args]
+def _ours(directory: Path, trio: Trio, *args: str) -> list[str]:
+    return ["env", f"XDG_STATE_HOME={directory}", KCLI, TOOL, "--bootstrap-server", trio.bootstrap, *args]
 
 
 def _ids() -> str:

@@ -54,8 +54,8 @@ def replicated(bench: Bench) -> Iterator[Row]:
     count, name = bench.records(RECORDS // 2), "written"
 
     def once(tool: Command, kind: type[Node]) -> Measurement:
-        with TemporaryDirectory(dir=bench.folder) as folder:
-            trio, stores, bootstrap = Trio(kind, Path(folder) / "nodes"), Secured(Path(folder)), list[str]()
+        with TemporaryDirectory(dir=bench.directory) as directory:
+            trio, stores, bootstrap = Trio(kind, Path(directory) / "nodes"), Secured(Path(directory)), list[str]()
             for node in trio.nodes:
                 stores.ports = {listener: free_port() for listener in stores.ports}
                 node.properties |= stores.properties(node) | {"inter.broker.listener.name": "SSL"}
@@ -80,9 +80,9 @@ def replicated(bench: Bench) -> Iterator[Row]:
 
 def _node(bench: Bench, kind: type[Node]) -> tuple[Node, Secured]:
     """Start a node with additional secured listeners, and create a SCRAM user."""
-    folder = bench.folder / f"secured-{kind.__name__}"
-    folder.mkdir()
-    stores, started_node = Secured(folder), kind(folder / "node")
+    directory = bench.directory / f"secured-{kind.__name__}"
+    directory.mkdir()
+    stores, started_node = Secured(directory), kind(directory / "node")
     started_node.properties |= stores.properties(started_node)
     node = bench.stack.enter_context(started_node)
     added = ["--add-config", f"{MECHANISM}=[password={ACCOUNTS['ann']}]"]

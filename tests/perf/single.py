@@ -22,7 +22,7 @@ BATCHES: dict[str, dict[str, object]] = {
 
 
 def starting(bench: Bench) -> Iterator[Row]:
-    nodes = [kind(bench.folder / f"{kind.__name__}-fresh") for kind in (Broker, StockKafka)]
+    nodes = [kind(bench.directory / f"{kind.__name__}-fresh") for kind in (Broker, StockKafka)]
     for node in nodes:
         node.format()
     runs = in_turn(bench.rounds, *(partial(start_up, node) for node in nodes))

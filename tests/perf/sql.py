@@ -22,13 +22,13 @@ def exporting(bench: Bench) -> Iterator[Row]:
 
 
 def _compare(bench: Bench, name: str, query: str) -> Row:
-    bootstrap, count, path = bench.ours.bootstrap, bench.records(3_000_000), bench.folder / "orders.json"
+    bootstrap, count, path = bench.ours.bootstrap, bench.records(3_000_000), bench.directory / "orders.json"
     with path.open("wb") as file:
         file.writelines(RECORD % (number, number % 5, number % 1000, number % 999) for number in range(count))
     kcli, topic = [sys.executable, "-m", "kcli"], create_topic(bootstrap)
     source = ("--bootstrap-server", bootstrap)
     process(["sh", "-c", '"$@" < "$0"', str(path), *kcli, "console-producer", "--topic", topic, *source])
-    ours = [*kcli, "sql", query.format(value="value.", table=topic, folder=bench.folder), *source]
-    theirs = [sys.executable, "-c", DUCKDB, query.format(value="", table=f"'{path}'", folder=bench.folder)]
+    ours = [*kcli, "sql", query.format(value="value.", table=topic, folder=bench.directory), *source]
+    theirs = [sys.executable, "-c", DUCKDB, query.format(value="", table=f"'{path}'", folder=bench.directory)]
     runs = in_turn(bench.rounds, lambda: process(ours), lambda: process(theirs))
     return processes(f"{count:,} JSON records, {name}", runs)._replace(table=Table.SQL)

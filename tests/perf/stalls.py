@@ -53,7 +53,7 @@ WARNINGS = 4  # librdkafka's log level
 
 
 def stalls(bench: Bench) -> Iterator[Row]:
-    nodes = [bench.stack.enter_context(kind(bench.folder / kind.__name__, QUICK)) for kind in KINDS]
+    nodes = [bench.stack.enter_context(kind(bench.directory / kind.__name__, QUICK)) for kind in KINDS]
     uncached = bench.records(500_000)
     compacted = 1_000_000  # at any scale: compressed, fewer records would hardly fill a segment
     for label, measure in (
@@ -79,7 +79,7 @@ def stalls(bench: Bench) -> Iterator[Row]:
         runs = in_turn(bench.rounds, *(partial(measure, node) for node in nodes))
         yield from _rows(label, runs)
     partitions = int(LED * bench.scale)
-    runs = in_turn(1, *(partial(_gone, partitions, bench.folder / f"{kind.__name__}s", kind) for kind in KINDS))
+    runs = in_turn(1, *(partial(_gone, partitions, bench.directory / f"{kind.__name__}s", kind) for kind in KINDS))
     yield from _rows(f"a broker killed that has {partitions:,} partitions", runs)
 
 
@@ -216,9 +216,9 @@ def _topic_deletion(count: int, node: Node) -> ProbedWork:
             return ProbedWork(perf_counter() - started, asker.longest_s * 1000)
 
 
-def _gone(partitions: int, folder: Path, kind: type[Node]) -> ProbedWork:
+def _gone(partitions: int, directory: Path, kind: type[Node]) -> ProbedWork:
     """Kill a node, and measure until another node reports that it has left every ISR."""
-    with Trio(kind, folder) as trio:
+    with Trio(kind, directory) as trio:
         trio.create((f"led-{number}" for number in range(partitions // 10)), 10)
         trio.wait_in_sync(partitions)
         survivor, killed = trio.nodes[0], trio.nodes[-1]

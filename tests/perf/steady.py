@@ -119,7 +119,7 @@ Systems = Mapping[type[Node], System]
 
 
 def single(bench: Bench) -> Iterator[Row]:
-    systems = _start(bench, lambda kind: kind(bench.folder / kind.__name__, QUICK_DELETION))
+    systems = _start(bench, lambda kind: kind(bench.directory / kind.__name__, QUICK_DELETION))
     first_row, *other_rows = _written(bench, "1 broker", systems, [ONE_PARTITION, MANY_PARTITIONS])
     yield first_row._replace(headline="Throughput of 1 broker under Kafka's producer: 1 partition, 1 KB records")
     yield from other_rows
@@ -131,7 +131,7 @@ def single(bench: Bench) -> Iterator[Row]:
 
 
 def cluster(bench: Bench) -> Iterator[Row]:
-    systems = _start(bench, lambda kind: Trio(kind, bench.folder / kind.__name__, QUICK_DELETION))
+    systems = _start(bench, lambda kind: Trio(kind, bench.directory / kind.__name__, QUICK_DELETION))
     yield from _written(bench, "3 brokers", systems, [ONE_PARTITION])
     yield _latency(bench, "3 brokers", systems)
 

@@ -94,7 +94,7 @@ def against_kafka(bench: Bench) -> Iterator[Row]:
 
 def compression(bench: Bench) -> Iterator[Row]:
     """Measure each codec on the same file of lines made of 2,000 words. Rates count uncompressed bytes."""
-    file, sides = bench.folder / "lines.txt", _own(bench)
+    file, sides = bench.directory / "lines.txt", _own(bench)
     file.write_text("\n".join(lines()))
     for codec in ("gzip", "snappy", "lz4", "zstd"):
         configs = {"acks": 1, "compression.type": codec}

@@ -118,7 +118,7 @@ def _produce_json(bench: Bench, *, partitions: int) -> Calls:
 
 
 def _input_file(bench: Bench, line_of: Callable[[str, str], str], count: int) -> Path:
-    path = bench.folder / f"{line_of.__name__}-{count}"
+    path = bench.directory / f"{line_of.__name__}-{count}"
     if not path.exists():
         rng = Random(0)
         values = islice(cycle(json_values()), count)

@@ -67,7 +67,7 @@ def single(bench: Bench) -> Iterator[Row]:
 
 
 def cluster(bench: Bench) -> Iterator[Row]:
-    trios = [bench.stack.enter_context(Trio(kind, bench.folder / kind.__name__)) for kind in (Broker, StockKafka)]
+    trios = [bench.stack.enter_context(Trio(kind, bench.directory / kind.__name__)) for kind in (Broker, StockKafka)]
     for trio in trios:
         trio.create([TOPIC], PARTITIONS)
         trio.wait_in_sync(PARTITIONS, [TOPIC])

@@ -33,8 +33,8 @@ IN_SYNC_EVERYWHERE = {
 class Trio:
     """A three-node cluster. As a context manager, it formats and starts the nodes, and kills them on exit."""
 
-    def __init__(self, kind: type[Node], folder: Path, properties: Mapping[str, str] | None = None) -> None:
-        self.nodes = [kind(folder / str(number), properties, node_id=number) for number in range(NODES)]
+    def __init__(self, kind: type[Node], directory: Path, properties: Mapping[str, str] | None = None) -> None:
+        self.nodes = [kind(directory / str(number), properties, node_id=number) for number in range(NODES)]
         voters = ",".join(f"{node.node_id}@{HOST}:{node.controller_port}" for node in self.nodes)
         for node in self.nodes:
             node.properties |= IN_SYNC_EVERYWHERE | {"controller.quorum.voters": voters}

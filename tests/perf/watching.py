@@ -85,10 +85,10 @@ def poll_costs(cluster: Cluster) -> Iterator[str]:
     yield f"kcli doctor's checks: {costs(cluster, doctor_loop.run_once)}"
 
 
-def memory(bootstrap: str, folder: str, seconds: float) -> str:
+def memory(bootstrap: str, directory: str, seconds: float) -> str:
     """Run the monitor for `seconds` while requesting its views like a user, and report its peak memory."""
     line = ["monitor", "--port", "0", "--interval", str(INTERVAL_S), "--bootstrap-server", bootstrap]
-    env = {**os.environ, "PYTHONPATH": str(ROOT), "XDG_STATE_HOME": folder, "PYTHONUNBUFFERED": "1"}
+    env = {**os.environ, "PYTHONPATH": str(ROOT), "XDG_STATE_HOME": directory, "PYTHONUNBUFFERED": "1"}
     with subprocess.Popen([sys.executable, "-m", "kcli", *line], stdout=subprocess.PIPE, text=True, env=env) as process:
         try:
             assert process.stdout
@@ -104,10 +104,10 @@ def memory(bootstrap: str, folder: str, seconds: float) -> str:
     return f"the monitor needs up to {peak} MB of memory"
 
 
-def page(bootstrap: str, folder: Path, refreshes: int) -> Iterator[str]:
+def page(bootstrap: str, directory: Path, refreshes: int) -> Iterator[str]:
     """Measure the page's first view, and its memory after back-to-back refreshes, changing view every hundredth."""
     views = ("", "topics", "topic?name=topic-0", "groups", "group?name=group-0", "brokers")
-    with running_monitor(folder, "--bootstrap-server", bootstrap) as url, launch() as browser:
+    with running_monitor(directory, "--bootstrap-server", bootstrap) as url, launch() as browser:
         until(lambda: response_text(url, "overview"), 120, "the first poll")
         first_views_ms = []
         for _ in range(POLLS):
@@ -130,11 +130,11 @@ def _memory_mb(pid: int, field: str) -> int:
     return next(int(line.split()[1]) for line in lines if line.startswith(field)) // 1000
 
 
-def day(bootstrap: str, folder: Path) -> str:
+def day(bootstrap: str, directory: Path) -> str:
     """Measure the size of one day of history, with values that change in every sample."""
     with connect(Connection(properties.parse_addresses(bootstrap), {})) as admin:
         first = samples.take_sample(poll_once(admin, 0.1))
-    path, chance = folder / "day.sqlite", random.Random(1)
+    path, chance = directory / "day.sqlite", random.Random(1)
     history = History(str(path))
     hours = range(0, MINUTES * MINUTE_MS, MINUTE_MS)
     for at_ms in [*hours[:-60], *range(hours[-60], hours[-1], 1000 * INTERVAL_S)]:  # the last hour keeps every poll
@@ -151,18 +151,18 @@ def main() -> None:
     )
     args = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="kcli-watching-") as name:
-        folder = Path(name)
+        directory = Path(name)
         lasting = {"offsets.topic.replication.factor": "3"}
-        with Cluster(folder, properties=lasting) as cluster:
+        with Cluster(directory, properties=lasting) as cluster:
             fill(cluster.bootstrap)
             until(lambda: not cluster.view().lagging, 120, "every replica to be in sync")
             say(f"{TOPICS * PARTITIONS} partitions, {TOPICS} groups")
             for line in poll_costs(cluster):
                 say(line)
             say(memory(cluster.bootstrap, name, args.seconds))
-            for line in page(cluster.bootstrap, folder, args.refreshes):
+            for line in page(cluster.bootstrap, directory, args.refreshes):
                 say(line)
-            say(day(cluster.bootstrap, folder))
+            say(day(cluster.bootstrap, directory))
 
 
 if __name__ == "__main__":

@@ -106,7 +106,7 @@ class Life:
             self.clock,
             _Rng(self.rng),
             [DATA],
-            config=LogManagerConfig(folders_a_tick=self.seed % 2),
+            config=LogManagerConfig(directories_a_tick=self.seed % 2),
             workers=self,
             on_offline=_never,
         )
@@ -324,7 +324,7 @@ class Life:
         self.jobs.clear()
         self.dirs.close()
         self.truth.synced = self.log.leo
-        self.truth.exists = self.log.has_folder  # the directory is created with the first record
+        self.truth.exists = self.log.has_directory  # the directory is created with the first record
         before = (
             self.log.leo,
             self.log.log_start_offset,

@@ -35,7 +35,7 @@ from tests.sim.inodes import (
     Renamed,
     Temper,
     Write,
-    folder_of,
+    directory_of,
     surviving,
 )
 from tests.sim.loop import Killed, current_process
@@ -181,7 +181,7 @@ class MemoryDisk:
         finally:
             file.close()
         self.rename(temporary, path)
-        self.sync_dir(folder_of(path))
+        self.sync_dir(directory_of(path))
 
     def exists(self, path: str) -> bool:
         return path in self._names.nodes
@@ -191,7 +191,7 @@ class MemoryDisk:
 
     def list(self, path: str) -> list[str]:
         self.faults_for("list", path)
-        return sorted(self._folder(path))
+        return sorted(self._directory(path))
 
     def size(self, path: str) -> int:
         return len(self._file(path).seen)
@@ -204,13 +204,13 @@ class MemoryDisk:
             return
         if path in self._names.nodes:
             raise _error(errno.EEXIST, path)
-        self.make_dirs(folder_of(path))
+        self.make_dirs(directory_of(path))
         self._make(path, None)
 
     def rename(self, old: str, new: str) -> None:
         self.announce("rename", old)
         node = self._node(old)
-        self._folder(folder_of(new))
+        self._directory(directory_of(new))
         if old == new:
             return
         if new.startswith(old + "/"):
@@ -230,7 +230,7 @@ class MemoryDisk:
         self._note(Removed(path))
 
     def remove_tree(self, path: str) -> None:
-        for name in sorted(self._folder(path)):
+        for name in sorted(self._directory(path)):
             child = f"{path}/{name}"
             if self.is_dir(child):
                 self.remove_tree(child)
@@ -241,9 +241,9 @@ class MemoryDisk:
 
     def sync_dir(self, path: str) -> None:
         self.announce("sync_dir", path)
-        self._folder(path)
+        self._directory(path)
         for change in self._unsynced:
-            if path in (folder_of(change.path), folder_of(change.new) if isinstance(change, Renamed) else ""):
+            if path in (directory_of(change.path), directory_of(change.new) if isinstance(change, Renamed) else ""):
                 change.durable = True
         while self._unsynced and self._unsynced[0].durable:
             self._durable.apply(self._unsynced.pop(0))
@@ -381,7 +381,7 @@ class MemoryDisk:
 
     def _make(self, path: str, inode: Inode | None) -> None:
         self.announce("make", path)
-        self._folder(folder_of(path))
+        self._directory(directory_of(path))
         if inode is not None:
             inode.modified_ms = self._timestamp_ms()
         self._note(Made(path, inode))
@@ -392,7 +392,7 @@ class MemoryDisk:
 
     def _node(self, path: str) -> Inode | None:
         if path not in self._names.nodes:
-            parent = folder_of(path)
+            parent = directory_of(path)
             code = errno.ENOTDIR if self._names.nodes.get(parent) is not None else errno.ENOENT
             raise _error(code, path)
         return self._names.nodes[path]
@@ -403,7 +403,7 @@ class MemoryDisk:
             raise _error(errno.EISDIR, path)
         return inode
 
-    def _folder(self, path: str) -> dict[str, None]:
+    def _directory(self, path: str) -> dict[str, None]:
         if self._node(path) is not None:
             raise _error(errno.ENOTDIR, path)
         return self._names.children[path]

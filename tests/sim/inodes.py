@@ -167,11 +167,11 @@ class Names:
         self.nodes[path] = inode
         if inode is None:
             self.children[path] = {}
-        self.children[folder_of(path)][name_of(path)] = None
+        self.children[directory_of(path)][name_of(path)] = None
 
     def _take(self, path: str) -> Inode | None:
         self.children.pop(path, None)
-        del self.children[folder_of(path)][name_of(path)]
+        del self.children[directory_of(path)][name_of(path)]
         return self.nodes.pop(path)
 
     def _move(self, old: str, new: str) -> None:
@@ -215,7 +215,7 @@ def _related(a: str, b: str) -> bool:
     return a == b or a.startswith(b + "/") or b.startswith(a + "/")
 
 
-def folder_of(path: str) -> str:
+def directory_of(path: str) -> str:
     return path.rpartition("/")[0] or "/"
 
 

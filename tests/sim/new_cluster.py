@@ -4,7 +4,7 @@ from kcli_server.metadata import bootstrap
 from kcli_server.model.features import LATEST_METADATA_VERSION
 from kcli_server.ports import Disk
 from kcli_server.quorum import metadata_snapshots
-from kcli_server.quorum.metadata_log_loader import METADATA_FOLDER
+from kcli_server.quorum.metadata_log_loader import METADATA_DIRECTORY
 
 
 def write_first_snapshot(
@@ -14,5 +14,5 @@ def write_first_snapshot(
     data = metadata_snapshots.file_bytes(
         records, (), metadata_version, epoch=0, last_timestamp_ms=now_ms, now_ms=now_ms
     )
-    disk.make_dirs(f"{log_dir}/{METADATA_FOLDER}")
-    disk.replace(f"{log_dir}/{METADATA_FOLDER}/{metadata_snapshots.FIRST.file_name}", data)
+    disk.make_dirs(f"{log_dir}/{METADATA_DIRECTORY}")
+    disk.replace(f"{log_dir}/{METADATA_DIRECTORY}/{metadata_snapshots.FIRST.file_name}", data)

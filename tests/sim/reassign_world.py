@@ -26,7 +26,7 @@ from kcli_protocol.messages.incremental_alter_configs import (
     IncrementalAlterConfigsRequest,
 )
 from kcli_server.broker.replication.replication_throttles import FOLLOWER_RATE, FOLLOWERS, LEADER_RATE, LEADERS
-from kcli_server.log.file_names import FOLDER_STRAY
+from kcli_server.log.file_names import DIRECTORY_STRAY
 from kcli_server.metadata.controller.reassignments import is_reassigning
 from kcli_server.metadata.image import Image
 from kcli_server.model.configs.definition import ResourceType
@@ -238,15 +238,15 @@ class World(replicated_world.World):
         """
         topics = self.image.topics
         disk = self.nodes.nodes[node_id].disk
-        folders = [name for name in disk.list(DATA) if disk.is_dir(f"{DATA}/{name}") and name != METADATA]
-        folders = [name for name in folders if not name.endswith(FOLDER_STRAY)]
+        directories = [name for name in disk.list(DATA) if disk.is_dir(f"{DATA}/{name}") and name != METADATA]
+        directories = [name for name in directories if not name.endswith(DIRECTORY_STRAY)]
         assigned = {
             f"{name}-{index}"
             for name, topic in topics.items()
             for index, partition in topic.partitions.items()
             if node_id in partition.replicas
         }
-        return [f"node {node_id} still has {name}" for name in folders if name not in assigned]
+        return [f"node {node_id} still has {name}" for name in directories if name not in assigned]
 
 
 def run(seed: int, seconds: float = 12, trace: Callable[[str], None] = no_trace) -> Report:

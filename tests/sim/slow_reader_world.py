@@ -26,7 +26,7 @@ from kcli_server.net.service import ConnectionPeer, Service, ServiceResult
 from tests.sim.loop import simulate
 from tests.sim.network import MemoryNetwork
 from tests.sim.story import no_trace
-from tests.support.logs import FOLDER, NOW, new_disk, open_log
+from tests.support.logs import DIRECTORY, NOW, new_disk, open_log
 
 READERS, STEPS, PORT = 3, 120, 9092
 RECORD_BYTES, SEGMENT_BYTES, MOST_BYTES = 40_000, 500_000, 2_000_000
@@ -102,7 +102,7 @@ class World:
 
     def _opened(self) -> PartitionLog:
         policy = frozenset({"compact", "delete"})
-        return open_log(self.disk, FOLDER, files=self.files, segment_bytes=SEGMENT_BYTES, cleanup_policy=policy)
+        return open_log(self.disk, DIRECTORY, files=self.files, segment_bytes=SEGMENT_BYTES, cleanup_policy=policy)
 
     async def play(self) -> None:
         loop, network = asyncio.get_running_loop(), MemoryNetwork(Random(self.rng.random()))
@@ -170,7 +170,7 @@ class World:
     def delete(self) -> None:
         """Delete the topic and create it again: the new one uses the same directory name and begins at offset 0."""
         self.log.abandon()
-        self.disk.rename(FOLDER, f"{FOLDER}.{self.rng.random()}-delete")
+        self.disk.rename(DIRECTORY, f"{DIRECTORY}.{self.rng.random()}-delete")
         self.log = self._opened()
 
 

@@ -15,7 +15,7 @@ DATA = "/data"
 HW_CHECKPOINT = f"{DATA}/replication-offset-checkpoint"
 
 
-def folders(three: Three, broker: int) -> list[str]:
+def directories(three: Three, broker: int) -> list[str]:
     """Return the broker's directory names of topic t, without their random part."""
     names = three.nodes.nodes[broker].disk.list(DATA)
     return sorted(re.sub(r"\.[0-9a-f]{32}", "", name) for name in names if name.startswith("t-"))
@@ -47,7 +47,7 @@ def test_topic_deleted_while_broker_is_down_becomes_stray_on_restart() -> None:
         await delete(three)
         three.nodes.launch(3)
         await three.nodes.ready(3)
-        assert folders(three, 3) == ["t-0-stray"]
+        assert directories(three, 3) == ["t-0-stray"]
         assert three.nodes[3].broker.replica_manager.partitions == {}
         await create(three)
         await three.write("b")
@@ -65,7 +65,7 @@ def test_topic_recreated_while_broker_is_down_has_no_old_records() -> None:
         await three.write("c")
         three.nodes.launch(3)
         await three.whole("c")
-        assert folders(three, 3) == ["t-0", "t-0-stray"]
+        assert directories(three, 3) == ["t-0", "t-0-stray"]
 
     play(main)
 

@@ -16,10 +16,10 @@ from tests.support.thorough import tries
 CRASHES = 300
 
 
-def disk_with(*folders: str) -> MemoryDisk:
+def disk_with(*directories: str) -> MemoryDisk:
     disk = MemoryDisk()
-    for folder in folders:
-        disk.make_dirs(folder)
+    for directory in directories:
+        disk.make_dirs(directory)
     disk.sync_dir("/")
     return disk
 

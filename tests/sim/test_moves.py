@@ -57,7 +57,7 @@ async def described(three: Three, broker: int) -> dict[str, list[tuple[int, bool
     }
 
 
-def folders(three: Three, broker: int) -> dict[str, list[str]]:
+def directories(three: Three, broker: int) -> dict[str, list[str]]:
     """List the partition directories of topic t in each log directory, without the unique ID of future or deleted
     logs.
     """
@@ -90,7 +90,7 @@ async def limit(three: Three, rate: int | None) -> None:
 async def settled(three: Three, broker: int, path: str) -> None:
     await three.until(lambda: where(three, broker) == path and is_directory_registered(three, broker))
     other = TWO if path == ONE else ONE
-    await three.until(lambda: folders(three, broker) == {path: ["t-0"], other: []})
+    await three.until(lambda: directories(three, broker) == {path: ["t-0"], other: []})
 
 
 async def wait_for_replication(three: Three, written: list[str]) -> None:
@@ -139,7 +139,7 @@ def test_log_dir_move_obeys_its_throttle_and_reports_its_lag() -> None:
         since = asyncio.get_running_loop().time()
         await move(three, 2, target)
         assert await described(three, 2) in ({source: [(0, False)], target: [(lag, True)]} for lag in (19, 20))
-        assert folders(three, 2) == {source: ["t-0"], target: ["t-0-future"]}
+        assert directories(three, 2) == {source: ["t-0"], target: ["t-0-future"]}
         await asyncio.sleep(5)
         ((lag, copy),) = (await described(three, 2))[target]
         assert copy
@@ -160,7 +160,7 @@ def test_moving_back_cancels_a_log_dir_move_and_removes_the_future_log() -> None
         source, target = where(three, 1), elsewhere(three, 1)
         assert await move(three, 1, target) == ErrorCode.NONE
         assert await move(three, 1, target) == ErrorCode.NONE
-        assert folders(three, 1)[target] == ["t-0-future"]
+        assert directories(three, 1)[target] == ["t-0-future"]
         assert await move(three, 1, source) == ErrorCode.NONE
         assert await move(three, 1, source) == ErrorCode.NONE
         await settled(three, 1, source)

@@ -107,10 +107,10 @@ class World:
     # -- the broker's process
 
     def _format(self) -> None:
-        for folder in DIRS:
-            self.disk.make_dirs(folder)
+        for directory in DIRS:
+            self.disk.make_dirs(directory)
             meta = meta_properties.MetaProperties(CLUSTER_ID, NodeId(0), DirectoryId(SimRng(self.rng).uuid()))
-            self.disk.replace(f"{folder}/{meta_properties.FILE}", meta_properties.format(meta, BIRTH_MS).encode())
+            self.disk.replace(f"{directory}/{meta_properties.FILE}", meta_properties.format(meta, BIRTH_MS).encode())
         write_first_snapshot(self.disk, DIRS[0], BIRTH_MS)
         self.disk.sync_dir("/")
 
@@ -206,13 +206,13 @@ class World:
 
     def _break_disk(self) -> None:
         """Make a log directory fail briefly or persistently; later repair it and restart the broker."""
-        folder = DIRS[self.rng.random() < 0.8]
+        directory = DIRS[self.rng.random() < 0.8]
         operation = self.rng.choice(["write", "sync", "open", "read", "*"])
         times = self.rng.choice([1, 3, 1 << 30])
         code = self.rng.choice([errno.EIO, errno.ENOSPC, errno.EROFS])
         self.report.disk_faults += 1
-        self.network.note(f"{folder} fails {times} times at {operation}")
-        self.disk.fail(code, operation, f"{folder}/*", times)
+        self.network.note(f"{directory} fails {times} times at {operation}")
+        self.disk.fail(code, operation, f"{directory}/*", times)
         self._mending.append(asyncio.get_running_loop().call_later(self.rng.uniform(0.1, 5), self._mend_disk))
 
     def _mend_disk(self) -> None:
@@ -279,7 +279,7 @@ class World:
         await task
         assert self.disk.open_files == 0, f"{self.disk.open_files} files are open after a clean stop"
         assert self.network.connections(HOST) == 0
-        assert all(self.disk.exists(f"{folder}/.kafka_cleanshutdown") for folder in DIRS)
+        assert all(self.disk.exists(f"{directory}/.kafka_cleanshutdown") for directory in DIRS)
 
 
 class _Errors(logging.Handler):

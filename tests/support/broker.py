@@ -43,7 +43,9 @@ class Broker(Node):
         is_this_checkout = command[:2] == [sys.executable, "-m"] and environment.get("PYTHONPATH") == str(ROOT)
         if not is_this_checkout or command[2] not in self.fork_servers:
             return super().spawn(command, log)
-        return self.fork_servers[command[2]].start(command[3:], self.folder, environment, [Path(os.devnull), log, log])
+        return self.fork_servers[command[2]].start(
+            command[3:], self.directory, environment, [Path(os.devnull), log, log]
+        )
 
 
 class RunningKcli:
@@ -52,8 +54,8 @@ class RunningKcli:
     def __init__(self, *args: str, stdin: bytes = b"", cwd: Path | None = None, **environment: str) -> None:
         self._args = args
         with ExitStack() as cleanup:
-            folder = cleanup.enter_context(tempfile.TemporaryDirectory(prefix="kcli-streams-"))
-            streams = source, self._out, self._err = [Path(folder, name) for name in ("in", "out", "err")]
+            directory = cleanup.enter_context(tempfile.TemporaryDirectory(prefix="kcli-streams-"))
+            streams = source, self._out, self._err = [Path(directory, name) for name in ("in", "out", "err")]
             for stream in streams:
                 stream.write_bytes(stdin if stream is source else b"")
             variables = {**os.environ, "PYTHONPATH": str(ROOT), **environment}

@@ -14,8 +14,8 @@ class Calls:
     """Use as a context manager; `kcli(...)` makes one call."""
 
     def __enter__(self) -> Self:
-        self._folder = tempfile.TemporaryDirectory(prefix="kcli-calls-")
-        self._environment = {"XDG_STATE_HOME": f"{self._folder.name}/state"}
+        self._directory = tempfile.TemporaryDirectory(prefix="kcli-calls-")
+        self._environment = {"XDG_STATE_HOME": f"{self._directory.name}/state"}
         return self
 
     def kcli(
@@ -31,4 +31,4 @@ class Calls:
         return kcli(*args, stdin=stdin, cwd=cwd, seconds=seconds, **self._environment | dict(environment or {}))
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, at: TracebackType | None) -> None:
-        self._folder.cleanup()
+        self._directory.cleanup()

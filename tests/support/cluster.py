@@ -53,7 +53,7 @@ class View:
 class Cluster:
     def __init__(
         self,
-        folder: Path,
+        directory: Path,
         *,
         brokers: int = 3,
         controllers: int = 0,
@@ -62,7 +62,7 @@ class Cluster:
     ) -> None:
         """`controllers` is the number of separate controllers, with ids after the brokers'; 0 means combined nodes."""
         roles = ["broker" if controllers else "broker,controller"] * brokers + ["controller"] * controllers
-        self.nodes = [make(folder / f"node-{n}", node_id=n, roles=node_roles) for n, node_roles in enumerate(roles)]
+        self.nodes = [make(directory / f"node-{n}", node_id=n, roles=node_roles) for n, node_roles in enumerate(roles)]
         self.brokers = self.nodes[:brokers]
         self.controllers = [node for node in self.nodes if "controller" in node.roles]
         voters = ",".join(f"{node.node_id}@{HOST}:{node.controller_port}" for node in self.controllers)

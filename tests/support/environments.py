@@ -3,7 +3,7 @@
     done = Surrounding(tmp_path).few_processes(3).kcli("cluster", "up")
     done = Surrounding(tmp_path).mac().run("$KCLI cluster up && $KCLI cluster down")
 
-The command gets a separate home directory under `folder`, and only PATH from our environment. If this machine cannot
+The command gets a separate home directory under `directory`, and only PATH from our environment. If this machine cannot
 provide the simulated condition, the test is skipped.
 """
 
@@ -76,17 +76,17 @@ socket.getaddrinfo = getaddrinfo
 class Surrounding:
     """The environment of one machine, container or job. Each method changes the environment and returns it."""
 
-    def __init__(self, folder: Path) -> None:
-        self.folder = folder
+    def __init__(self, directory: Path) -> None:
+        self.directory = directory
         self._prefix: list[str] = []
         self._path = [str(ROOT)]
         self.environment = {
             # The shell splits $KCLI at blanks, which the path of Python may have.
             "PATH": os.path.dirname(sys.executable) + os.pathsep + os.environ["PATH"],
-            "HOME": str(folder / "home"),
+            "HOME": str(directory / "home"),
             "KCLI": f"{os.path.basename(sys.executable)} -P -m kcli",
         }
-        (folder / "home").mkdir(exist_ok=True)
+        (directory / "home").mkdir(exist_ok=True)
 
     def set(self, **environment: str) -> Self:
         self.environment |= environment
@@ -102,8 +102,8 @@ class Surrounding:
     def another_user(self) -> Self:
         """Run as an ordinary user, to whom limits apply. If the tests do not run as root, that is the current user."""
         if os.getuid() == 0:
-            self.folder.chmod(0o777)
-            (self.folder / "home").chmod(0o777)
+            self.directory.chmod(0o777)
+            (self.directory / "home").chmod(0o777)
             self._prefix += ["setpriv", "--reuid", str(NOBODY), "--regid", str(NOBODY), "--clear-groups"]
             # A checkout or a Python below root's home directory, or one made with umask 077, is closed to others.
             probe = 'test -r "$1" && "$2" -c "import click"'
@@ -121,7 +121,7 @@ class Surrounding:
 
     def small_disk(self, megabytes: int) -> Self:
         """Mount a disk of that size at $DISK."""
-        disk = self.folder / "disk"
+        disk = self.directory / "disk"
         disk.mkdir()
         mount = f"mount -t tmpfs -o size={megabytes}m tmpfs {shlex.quote(str(disk))}"
         if not _succeeds("unshare", "-rm", "sh", "-c", f"mount -t tmpfs tmpfs {shlex.quote(str(disk))}"):
@@ -145,14 +145,14 @@ class Surrounding:
 
     def with_package(self, name: str, text: str = "") -> Self:
         """Put another package of this name first on Python's path."""
-        package = self.folder / "packages" / name
+        package = self.directory / "packages" / name
         package.mkdir(parents=True)
         (package / "__init__.py").write_text(text)
         self._path.insert(0, str(package.parent))
         return self
 
     def _patched(self, code: str) -> Self:
-        site = self.folder / f"site-{len(self._path)}"
+        site = self.directory / f"site-{len(self._path)}"
         site.mkdir()
         (site / "sitecustomize.py").write_text(code)
         self._path.insert(0, str(site))
@@ -165,7 +165,7 @@ class Surrounding:
         """Run a shell script, in which $KCLI is kcli, with a timeout of SECONDS."""
         return subprocess.run(
             [*self._prefix, "sh", "-c", script],
-            cwd=self.folder,
+            cwd=self.directory,
             env={**self.environment, "PYTHONPATH": os.pathsep.join(self._path)},
             capture_output=True,
             text=True,

@@ -36,8 +36,8 @@ LEFT_OUT = ("kcli.commands.hosts", "kcli.commands.sql", "kcli.monitor", "kcli.py
 @contextmanager
 def listening_socket() -> Iterator[socket.socket]:
     """A socket for a fork server. Clients may connect to it before the server runs."""
-    with tempfile.TemporaryDirectory(prefix="kcli-forks-") as folder, socket.socket(socket.AF_UNIX) as listener:
-        listener.bind(f"{folder}/socket")
+    with tempfile.TemporaryDirectory(prefix="kcli-forks-") as directory, socket.socket(socket.AF_UNIX) as listener:
+        listener.bind(f"{directory}/socket")
         listener.listen()
         yield listener
 

@@ -60,11 +60,11 @@ AS_ADMIN = "ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519; exec sleep 
 class Host:
     """A simulated host. Commands run as root."""
 
-    def __init__(self, name: str, address: str, folder: Path, becomes: str) -> None:
+    def __init__(self, name: str, address: str, directory: Path, becomes: str) -> None:
         self.name, self.address = name, address
-        folder.mkdir()
+        directory.mkdir()
         flags = ["--mount", "--uts", "--net", "--pid", "--ipc", "--fork", "--kill-child"]
-        begin = ["unshare", *flags, "sh", "-c", BEGIN, "sh", str(folder), name, becomes]
+        begin = ["unshare", *flags, "sh", "-c", BEGIN, "sh", str(directory), name, becomes]
         self._process = subprocess.Popen(begin, stdin=subprocess.DEVNULL)
 
     @property
@@ -133,14 +133,14 @@ class Network(dict[str, Host]):
 
 
 @contextlib.contextmanager
-def network(names: Sequence[str], folder: Path) -> Iterator[Network]:
+def network(names: Sequence[str], directory: Path) -> Iterator[Network]:
     """Start hosts that know one another by name, and that `admin` can reach by ssh."""
     need_privileges()
     hosts = Network()
-    hosts.admin = Host("admin", f"{NETWORK}.1", folder / "admin", AS_ADMIN)
+    hosts.admin = Host("admin", f"{NETWORK}.1", directory / "admin", AS_ADMIN)
     try:
         for index, name in enumerate(names):
-            hosts[name] = Host(name, f"{NETWORK}.{index + 11}", folder / name, AS_HOST)
+            hosts[name] = Host(name, f"{NETWORK}.{index + 11}", directory / name, AS_HOST)
         _connect(hosts)
         yield hosts
     finally:

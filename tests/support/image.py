@@ -156,9 +156,9 @@ class Container:
 
 
 class Engine:
-    def __init__(self, folder: Path) -> None:
-        self._folder = folder
-        self._files = folder / "files"
+    def __init__(self, directory: Path) -> None:
+        self._directory = directory
+        self._files = directory / "files"
         self._files.mkdir()
         words = ["unshare", "--mount", "--net", "sh", "-c", ENGINE, "sh", str(self._files), f"{NETWORK}.1"]
         self._process = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE)
@@ -195,12 +195,12 @@ class Engine:
     def _copy(self, sources: Path, source: str, target: str, of: str | None = None) -> None:
         if source.startswith("--from="):
             assert of is not None
-            folder, source, target = f"{self._files}/{source.removeprefix('--from=')}/root", target, of
+            directory, source, target = f"{self._files}/{source.removeprefix('--from=')}/root", target, of
         else:
-            folder = str(sources)
+            directory = str(sources)
         # For a directory, the contents are copied, not the directory itself.
         script = 'mkdir -p "$3" && tar -C "$1/$2" --exclude-from="$4" -c . | tar -C "$3" --no-same-owner -x'
-        self._sh(script, folder, source, f"{self._stage}/root/{target}", str(sources / ".dockerignore"))
+        self._sh(script, directory, source, f"{self._stage}/root/{target}", str(sources / ".dockerignore"))
 
     def _run(self, script: str) -> None:
         # Use the machine's network, which can reach the package index.
@@ -234,10 +234,10 @@ class Engine:
         user = ["setpriv", f"--reuid={self._user}", f"--regid={self._user}", "--init-groups"]
         within = [*user, "env", "-i", *environment]
         namespaces = ["--mount", "--uts", "--pid", "--ipc", "--fork", "--kill-child"]
-        folder = str(self._files / f"container-{number}")
-        begin = ["unshare", *namespaces, "sh", "-c", CONTAINER, "sh", folder, self._stage, name, ROOT.parts[1]]
+        directory = str(self._files / f"container-{number}")
+        begin = ["unshare", *namespaces, "sh", "-c", CONTAINER, "sh", directory, self._stage, name, ROOT.parts[1]]
         words = [f"--net=/run/netns/{number}", *begin, " ".join(volumes), *within, *(command or self._command)]
-        log = self._folder / f"{number}.log"
+        log = self._directory / f"{number}.log"
         container = Container([*self._enter(), "nsenter", *words], within, log, self._health)
         self._containers.append(container)
         return container
@@ -275,9 +275,9 @@ class Engine:
 
 
 @contextlib.contextmanager
-def engine(folder: Path) -> Iterator[Engine]:
+def engine(directory: Path) -> Iterator[Engine]:
     need_privileges()
-    engine = Engine(folder)
+    engine = Engine(directory)
     try:
         yield engine
     finally:

@@ -21,9 +21,9 @@ from tests.support.share_node import ShareNode
 class InterceptedNode(ShareNode):
     """A node with the topics `orders` and `users` (two partitions), and an additional SASL listener."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, directory: Path) -> None:
         super().__init__(login_node.PROPERTIES)
-        self.cluster = LocalCluster(str(folder))
+        self.cluster = LocalCluster(str(directory))
         self.interceptor: Interceptor
         self.connection: Connection
 

@@ -84,20 +84,20 @@ def cache() -> Path:
 @functools.cache
 def libs(version: str = VERSION) -> Path:
     """The directory of a release's jars, fetched at the first call. Raises Unavailable."""
-    folder = cache() / f"kafka-{version}"
+    directory = cache() / f"kafka-{version}"
     names = ("kafka_2.13", "kafka-tools", "kafka-shell")
     coordinates = [
         *(f"org.apache.kafka:{name}:{version}" for name in names),
         RELOAD4J if _is_before_4(version) else LOG4J,
     ]
-    complete, has = folder / "complete", "\n".join(coordinates)
+    complete, has = directory / "complete", "\n".join(coordinates)
     if not complete.exists() or complete.read_text() != has:
-        _fetch(folder / "libs", *coordinates)
+        _fetch(directory / "libs", *coordinates)
         for name, target, level in (("tools", "SYSTEM_ERR", "WARN"), ("broker", "SYSTEM_OUT", "INFO")):
-            (folder / f"{name}.xml").write_text(LOGGING.format(target=target, level=level))
-        (folder / "broker.properties").write_text(LOGGING_BEFORE_4)
+            (directory / f"{name}.xml").write_text(LOGGING.format(target=target, level=level))
+        (directory / "broker.properties").write_text(LOGGING_BEFORE_4)
         complete.write_text(has)
-    return folder / "libs"
+    return directory / "libs"
 
 
 def _is_before_4(version: str) -> bool:
@@ -119,24 +119,24 @@ def clients_jar(version: str = VERSION) -> Path:
 @functools.cache
 def streams_libs() -> Path:
     """The directory of the jars of Kafka Streams, fetched at the first call. Raises Unavailable."""
-    folder = cache() / f"kafka-streams-{VERSION}"
-    if not (folder / "complete").exists():
-        _fetch(folder / "libs", STREAMS)
-        (folder / "complete").write_text(STREAMS)
-    return folder / "libs"
+    directory = cache() / f"kafka-streams-{VERSION}"
+    if not (directory / "complete").exists():
+        _fetch(directory / "libs", STREAMS)
+        (directory / "complete").write_text(STREAMS)
+    return directory / "libs"
 
 
 @functools.cache
 def spring_libs() -> Path:
     """The directory of the jars of Spring for Apache Kafka, fetched at the first call. Raises Unavailable."""
-    folder = cache() / "spring-kafka"
-    if not (folder / "complete").exists():
-        _fetch(folder / "libs", SPRING)
-        (folder / "complete").write_text(SPRING)
-    return folder / "libs"
+    directory = cache() / "spring-kafka"
+    if not (directory / "complete").exists():
+        _fetch(directory / "libs", SPRING)
+        (directory / "complete").write_text(SPRING)
+    return directory / "libs"
 
 
-def _fetch(folder: Path, *coordinates: str) -> None:
+def _fetch(directory: Path, *coordinates: str) -> None:
     maven = shutil.which("mvn")
     if not maven:
         raise Unavailable(f"Apache Kafka {VERSION} is fetched with Maven, and there is no `mvn` on the PATH")
@@ -148,7 +148,7 @@ def _fetch(folder: Path, *coordinates: str) -> None:
             "<groupId>kcli.tests</groupId><artifactId>kafka</artifactId><version>1</version>"
             f"<dependencies>{dependencies}</dependencies></project>"
         )
-        goal = ["dependency:copy-dependencies", "-DincludeScope=runtime", f"-DoutputDirectory={folder}"]
+        goal = ["dependency:copy-dependencies", "-DincludeScope=runtime", f"-DoutputDirectory={directory}"]
         result = subprocess.run([maven, "-q", "-B", "-f", str(pom), *goal], capture_output=True, text=True, check=False)
     if result.returncode:
         raise Unavailable(f"Maven could not fetch Apache Kafka {VERSION}:\n{(result.stdout + result.stderr)[-2000:]}")

@@ -10,8 +10,8 @@ from pathlib import Path
 from tests.support import kafka
 
 PROGRAM = kafka.ROOT / "tests/conformance/clients/release/Settings.java"
-FOLDER = kafka.ROOT / "tests/unit/server/model"
-CONFIGS, VERDICTS = FOLDER / "kafka_configs.txt", FOLDER / "kafka_says.txt"
+DIRECTORY = kafka.ROOT / "tests/unit/server/model"
+CONFIGS, VERDICTS = DIRECTORY / "kafka_configs.txt", DIRECTORY / "kafka_says.txt"
 
 
 def read_rows(path: Path) -> list[list[str]]:

@@ -40,10 +40,10 @@ class Missing(Exception):
 
 
 class Realm:
-    def __init__(self, folder: Path) -> None:
-        self.folder, self.port = folder, free_port()
-        self.conf, kdc_conf = folder / "krb5.conf", folder / "kdc.conf"
-        values = {"realm": REALM, "port": self.port, "folder": folder}
+    def __init__(self, directory: Path) -> None:
+        self.directory, self.port = directory, free_port()
+        self.conf, kdc_conf = directory / "krb5.conf", directory / "kdc.conf"
+        values = {"realm": REALM, "port": self.port, "folder": directory}
         self.conf.write_text(CONF.format(**values))
         kdc_conf.write_text(KDC_CONF.format(**values))
         self.environment = {"KRB5_CONFIG": str(self.conf), "KRB5_KDC_PROFILE": str(kdc_conf)}
@@ -59,7 +59,7 @@ class Realm:
 
     def key_of(self, principal: str) -> Path:
         """Create a principal; return the file with its key."""
-        path = self.folder / f"{principal.replace('/', '-')}.keytab"
+        path = self.directory / f"{principal.replace('/', '-')}.keytab"
         self.run("kadmin.local", "-r", REALM, "-q", f"addprinc -randkey {principal}")
         self.run("kadmin.local", "-r", REALM, "-q", f"ktadd -k {path} {principal}")
         return path
@@ -73,11 +73,11 @@ def program(name: str) -> str:
 
 
 @contextmanager
-def realm(folder: Path) -> Iterator[Realm]:
+def realm(directory: Path) -> Iterator[Realm]:
     """Create a realm and run its KDC while the context is active. Raises Missing."""
     program("krb5kdc")
     program("kadmin.local")
-    realm = Realm(folder)
+    realm = Realm(directory)
     realm.run("kdb5_util", "create", "-s", "-r", REALM, "-P", "master")
     process = subprocess.Popen(
         [program("krb5kdc"), "-n", "-r", REALM],

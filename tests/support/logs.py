@@ -17,7 +17,7 @@ from kcli_server.ports import SYNCS, ThreadJob
 from tests.sim.disk import MemoryDisk
 
 NOW = 1_700_000_000_000
-FOLDER = "/data/t-0"
+DIRECTORY = "/data/t-0"
 ABORT, COMMIT = 0, 1
 
 
@@ -78,7 +78,7 @@ def new_disk() -> MemoryDisk:
 
 def open_log(
     disk: MemoryDisk | OsDisk,
-    folder: str = FOLDER,
+    directory: str = DIRECTORY,
     *,
     checkpoint: LogCheckpoint = NO_CHECKPOINT,
     now_ms: int = 0,
@@ -91,7 +91,7 @@ def open_log(
 ) -> PartitionLog:
     """Open a log with these topic configs; everything else is as for a first start by default."""
     context = LogContext(OpenFiles(disk) if files is None else files, owner or NoOwner(), jitter)
-    return PartitionLog.open(context, folder, LogConfig(**configs), now_ms, timestamp_ms, topic_id, checkpoint)
+    return PartitionLog.open(context, directory, LogConfig(**configs), now_ms, timestamp_ms, topic_id, checkpoint)
 
 
 def reopened(log: PartitionLog, disk: MemoryDisk | OsDisk, *, clean: bool, **options: Any) -> PartitionLog:

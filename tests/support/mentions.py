@@ -12,7 +12,7 @@ from kcli.command_line.conventions import JSON, NESTED_COMMANDS, SHORT_OPTIONS, 
 from tests.support.pages import ROOT
 from tests.support.reference import command_contexts
 
-SOURCE_FOLDERS = ("kcli", "server", "tests")
+SOURCE_DIRECTORIES = ("kcli", "server", "tests")
 
 PROSE = re.compile(r'^ *r?""".*?"""$|(?:^| ) *# [^\n]*', re.MULTILINE | re.DOTALL)
 NAME = re.compile(r"([A-Za-z_]\w*(?:\.[A-Za-z_]\w*)*)(\(.*\))?", re.DOTALL)
@@ -32,7 +32,7 @@ def without_prose(source: str) -> str:
 
 @cache
 def sources() -> dict[Path, str]:
-    return {path: path.read_text() for folder in SOURCE_FOLDERS for path in (ROOT / folder).rglob("*.py")}
+    return {path: path.read_text() for directory in SOURCE_DIRECTORIES for path in (ROOT / directory).rglob("*.py")}
 
 
 @cache
@@ -55,19 +55,19 @@ def is_missing_name(text: str) -> bool:
     if match is None or text.endswith(".py"):
         return False
     parts = match[1].split(".")
-    for folder in (ROOT, ROOT / "server"):
-        if parts[1:] and (folder / parts[0] / "__init__.py").exists():
-            return not _exists_in(folder, parts) and match[1] not in _code()
+    for directory in (ROOT, ROOT / "server"):
+        if parts[1:] and (directory / parts[0] / "__init__.py").exists():
+            return not _exists_in(directory, parts) and match[1] not in _code()
     return bool(match[2] or LOOKS_LIKE_CODE.search(match[1])) and not _words().issuperset(parts)
 
 
-def _exists_in(folder: Path, parts: list[str]) -> bool:
+def _exists_in(directory: Path, parts: list[str]) -> bool:
     """Follow a dotted name through packages to a module, which must have the rest of it."""
-    if parts and (folder / parts[0]).is_dir():
-        return _exists_in(folder / parts[0], parts[1:])
-    if parts and (folder / f"{parts[0]}.py").exists():
-        return module_has(folder / f"{parts[0]}.py", parts[1:])
-    return module_has(folder / "__init__.py", parts)
+    if parts and (directory / parts[0]).is_dir():
+        return _exists_in(directory / parts[0], parts[1:])
+    if parts and (directory / f"{parts[0]}.py").exists():
+        return module_has(directory / f"{parts[0]}.py", parts[1:])
+    return module_has(directory / "__init__.py", parts)
 
 
 def module_has(module: Path, names: list[str]) -> bool:

@@ -95,17 +95,17 @@ def first_segment() -> bytes:
     return out
 
 
-def write_log(folder: Path) -> None:
+def write_log(directory: Path) -> None:
     """Write a snapshot up to offset 100, and segments that create two topics, delete one, and open a transaction."""
-    folder.mkdir(parents=True)
-    (folder / SnapshotId(100, EPOCH).file_name).write_bytes(snapshot())
+    directory.mkdir(parents=True)
+    (directory / SnapshotId(100, EPOCH).file_name).write_bytes(snapshot())
     new = [r.TopicRecord("new", TopicId(id_(3))), r.TopicRecord("gone", TopicId(id_(4)))]
-    (folder / f"{90:020}.log").write_bytes(
+    (directory / f"{90:020}.log").write_bytes(
         written([r.NoOpRecord()] * 10, 90)
         + control.batch_of([control.LeaderChange(1, (), ())], base_offset=100, leader_epoch=4, timestamp_ms=BEGAN_MS)
         + written(new, 101, epoch=4)
     )
-    (folder / f"{103:020}.log").write_bytes(
+    (directory / f"{103:020}.log").write_bytes(
         written([r.RemoveTopicRecord(TopicId(id_(4)))], 103, epoch=4)
         + written([r.BeginTransactionRecord("open"), r.TopicRecord("unseen", TopicId(id_(5)))], 104, epoch=4)
     )

@@ -21,9 +21,14 @@ SHOWN = "<img src=x onerror=\"document.title='caught'\">=1+1\\u202egnp\\u001b[31
 
 
 @contextmanager
-def running_monitor(folder: Path, *options: str) -> Iterator[str]:
+def running_monitor(directory: Path, *options: str) -> Iterator[str]:
     """Run kcli monitor and yield its URL. On exit, assert that Ctrl-C ends it without output on standard error."""
-    environment = {"PYTHONPATH": str(ROOT), "XDG_STATE_HOME": str(folder), "HOME": str(folder), "USER": "operator"}
+    environment = {
+        "PYTHONPATH": str(ROOT),
+        "XDG_STATE_HOME": str(directory),
+        "HOME": str(directory),
+        "USER": "operator",
+    }
     line = [sys.executable, "-u", "-m", "kcli", "monitor", "--port", "0", *options]
     with subprocess.Popen(line, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=environment) as process:
         try:

@@ -37,24 +37,24 @@ class Node:
 
     def __init__(
         self,
-        folder: Path,
+        directory: Path,
         properties: Mapping[str, str] | None = None,
         *,
         node_id: int = 0,
         roles: str = "broker,controller",
     ) -> None:
-        self.folder, self.node_id, self.roles = folder.resolve(), node_id, roles
-        self.data = self.folder / "data"
+        self.directory, self.node_id, self.roles = directory.resolve(), node_id, roles
+        self.data = self.directory / "data"
         self.port, self.controller_port = free_port(), free_port()
         self.bootstrap = f"{HOST}:{self.port}"
         self.properties = self._defaults() | dict(properties or {})
         self.process: subprocess.Popen[bytes] | ForkedProcess | None = None
-        self.folder.mkdir(parents=True, exist_ok=True)
+        self.directory.mkdir(parents=True, exist_ok=True)
 
     @classmethod
     def in_place_of(cls, other: "Node") -> Self:
         """Return a node of this class with the directory, configuration and ports of `other`."""
-        node = cls(other.folder, node_id=other.node_id, roles=other.roles)
+        node = cls(other.directory, node_id=other.node_id, roles=other.roles)
         node.port, node.controller_port, node.bootstrap = other.port, other.controller_port, other.bootstrap
         node.properties = other.properties
         return node
@@ -74,19 +74,24 @@ class Node:
         """Start a process in the node's directory. Its output is appended to `log`."""
         with log.open("ab") as output:
             return subprocess.Popen(
-                command, cwd=self.folder, env=self.environment(), stdin=subprocess.DEVNULL, stdout=output, stderr=output
+                command,
+                cwd=self.directory,
+                env=self.environment(),
+                stdin=subprocess.DEVNULL,
+                stdout=output,
+                stderr=output,
             )
 
     # -- operations for tests
 
     @property
     def config(self) -> Path:
-        return self.folder / "server.properties"
+        return self.directory / "server.properties"
 
     @property
     def log(self) -> str:
         """The output of the process since its first start."""
-        path = self.folder / "server.log"
+        path = self.directory / "server.log"
         return path.read_text(errors="replace") if path.exists() else ""
 
     @property
@@ -106,7 +111,7 @@ class Node:
     def launch(self) -> None:
         """Start the process and do not wait."""
         self.write_config()
-        self.process = self.spawn(self.start_command(), self.folder / "server.log")
+        self.process = self.spawn(self.start_command(), self.directory / "server.log")
 
     def start(self) -> None:
         self.launch()

@@ -45,7 +45,7 @@ def fill(shell: Shell) -> None:
         json.dumps({"key": str(number), "value": {"id": number, "status": status, "total": rng.randrange(5, 200)}})
         for number, status in enumerate(statuses)
     ]
-    (shell.folder / "orders.jsonl").write_text("\n".join(lines))
+    (shell.directory / "orders.jsonl").write_text("\n".join(lines))
     shell.output("kcli cluster up --brokers 3 --port 0")
     shell.use_local_cluster()
     shell.output("kcli topics create orders --partitions 3 && kcli topics create clicks --partitions 6")
@@ -56,7 +56,7 @@ def fill(shell: Shell) -> None:
 def picture_of_the_page(shell: Shell) -> None:
     with (
         shell.in_background("kcli consume clicks --group analytics 2>&1"),
-        running_monitor(shell.folder, "--interval", "2", "--context", "local") as url,
+        running_monitor(shell.directory, "--interval", "2", "--context", "local") as url,
     ):
         for rate in RATES:
             shell.output(f"kcli producer-perf-test --topic clicks --record-size 200 --duration 1m --throughput {rate}")

@@ -17,8 +17,8 @@ MECHANISMS = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")
 class Secured:
     """Keystores and a truststore in a directory, and the listeners SSL, SASL_SSL and SASL_PLAINTEXT on free ports."""
 
-    def __init__(self, folder: Path) -> None:
-        self.folder = folder
+    def __init__(self, directory: Path) -> None:
+        self.directory = directory
         self.ports = {name: free_port() for name in ("SSL", "SASL_SSL", "SASL_PLAINTEXT")}
         ours, others = certificate_authority.create("tests"), certificate_authority.create("others")
         self.trust = self._write_file("trust.pem", ours.certificate)
@@ -27,7 +27,7 @@ class Secured:
         self.foreign = self._write_file("foreign.pem", certificate_authority.issue(others, "carl"))
 
     def _write_file(self, name: str, text: str) -> str:
-        path = self.folder / name
+        path = self.directory / name
         path.write_text(text)
         return str(path)
 

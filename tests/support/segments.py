@@ -119,7 +119,7 @@ def messages() -> bytes:
     return message_sets.messages(0, 0) + message_sets.messages(1, 0, 4) + bytes(broken)
 
 
-def write(folder: Path) -> None:
+def write(directory: Path) -> None:
     stem = "00000000000000000000"
     for name, data in {
         f"mixed/{100:020d}.log": mixed(),
@@ -128,8 +128,8 @@ def write(folder: Path) -> None:
         f"remote/{stem}.log": of_hex((None, value) for value in REMOTE),
         f"old/{stem}.log": messages(),
     }.items():
-        (folder / name).parent.mkdir(exist_ok=True)
-        (folder / name).write_bytes(data)
+        (directory / name).parent.mkdir(exist_ok=True)
+        (directory / name).write_bytes(data)
 
 
 if __name__ == "__main__":

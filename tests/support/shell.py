@@ -16,18 +16,18 @@ TIMEOUT_S = 120
 
 
 class Shell:
-    def __init__(self, folder: Path) -> None:
-        self.folder = folder
+    def __init__(self, directory: Path) -> None:
+        self.directory = directory
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith("KCLI_")} | {
             "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}",
-            "XDG_CONFIG_HOME": str(folder / ".config"),
-            "XDG_STATE_HOME": str(folder),
+            "XDG_CONFIG_HOME": str(directory / ".config"),
+            "XDG_STATE_HOME": str(directory),
         }
 
     def run(self, line: str, *, stdout: int | None = None) -> str:
         """Run a line. Its output and errors go to our standard output, unless `stdout` is a pipe."""
         return subprocess.run(
-            ["sh", "-c", line], cwd=self.folder, env=self.environment, stdout=stdout, stderr=subprocess.STDOUT,
+            ["sh", "-c", line], cwd=self.directory, env=self.environment, stdout=stdout, stderr=subprocess.STDOUT,
             text=True, timeout=TIMEOUT_S, check=True,
         ).stdout  # fmt: skip
 
@@ -37,7 +37,11 @@ class Shell:
     @contextmanager
     def in_background(self, line: str) -> Iterator[None]:
         with subprocess.Popen(
-            ["sh", "-c", line], cwd=self.folder, env=self.environment, stdout=subprocess.DEVNULL, start_new_session=True
+            ["sh", "-c", line],
+            cwd=self.directory,
+            env=self.environment,
+            stdout=subprocess.DEVNULL,
+            start_new_session=True,
         ) as process:
             try:
                 yield
@@ -53,10 +57,10 @@ class Shell:
 
 @contextmanager
 def temporary_shell(parent: Path | None = None) -> Iterator[Shell]:
-    with tempfile.TemporaryDirectory(prefix="kcli-", dir=parent) as folder:
-        shell = Shell(Path(folder))
+    with tempfile.TemporaryDirectory(prefix="kcli-", dir=parent) as directory:
+        shell = Shell(Path(directory))
         try:
             yield shell
         finally:
-            if (shell.folder / "kcli-kafka" / "clusters" / "default").exists():
+            if (shell.directory / "kcli-kafka" / "clusters" / "default").exists():
                 shell.output("kcli cluster down")

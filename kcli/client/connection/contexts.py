@@ -20,7 +20,7 @@ from contextlib import contextmanager
 from typing import Any, NamedTuple
 
 from kcli.errors import Setup, UnreadableFile
-from kcli.files import user_folders
+from kcli.files import user_directories
 from kcli.text import spelling
 
 SOURCE_KEYS = ("bootstrap-server", "command-config", "schema-registry")
@@ -56,7 +56,7 @@ class ClusterSource(NamedTuple):
 
 def path() -> str:
     """The file with the contexts."""
-    return os.path.join(user_folders.config_folder(), "config.toml")
+    return os.path.join(user_directories.config_directory(), "config.toml")
 
 
 def chosen_context(name: str | None = None) -> str | None:
@@ -226,7 +226,7 @@ def save(contexts: Contexts) -> None:
 def _writing() -> Iterator[None]:
     from kcli.files import atomic_writes
 
-    with _errors_as_setup(), atomic_writes.lock_folder(os.path.dirname(os.path.realpath(path()))):
+    with _errors_as_setup(), atomic_writes.lock_directory(os.path.dirname(os.path.realpath(path()))):
         yield
 
 

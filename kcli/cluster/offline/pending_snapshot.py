@@ -11,7 +11,7 @@ import shutil
 from kcli.cluster.atomic_files import writing
 from kcli.cluster.local_cluster import PENDING_SNAPSHOT, LocalCluster
 
-METADATA_FOLDER, SUFFIX = "__cluster_metadata-0", ".checkpoint"
+METADATA_DIRECTORY, SUFFIX = "__cluster_metadata-0", ".checkpoint"
 
 
 def publish(cluster: LocalCluster, file_name: str, data: bytes) -> None:
@@ -29,24 +29,24 @@ def install(cluster: LocalCluster) -> None:
         for name in _snapshots(pending):
             with open(os.path.join(pending, name), "rb") as file:
                 data = file.read()
-            for node in cluster.folders():
-                folder = os.path.join(node.log_dirs[0], METADATA_FOLDER)
-                _write(folder, name, data)
-                for older in _snapshots(folder):
+            for node in cluster.directories():
+                directory = os.path.join(node.log_dirs[0], METADATA_DIRECTORY)
+                _write(directory, name, data)
+                for older in _snapshots(directory):
                     if older < name:
-                        os.remove(os.path.join(folder, older))
+                        os.remove(os.path.join(directory, older))
         shutil.rmtree(pending)
 
 
-def _snapshots(folder: str) -> list[str]:
-    return sorted(name for name in os.listdir(folder) if name.endswith(SUFFIX))
+def _snapshots(directory: str) -> list[str]:
+    return sorted(name for name in os.listdir(directory) if name.endswith(SUFFIX))
 
 
-def _write(folder: str, name: str, data: bytes) -> None:
+def _write(directory: str, name: str, data: bytes) -> None:
     from kcli_server.log.os_disk import OsDisk
 
     disk = OsDisk()
-    with writing(folder):
-        disk.make_dirs(folder)
-        os.chmod(folder, 0o700)  # the metadata of a secured cluster has credentials
-        disk.replace(os.path.join(folder, name), data)
+    with writing(directory):
+        disk.make_dirs(directory)
+        os.chmod(directory, 0o700)  # the metadata of a secured cluster has credentials
+        disk.replace(os.path.join(directory, name), data)

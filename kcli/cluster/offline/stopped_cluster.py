@@ -66,8 +66,8 @@ def open_stopped_cluster(cluster: LocalCluster) -> Iterator["StoppedCluster"]:
     try:
         with ExitStack() as locks:
             nodes = []
-            for folder in cluster.folders():
-                nodes.append(StoppedNode(folder))
+            for directory in cluster.directories():
+                nodes.append(StoppedNode(directory))
                 locks.callback(nodes[-1].logs.release)
             stopped = StoppedCluster(cluster, nodes)
             try:

@@ -4,7 +4,7 @@ import json
 import os
 
 from kcli.client.connection import properties
-from kcli.cluster.node_folder import NodeFolder
+from kcli.cluster.node_directory import NodeDirectory
 from kcli.errors import Failure
 from kcli.server_files import metadata_image, storage
 from kcli_protocol.ids import DirectoryId
@@ -30,9 +30,9 @@ class StoppedNode:
     metadata_end  the offset after its last metadata record, and that record's epoch
     """
 
-    def __init__(self, folder: NodeFolder) -> None:
-        folder.prepare_data()
-        self.config = storage.load_config(properties.read(folder.configs), folder.configs, {})
+    def __init__(self, directory: NodeDirectory) -> None:
+        directory.prepare_data()
+        self.config = storage.load_config(properties.read(directory.configs), directory.configs, {})
         self.id = self.config.node_id
         disk = OsDisk()
         self.logs = LogManager(
@@ -45,7 +45,7 @@ class StoppedNode:
         try:
             self.check_online()
             log = self.logs.open_metadata_log(LogConfig())
-            self._metadata_folder, self._snapshots = log.path, Snapshots(disk, log.path)
+            self._metadata_directory, self._snapshots = log.path, Snapshots(disk, log.path)
             self.metadata_end = max([SnapshotId(log.leo, log.epochs.latest or 0), *self._snapshots.ids()])
         except BaseException:
             self.logs.release()
@@ -64,7 +64,7 @@ class StoppedNode:
 
         Raises Failure if the log is corrupt or incomplete, or the quorum is dynamic (kraft.version 1).
         """
-        loaded = metadata_image.load_directory(self._metadata_folder)
+        loaded = metadata_image.load_directory(self._metadata_directory)
         if loaded.troubles or not loaded.image.features:
             problem = loaded.troubles[0] if loaded.troubles else "it is incomplete"
             raise Failure(f"The metadata of node {self.id} cannot be used: {problem}.", "Start the cluster once.")
@@ -73,7 +73,7 @@ class StoppedNode:
         return loaded.image
 
     def _has_dynamic_quorum(self) -> bool:
-        path = os.path.join(self._metadata_folder, QUORUM_STATE)
+        path = os.path.join(self._metadata_directory, QUORUM_STATE)
         if not os.path.exists(path):
             return False
         with open(path, "rb") as file:

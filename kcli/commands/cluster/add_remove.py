@@ -7,8 +7,8 @@ import click
 from kcli.cluster import membership, node_configs
 from kcli.cluster import nodes as local
 from kcli.command_line import argparse4j, dry_runs, options
-from kcli.commands.cluster import cluster_folder
-from kcli.commands.cluster.cluster_folder import chosen_nodes, cluster_to_change, dir_option, existing_cluster
+from kcli.commands.cluster import cluster_directory
+from kcli.commands.cluster.cluster_directory import chosen_nodes, cluster_to_change, dir_option, existing_cluster
 from kcli.report import Report
 from kcli.text.units import count_of
 
@@ -29,7 +29,7 @@ REMOVE_EXAMPLES = "kcli reassign drain 3 --execute; kcli cluster remove 3"
     help="Port of the first new broker. Default: the next port after the last broker's, or any free port.",
 )
 @dir_option
-@cluster_folder.config_option
+@cluster_directory.config_option
 @options.dry_run
 @options.output
 def add(
@@ -45,7 +45,7 @@ def add(
         membership.check_count(count)
         return dry_runs.report([f"add {count_of(count, 'broker')} to the cluster in {cluster.path}"])
     with cluster.locked():
-        is_running = any(folder.is_alive for folder in cluster.folders())
+        is_running = any(directory.is_alive for directory in cluster.directories())
         brokers = membership.add_brokers(cluster, count, port, configs)
         if is_running:
             local.start_nodes(brokers)
@@ -55,14 +55,14 @@ def add(
         else f"will start with the others in {cluster.path} (kcli cluster up{local.dir_option(cluster)})"
     )
     lines = [
-        f"Node {folder.node} {state}: {node_configs.bootstrap_servers([local.read_node(folder)])}\n"
-        for folder in brokers
+        f"Node {directory.node} {state}: {node_configs.bootstrap_servers([local.read_node(directory)])}\n"
+        for directory in brokers
     ]
-    return cluster_folder.report(cluster, "".join(lines))
+    return cluster_directory.report(cluster, "".join(lines))
 
 
 @click.command(cls=argparse4j.Tool, examples=REMOVE_EXAMPLES)
-@cluster_folder.nodes_argument
+@cluster_directory.nodes_argument
 @click.option(
     "--force",
     is_flag=True,
@@ -82,4 +82,6 @@ def remove(nodes: Sequence[int], force: bool, dry_run: bool, path: str | None) -
         if dry_run:
             return dry_runs.report(membership.planned_removal(cluster, brokers, force=force))
         remarks = membership.remove_brokers(cluster, brokers, force=force)
-    return cluster_folder.report(cluster, "".join(f"Node {folder.node} removed.\n" for folder in brokers) + remarks)
+    return cluster_directory.report(
+        cluster, "".join(f"Node {directory.node} removed.\n" for directory in brokers) + remarks
+    )

@@ -11,7 +11,7 @@ from kcli.cluster.fault_text import CountedRule
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.command_line import argparse4j, options
 from kcli.command_line.options import Given
-from kcli.commands.cluster.cluster_folder import approve_change, cluster_under_test, dir_option
+from kcli.commands.cluster.cluster_directory import approve_change, cluster_under_test, dir_option
 from kcli.commands.cluster.request_selection import SELECTION_OPTIONS, seconds_of, selection_options, split_requests
 from kcli.errors import Failure, Usage
 from kcli.report import Report
@@ -112,15 +112,15 @@ def _add(cluster: LocalCluster, rule_options: Any) -> Report:
     rule_options |= {name: seconds_of(f"--{name}", rule_options[name]) for name in ("delay", "throttle")}
     rule_options["probability"] = _probability(rule_options["probability"])
     rule = faults.add_rule(cluster, faults.make_rule(cluster, requests, rule_options))
-    folder_option = local.dir_option(cluster)
+    directory_option = local.dir_option(cluster)
     text = f"Fault {rule.id}: {fault_text.rule_text(rule)}.\n"
-    if not any(folder.is_alive for folder in cluster.folders()):
-        text += f"No node runs. It takes effect after: kcli cluster up{folder_option}\n"
+    if not any(directory.is_alive for directory in cluster.directories()):
+        text += f"No node runs. It takes effect after: kcli cluster up{directory_option}\n"
     if rule.random:
-        text += f"Each node logs what it does: kcli cluster logs 0 -f{folder_option}\n"
+        text += f"Each node logs what it does: kcli cluster logs 0 -f{directory_option}\n"
     if rule.effect.hold:
-        text += f"Release its requests with: kcli cluster fault --release{folder_option}\n"
-    text += f"End it with: kcli cluster fault --clear{folder_option}\n"
+        text += f"Release its requests with: kcli cluster fault --release{directory_option}\n"
+    text += f"End it with: kcli cluster fault --clear{directory_option}\n"
     return Report(text, _data([CountedRule(rule, 0)]), advice=fault_text.untrue_error_notice(rule, "--for-real"))
 
 

@@ -6,13 +6,13 @@ from typing import TYPE_CHECKING
 import click
 
 from kcli.cluster.local_cluster import LocalCluster
-from kcli.cluster.node_folder import PAUSED, RUNNING
+from kcli.cluster.node_directory import PAUSED, RUNNING
 from kcli.command_line import argparse4j, dry_runs, options
 from kcli.command_line.confirmation import prompt_yes_no
 from kcli.command_line.conventions import NOTHING_CHANGED
 from kcli.command_line.prompts import can_prompt
-from kcli.commands.cluster import cluster_folder
-from kcli.commands.cluster.cluster_folder import (
+from kcli.commands.cluster import cluster_directory
+from kcli.commands.cluster.cluster_directory import (
     approve_change,
     cluster_under_test,
     dir_option,
@@ -119,14 +119,14 @@ def reset(
             initial_manifest.fill(cluster)
     text = "".join(f"Node {node} runs again.\n" for node in revived)
     text += f"The cluster {'has only what the manifest says' if initial_manifest else 'is empty'}.\n"
-    return cluster_folder.report(cluster, text)
+    return cluster_directory.report(cluster, text)
 
 
 def _planned_reset(cluster: LocalCluster, *, has_manifest: bool) -> Iterator[str]:
     yield "end all faults"
-    for folder in cluster.folders():
-        if (status := folder.state().status) != RUNNING:
-            yield f"{'resume' if status == PAUSED else 'start'} node {folder.node}"
+    for directory in cluster.directories():
+        if (status := directory.state().status) != RUNNING:
+            yield f"{'resume' if status == PAUSED else 'start'} node {directory.node}"
     yield f"delete {RESET_LOSSES} of the cluster in {cluster.path}"
     if has_manifest:
         yield "apply the manifest"

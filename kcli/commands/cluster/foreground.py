@@ -10,8 +10,8 @@ import click
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster
-from kcli.cluster.node_folder import CRASHED
-from kcli.commands.cluster.cluster_folder import cluster_at
+from kcli.cluster.node_directory import CRASHED
+from kcli.commands.cluster.cluster_directory import cluster_at
 from kcli.errors import SUCCESS, Failure
 
 CHECK_INTERVAL_S = 1.0
@@ -32,7 +32,7 @@ def foreground_option(start: Callable[..., int]) -> Callable[..., int]:
                 return exit_code
             _wait_for_nodes(cluster)
         with cluster.locked():
-            local.stop_nodes([folder for folder in cluster.folders() if folder.is_alive])
+            local.stop_nodes([directory for directory in cluster.directories() if directory.is_alive])
         return SUCCESS
 
     text = "Run until Ctrl-C or SIGTERM, then stop the nodes. Also exits when no node is running."
@@ -44,9 +44,10 @@ def _wait_for_nodes(cluster: LocalCluster) -> None:
     checks = 0
     while checks < CHECKS:
         time.sleep(CHECK_INTERVAL_S)
-        is_in_use = any(folder.is_alive for folder in cluster.folders()) or cluster.is_locked()  # pull stops all nodes
+        # Pull stops all nodes.
+        is_in_use = any(directory.is_alive for directory in cluster.directories()) or cluster.is_locked()
         checks = 0 if is_in_use else checks + 1
-    for folder in cluster.folders():
-        if folder.state().status == CRASHED:
-            reason = folder.exit_reason() or "it was killed, or could not log a reason"
-            raise Failure(f"Node {folder.node} crashed: {reason}", f"Its log: {folder.log}")
+    for directory in cluster.directories():
+        if directory.state().status == CRASHED:
+            reason = directory.exit_reason() or "it was killed, or could not log a reason"
+            raise Failure(f"Node {directory.node} crashed: {reason}", f"Its log: {directory.log}")

@@ -8,7 +8,7 @@ import click
 
 from kcli.cluster import leaders
 from kcli.command_line import argparse4j, options
-from kcli.commands.cluster.cluster_folder import (
+from kcli.commands.cluster.cluster_directory import (
     approve_change,
     cluster_under_test,
     dir_option,

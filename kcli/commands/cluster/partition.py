@@ -7,8 +7,8 @@ import click
 from kcli.cluster import network_partition
 from kcli.cluster import nodes as local
 from kcli.command_line import argparse4j, options
-from kcli.commands.cluster import cluster_folder
-from kcli.commands.cluster.cluster_folder import dir_option, existing_cluster
+from kcli.commands.cluster import cluster_directory
+from kcli.commands.cluster.cluster_directory import dir_option, existing_cluster
 from kcli.report import Report
 
 
@@ -26,12 +26,12 @@ def partition(sides: Sequence[str], path: str | None) -> Report:
     in no set reaches all others. The nodes simulate this themselves, so it needs no privileges. It persists across
     restarts, until the next partition or heal.
     """
-    cluster = cluster_folder.cluster_to_change(path)
+    cluster = cluster_directory.cluster_to_change(path)
     with cluster.locked():
-        nodes = [local.read_node(folder) for folder in cluster.folders()]
+        nodes = [local.read_node(directory) for directory in cluster.directories()]
         groups = network_partition.parse_sides(sides, {node.id for node in nodes})
         local.set_partition(cluster, groups, nodes)
-    return cluster_folder.report(cluster, f"Cut off from one another: {network_partition.format_sides(groups)}\n")
+    return cluster_directory.report(cluster, f"Cut off from one another: {network_partition.format_sides(groups)}\n")
 
 
 @click.command(cls=argparse4j.Tool, examples="kcli cluster heal")
@@ -44,4 +44,4 @@ def heal(path: str | None) -> Report:
         had_partition = cluster.partition_text()
         local.set_partition(cluster, (), ())
     text = "All nodes reach one another again.\n" if had_partition else "There is no partition.\n"
-    return cluster_folder.report(cluster, text)
+    return cluster_directory.report(cluster, text)

@@ -6,7 +6,7 @@ import click
 
 from kcli.cluster.fault_plan import REQUEST_NAMES
 from kcli.command_line import options
-from kcli.commands.cluster.cluster_folder import Function, local_groups, local_topics
+from kcli.commands.cluster.cluster_directory import Function, local_groups, local_topics
 from kcli.errors import Usage
 from kcli.text.quantities import parse_duration_ms
 

@@ -13,7 +13,7 @@ from kcli.cluster import nodes as local
 from kcli.cluster.recorded_request import RecordedRequest
 from kcli.cluster.recording import Recording
 from kcli.command_line import argparse4j, options
-from kcli.commands.cluster.cluster_folder import cluster_under_test, dir_option
+from kcli.commands.cluster.cluster_directory import cluster_under_test, dir_option
 from kcli.commands.cluster.request_selection import seconds_of, selection_options, split_requests
 from kcli.errors import FAILED, SUCCESS, Failure, Usage
 from kcli.polling import Polling
@@ -63,7 +63,7 @@ def requests(
     if duration_s is None:
         duration_s = math.inf if follow or max_requests else DEFAULT_DURATION_S
     cluster = cluster_under_test(path)
-    if not any(folder.is_alive for folder in cluster.folders()):
+    if not any(directory.is_alive for directory in cluster.directories()):
         raise Failure("No node is running.", f"Start them with: kcli cluster up{local.dir_option(cluster)}")
     until = "until Ctrl-C" if duration_s == math.inf else f"for {duration_s:g} s (--follow: until Ctrl-C)"
     count = 0

@@ -8,11 +8,11 @@ from kcli.client.model import LocalNode
 from kcli.cluster import cluster_health
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster
-from kcli.cluster.node_folder import NodeFolder
+from kcli.cluster.node_directory import NodeDirectory
 from kcli.cluster.rolling_restarts import restart_in_turn, timeout_option
 from kcli.command_line import argparse4j, options
 from kcli.command_line.progress import ProgressLine
-from kcli.commands.cluster.cluster_folder import dir_option, existing_cluster, report
+from kcli.commands.cluster.cluster_directory import dir_option, existing_cluster, report
 from kcli.doctor.stopping import wait_for_restart
 from kcli.errors import Failure
 from kcli.report import Report
@@ -33,55 +33,57 @@ def rolling_restart(timeout_s: int, path: str | None) -> Report:
     """
     cluster = existing_cluster(path)
     with cluster.locked():
-        folders = _in_restart_order(cluster)
-        nodes = [local.read_node(folder) for folder in cluster.folders()]
+        directories = _in_restart_order(cluster)
+        nodes = [local.read_node(directory) for directory in cluster.directories()]
         with ProgressLine() as progress:
             progress.describe("waiting until all nodes have caught up ")
             cluster_health.wait_until_healthy(nodes, timeout_s, progress.tick, STATUS_COMMAND)
         results = restart_in_turn(
-            folders,
-            lambda folder: f"node {folder.node}",
-            lambda folder, progress_text: _restart(nodes, folder, progress_text, timeout_s),
+            directories,
+            lambda directory: f"node {directory.node}",
+            lambda directory, progress_text: _restart(nodes, directory, progress_text, timeout_s),
             STATUS_COMMAND,
         )
     return report(cluster, "".join(f"{name.capitalize()} {result}.\n" for name, result in results.items()))
 
 
-def _in_restart_order(cluster: LocalCluster) -> list[NodeFolder]:
+def _in_restart_order(cluster: LocalCluster) -> list[NodeDirectory]:
     """Return the nodes in restart order: by id, with the active controller last.
 
     Raises Failure if a node is not running, since restarting another would leave two nodes down.
     """
-    folders = cluster.folders()
-    for folder in folders:
-        if not folder.is_alive:
+    directories = cluster.directories()
+    for directory in directories:
+        if not directory.is_alive:
             raise Failure(
-                f"Node {folder.node} is not running: it is {folder.state().status}.",
-                f"First: kcli cluster start {folder.node}{local.dir_option(cluster)}",
+                f"Node {directory.node} is not running: it is {directory.state().status}.",
+                f"First: kcli cluster start {directory.node}{local.dir_option(cluster)}",
             )
-    quorum = cluster_health.describe_quorum(local.responding_nodes(folders))
-    return sorted(folders, key=lambda folder: (quorum is not None and folder.node == quorum.leader, folder.node))
+    quorum = cluster_health.describe_quorum(local.responding_nodes(directories))
+    return sorted(
+        directories, key=lambda directory: (quorum is not None and directory.node == quorum.leader, directory.node)
+    )
 
 
-def _restart(nodes: Sequence[LocalNode], folder: NodeFolder, progress_text: str, timeout_s: int) -> None:
+def _restart(nodes: Sequence[LocalNode], directory: NodeDirectory, progress_text: str, timeout_s: int) -> None:
     """Restart one node once that is safe, and wait until it has caught up. On an interrupt, the node is still started.
 
     Raises Failure: the node does not start, or the cluster is not healthy in time.
     """
-    wait_for_restart(cluster_health.connection_to(nodes), {folder.node}, {node.id for node in nodes}, timeout_s)
+    wait_for_restart(cluster_health.connection_to(nodes), {directory.node}, {node.id for node in nodes}, timeout_s)
     progress = ProgressLine()
     try:
-        progress.describe(f"{progress_text}stopping node {folder.node} ")
+        progress.describe(f"{progress_text}stopping node {directory.node} ")
         try:
-            local.stop_nodes([folder])
-            progress.describe(f"{progress_text}starting node {folder.node} ")
-            starting = folder.start()
+            local.stop_nodes([directory])
+            progress.describe(f"{progress_text}starting node {directory.node} ")
+            starting = directory.start()
         except KeyboardInterrupt:
-            local.stop_nodes([folder])  # it cannot start again before it has stopped
-            folder.start()
+            local.stop_nodes([directory])  # it cannot start again before it has stopped
+            directory.start()
             raise
-        folder.wait_ready(starting, progress.tick)
-        progress.describe(f"{progress_text}waiting for node {folder.node} to catch up ")
+        directory.wait_ready(starting, progress.tick)
+        progress.describe(f"{progress_text}waiting for node {directory.node} to catch up ")
         cluster_health.wait_until_healthy(nodes, timeout_s, progress.tick, STATUS_COMMAND)
     finally:
         progress.clear()

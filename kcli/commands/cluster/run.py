@@ -22,7 +22,7 @@ from kcli.cluster.failure_report import FailureReport
 from kcli.cluster.local_cluster import DIR_VARIABLE, LocalCluster
 from kcli.cluster.security_configs import ADMIN
 from kcli.command_line import argparse4j, options
-from kcli.commands.cluster import clone, cluster_folder
+from kcli.commands.cluster import clone, cluster_directory
 from kcli.commands.cluster.startup import ClusterOptions, cluster_options, start_cluster
 from kcli.errors import SUCCESS, Failure, Usage
 from kcli.printing import print_message
@@ -70,7 +70,7 @@ def run(command: Sequence[str], path: str | None, requested: ClusterOptions) -> 
     """
     if not command:
         raise Usage("No command was specified.", "Put it after two dashes: kcli cluster run -- go test ./...")
-    if path is not None and cluster_folder.cluster_at(path).folders():
+    if path is not None and cluster_directory.cluster_at(path).directories():
         raise Failure(f"{path} already contains a cluster.", "Choose a new directory, or omit --dir.")
     if shutil.which(command[0]) is None:
         return _cannot_run(command[0], "it is not executable" if os.path.exists(command[0]) else None)
@@ -80,7 +80,7 @@ def run(command: Sequence[str], path: str | None, requested: ClusterOptions) -> 
             _start(cluster, requested)
             report = stack.enter_context(closing(FailureReport(cluster)))
             # Kill the nodes first: the report would wait for nodes that the command has left in a bad state.
-            stack.callback(local.kill_nodes, cluster.folders())
+            stack.callback(local.kill_nodes, cluster.directories())
             exit_code = _run_command(command, _environment(cluster))
             _print_findings(report, has_failed=exit_code != SUCCESS)
             return exit_code
@@ -105,7 +105,7 @@ def _start(cluster: LocalCluster, requested: ClusterOptions) -> None:
     if cloned:
         report = clone.report(cluster, cloned, "")
         if manifest and not report.failures:
-            nodes = [local.read_node(folder) for folder in cluster.folders()]
+            nodes = [local.read_node(directory) for directory in cluster.directories()]
             admin_properties = cluster.client_properties(ADMIN) if requested.secure else None
             with redirect_stdout(sys.stderr):  # standard output belongs to the command
                 report = manifest.apply_to_local(report, nodes, admin_properties)
@@ -121,7 +121,7 @@ def _environment(cluster: LocalCluster) -> dict[str, str]:
     cluster.
     """
     config = librdkafka_config(cluster)
-    urls = node_configs.registry_urls([local.read_node(folder) for folder in cluster.folders()]).values()
+    urls = node_configs.registry_urls([local.read_node(directory) for directory in cluster.directories()]).values()
     variables = {CLIENT_VARIABLES[name]: value for name, value in config.items()}
     variables |= {contexts.ADDRESS: config["bootstrap.servers"], DIR_VARIABLE: cluster.path}
     if urls:

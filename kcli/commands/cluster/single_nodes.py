@@ -7,10 +7,10 @@ from collections.abc import Callable, Sequence
 import click
 
 from kcli.cluster import nodes as local
-from kcli.cluster.node_folder import NodeFolder
+from kcli.cluster.node_directory import NodeDirectory
 from kcli.command_line import argparse4j, options
-from kcli.commands.cluster import cluster_folder
-from kcli.commands.cluster.cluster_folder import chosen_nodes, dir_option, existing_cluster, nodes_argument
+from kcli.commands.cluster import cluster_directory
+from kcli.commands.cluster.cluster_directory import chosen_nodes, dir_option, existing_cluster, nodes_argument
 from kcli.errors import Failure
 from kcli.report import Report
 
@@ -26,10 +26,13 @@ def start(nodes: Sequence[int], path: str | None) -> Report:
     """Start nodes, and wait until they serve clients."""
     cluster = existing_cluster(path)
     with cluster.locked():
-        folders = chosen_nodes(cluster, nodes)
-        started = local.start_nodes(folders)
-    lines = [f"Node {folder.node} {'is up' if folder.node in started else 'runs already'}.\n" for folder in folders]
-    return cluster_folder.report(cluster, "".join(lines))
+        directories = chosen_nodes(cluster, nodes)
+        started = local.start_nodes(directories)
+    lines = [
+        f"Node {directory.node} {'is up' if directory.node in started else 'runs already'}.\n"
+        for directory in directories
+    ]
+    return cluster_directory.report(cluster, "".join(lines))
 
 
 @click.command(cls=argparse4j.Tool, examples="kcli cluster stop 0")
@@ -41,11 +44,11 @@ def stop(nodes: Sequence[int], path: str | None) -> Report:
     cluster = existing_cluster(path)
     text = ""
     with cluster.locked():
-        for folder in chosen_nodes(cluster, nodes):
-            was_running = folder.is_alive
-            local.stop_nodes([folder])
-            text += f"Node {folder.node} {'stopped' if was_running else 'does not run'}.\n"
-    return cluster_folder.report(cluster, text)
+        for directory in chosen_nodes(cluster, nodes):
+            was_running = directory.is_alive
+            local.stop_nodes([directory])
+            text += f"Node {directory.node} {'stopped' if was_running else 'does not run'}.\n"
+    return cluster_directory.report(cluster, text)
 
 
 @click.command(cls=argparse4j.Tool, examples="kcli cluster kill 0")
@@ -54,7 +57,7 @@ def stop(nodes: Sequence[int], path: str | None) -> Report:
 @options.output
 def kill(nodes: Sequence[int], path: str | None) -> Report:
     """Kill nodes (kill -9), as in a crash."""
-    return _signal_nodes(path, nodes, NodeFolder.kill, "killed")
+    return _signal_nodes(path, nodes, NodeDirectory.kill, "killed")
 
 
 @click.command(cls=argparse4j.Tool, examples="kcli cluster pause 0")
@@ -63,7 +66,7 @@ def kill(nodes: Sequence[int], path: str | None) -> Report:
 @options.output
 def pause(nodes: Sequence[int], path: str | None) -> Report:
     """Freeze nodes (SIGSTOP): they keep their connections, but do not respond."""
-    return _signal_nodes(path, nodes, NodeFolder.pause, "paused")
+    return _signal_nodes(path, nodes, NodeDirectory.pause, "paused")
 
 
 @click.command(cls=argparse4j.Tool, examples="kcli cluster resume 0")
@@ -72,7 +75,7 @@ def pause(nodes: Sequence[int], path: str | None) -> Report:
 @options.output
 def resume(nodes: Sequence[int], path: str | None) -> Report:
     """Resume paused nodes (SIGCONT)."""
-    return _signal_nodes(path, nodes, NodeFolder.resume, "resumed")
+    return _signal_nodes(path, nodes, NodeDirectory.resume, "resumed")
 
 
 @click.command(cls=argparse4j.Tool, examples="kcli cluster logs 0 -f")
@@ -81,10 +84,10 @@ def resume(nodes: Sequence[int], path: str | None) -> Report:
 @dir_option
 def logs(node: int, follow: bool, path: str | None) -> None:
     """Print the log of a node, including earlier runs."""
-    (folder,) = chosen_nodes(existing_cluster(path), [node])
-    if not os.path.exists(folder.log):
-        raise Failure(f"Node {node} has no log yet.", f"Expected it at {folder.log}.")
-    with open(folder.log, "rb") as file:
+    (directory,) = chosen_nodes(existing_cluster(path), [node])
+    if not os.path.exists(directory.log):
+        raise Failure(f"Node {node} has no log yet.", f"Expected it at {directory.log}.")
+    with open(directory.log, "rb") as file:
         while True:
             while data := file.read(READ_BYTES):
                 click.echo(data, nl=False)  # noqa: TID251 - the bytes of a file
@@ -94,13 +97,13 @@ def logs(node: int, follow: bool, path: str | None) -> None:
 
 
 def _signal_nodes(
-    path: str | None, nodes: Sequence[int], send_signal: Callable[[NodeFolder], bool], result: str
+    path: str | None, nodes: Sequence[int], send_signal: Callable[[NodeDirectory], bool], result: str
 ) -> Report:
     cluster = existing_cluster(path)
     text = ""
     with cluster.locked():
-        for folder in chosen_nodes(cluster, nodes):
-            if not send_signal(folder):
-                raise Failure(f"Node {folder.node} is not running: it is {folder.state().status}.")
-            text += f"Node {folder.node} {result}.\n"
-    return cluster_folder.report(cluster, text)
+        for directory in chosen_nodes(cluster, nodes):
+            if not send_signal(directory):
+                raise Failure(f"Node {directory.node} is not running: it is {directory.state().status}.")
+            text += f"Node {directory.node} {result}.\n"
+    return cluster_directory.report(cluster, text)

@@ -12,7 +12,7 @@ from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_configs import CONTROLLER_OFFSET, HOST, NodeAddresses
 from kcli.command_line import options
 from kcli.command_line.options import Decorator
-from kcli.commands.cluster import clone, cluster_folder
+from kcli.commands.cluster import clone, cluster_directory
 from kcli.commands.cluster.clone.plan import Outcome
 from kcli.errors import Failure
 from kcli.manifests.option import manifest_option
@@ -113,7 +113,7 @@ def cluster_options(*, default_port: str) -> Decorator:
             metavar="RELEASE",
             help="Offer clients only the API versions of this Apache Kafka release, such as 2.8.",
         ),
-        cluster_folder.config_option,
+        cluster_directory.config_option,
         clone.clone_options,
         manifest_option,
     )
@@ -142,7 +142,7 @@ def start_cluster(cluster: LocalCluster, requested: ClusterOptions, *, is_tempor
             advertised=requested.advertised_host,
             registry_port=_registry_port(cluster, requested.registry_port, requested.port),
         )
-        is_new = not cluster.folders()
+        is_new = not cluster.directories()
         if is_new:
             _create(cluster, requested, addresses, configs)
             offered_versions.offer_release(cluster, release)
@@ -155,7 +155,7 @@ def start_cluster(cluster: LocalCluster, requested: ClusterOptions, *, is_tempor
         if addresses.port == 0 and not addresses.controller_port and not addresses.registry_port:
             started_nodes = membership.start_on_free_ports(cluster)
         else:
-            started_nodes = local.start_nodes(cluster.folders())
+            started_nodes = local.start_nodes(cluster.directories())
         cluster.set_nodes_to_restart(())
     return Startup(started_nodes, cloned)
 
@@ -181,11 +181,11 @@ def _change(
     release: str | None,
 ) -> None:
     """Apply the options to an existing cluster. Raises Failure: that is not possible."""
-    nodes = [local.read_node(folder) for folder in cluster.folders()]
+    nodes = [local.read_node(directory) for directory in cluster.directories()]
     missing_brokers = (requested.brokers or 0) - sum(node.port is not None for node in nodes)
     changes_release = requested.api_versions is not None and release != offered_versions.offered_release(cluster)
     if requested.clone_request or configs or changes_release or missing_brokers > 0:
-        cluster_folder.approve_change(cluster)
+        cluster_directory.approve_change(cluster)
     if requested.secure and not nodes[0].login:
         raise Failure(
             "--secure: the existing cluster is not secured.", "Create another one with --dir, or wipe this one."
@@ -204,24 +204,24 @@ def _change_configs(cluster: LocalCluster, configs: dict[str, str]) -> None:
     from kcli.server_files import storage
 
     membership.warn_unknown_configs(configs)
-    for folder in cluster.folders():
-        current = folder.load_configs()
-        changes = node_configs.config_of_node(configs, folder.node)
+    for directory in cluster.directories():
+        current = directory.load_configs()
+        changes = node_configs.config_of_node(configs, directory.node)
         if current | changes == current:
             continue
-        if folder.is_alive:
+        if directory.is_alive:
             raise Failure(
-                f"--config: node {folder.node} is {folder.state().status}, and configs are only read at startup.",
+                f"--config: node {directory.node} is {directory.state().status}, and configs are only read at startup.",
                 f"First: kcli cluster down{local.dir_option(cluster)}",
             )
-        storage.parse_node(format_properties(current | changes), folder.configs, changes)
-        folder.change_configs(changes)
+        storage.parse_node(format_properties(current | changes), directory.configs, changes)
+        directory.change_configs(changes)
 
 
 def _registry_port(cluster: LocalCluster, requested: int | None, broker_port: int | None) -> int | None:
     """Resolve --schema-registry. Without a PORT, an existing registry stays; a new one takes any port if brokers do."""
     if requested != USUAL_PORT:
         return requested
-    if any(local.read_node(folder).registry_port for folder in cluster.folders()):
+    if any(local.read_node(directory).registry_port for directory in cluster.directories()):
         return None
     return 0 if broker_port == 0 else node_configs.DEFAULT_REGISTRY_PORT

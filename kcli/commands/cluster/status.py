@@ -10,9 +10,9 @@ from kcli.cluster import api_versions, availability, fault_text, faults, known_c
 from kcli.cluster import nodes as local
 from kcli.cluster.cluster_health import describe_quorum, describe_topics
 from kcli.cluster.local_cluster import LocalCluster
-from kcli.cluster.node_folder import CRASHED, RUNNING, STOPPED
+from kcli.cluster.node_directory import CRASHED, RUNNING, STOPPED
 from kcli.command_line import argparse4j, options
-from kcli.commands.cluster.cluster_folder import dir_option, existing_cluster, other_target_note
+from kcli.commands.cluster.cluster_directory import dir_option, existing_cluster, other_target_note
 from kcli.errors import Failure
 from kcli.report import Report
 
@@ -44,7 +44,7 @@ def status(admin: admin_client.Admin | None, controllers: bool, path: str | None
     if admin is not None:
         return brokers.list_brokers(admin)
     cluster = existing_cluster(path)
-    responding = local.responding_nodes(cluster.folders())
+    responding = local.responding_nodes(cluster.directories())
     quorum = describe_quorum(responding)
     ids = {node.id for node in responding}
     health = availability.health(quorum, describe_topics(responding, quorum.leader if quorum else None), ids)
@@ -76,7 +76,7 @@ def _list_clusters() -> Report:
     rows_by_path = {}
     data = []
     failures = []
-    for path in known_clusters.cluster_folders():
+    for path in known_clusters.cluster_directories():
         try:
             cluster = LocalCluster(path)
             rows = local.node_rows(cluster)

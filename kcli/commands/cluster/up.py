@@ -6,13 +6,13 @@ from kcli.client.connection import contexts
 from kcli.cluster import api_versions as offered_versions
 from kcli.cluster import node_configs, status_text
 from kcli.cluster import nodes as local
-from kcli.cluster.node_folder import PAUSED
+from kcli.cluster.node_directory import PAUSED
 from kcli.cluster.security_configs import ADMIN
 from kcli.command_line import argparse4j, dry_runs, options
 from kcli.command_line.confirmation import prompt_yes_no
 from kcli.command_line.prompts import can_prompt
-from kcli.commands.cluster import clone, cluster_folder
-from kcli.commands.cluster.cluster_folder import cluster_at, dir_option, existing_cluster
+from kcli.commands.cluster import clone, cluster_directory
+from kcli.commands.cluster.cluster_directory import cluster_at, dir_option, existing_cluster
 from kcli.commands.cluster.foreground import foreground_option
 from kcli.commands.cluster.startup import ClusterOptions, cluster_options, start_cluster
 from kcli.errors import Failure
@@ -47,11 +47,11 @@ def up(path: str | None, requested: ClusterOptions) -> Report:
     """
     cluster = cluster_at(path)
     started_nodes, cloned = start_cluster(cluster, requested)
-    folders = cluster.folders()
-    nodes = tuple(map(local.read_node, folders))
+    directories = cluster.directories()
+    nodes = tuple(map(local.read_node, directories))
     bootstrap = node_configs.bootstrap_servers(nodes)
     text = f"The cluster is up{'' if started_nodes else ' already'}: {count_of(len(nodes), 'node')}."
-    paused = [str(folder.node) for folder in folders if folder.state().status == PAUSED]
+    paused = [str(directory.node) for directory in directories if directory.state().status == PAUSED]
     if paused:
         text += f" Paused: {', '.join(paused)} (kcli cluster resume NODE)."
     admin_properties = cluster.client_properties(ADMIN) if nodes[0].login else None
@@ -67,7 +67,7 @@ def up(path: str | None, requested: ClusterOptions) -> Report:
     )
     text += offered_versions.status_line(cluster)
     if cloned:  # the commands that follow would otherwise go to the source, unnoticed
-        text += cluster_folder.other_target_note(bootstrap)
+        text += cluster_directory.other_target_note(bootstrap)
     report = clone.report(cluster, cloned, text)
     manifest = requested.initial_manifest
     return manifest.apply_to_local(report, nodes, admin_properties) if manifest else report
@@ -80,11 +80,11 @@ def down(path: str | None) -> Report:
     """Stop all nodes with a controlled shutdown, and keep their data."""
     cluster = existing_cluster(path)
     with cluster.locked():
-        running = [folder for folder in cluster.folders() if folder.is_alive]
+        running = [directory for directory in cluster.directories() if directory.is_alive]
         cluster.set_nodes_to_restart(())
         local.stop_nodes(running)
-    text = "".join(f"Node {folder.node} stopped.\n" for folder in running) or "Nothing is running.\n"
-    return cluster_folder.report(cluster, text)
+    text = "".join(f"Node {directory.node} stopped.\n" for directory in running) or "Nothing is running.\n"
+    return cluster_directory.report(cluster, text)
 
 
 @click.command(cls=argparse4j.Tool, examples="kcli cluster wipe --yes")
@@ -94,9 +94,9 @@ def down(path: str | None) -> Report:
 @options.output
 def wipe(dry_run: bool, yes: bool, path: str | None) -> Report:
     """Delete a stopped cluster and all its data."""
-    cluster = cluster_folder.existing_cluster(path) if dry_run else cluster_folder.cluster_to_change(path)
+    cluster = cluster_directory.existing_cluster(path) if dry_run else cluster_directory.cluster_to_change(path)
     with cluster.locked():
-        running = next((folder for folder in cluster.folders() if folder.is_alive), None)
+        running = next((directory for directory in cluster.directories() if directory.is_alive), None)
         if running:
             raise Failure(
                 f"Node {running.node} is {running.state().status}.",

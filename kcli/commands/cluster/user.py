@@ -7,7 +7,7 @@ import click
 from kcli.cluster import users
 from kcli.cluster.security_configs import ADMIN
 from kcli.command_line import argparse4j, dry_runs, options
-from kcli.commands.cluster.cluster_folder import cluster_to_change, dir_option, existing_cluster
+from kcli.commands.cluster.cluster_directory import cluster_to_change, dir_option, existing_cluster
 from kcli.report import Report
 
 

@@ -58,7 +58,7 @@ def properties() -> None:
 def setup(default_configs_dir: str, mounted_configs_dir: str, final_configs_dir: str, ignore_formatted: bool) -> int:
     """Write a node's server.properties, then format its directories."""
     default, mounted, final = (
-        os.path.join(folder, FILE) for folder in (default_configs_dir, mounted_configs_dir, final_configs_dir)
+        os.path.join(directory, FILE) for directory in (default_configs_dir, mounted_configs_dir, final_configs_dir)
     )
     text = plan.server_properties(os.environ, _read(mounted) or "", _read(default) or "")
     try:

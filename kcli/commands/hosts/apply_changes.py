@@ -226,12 +226,12 @@ def apply(sessions: Sessions, changes: PlannedChanges, timeout_s: int, command: 
 def _prepare_all(sessions: Sessions, changes: PlannedChanges, hosts: Sequence[Host]) -> dict[str, object]:
     """Copy programs and files to hosts, and format directories."""
     subfolder = changes.programs[0].below if changes.programs else ""
-    with tempfile.TemporaryDirectory() as folder:
+    with tempfile.TemporaryDirectory() as directory:
         for program in changes.programs:
             if any(change.install and change.program == program.name for change in changes.by_host.values()):
-                with open(os.path.join(folder, program.name), "wb") as archive:
+                with open(os.path.join(directory, program.name), "wb") as archive:
                     program.pack(archive)
-        return sessions.each(hosts, lambda host: _prepare(sessions, host, changes, folder, subfolder), "Preparing")
+        return sessions.each(hosts, lambda host: _prepare(sessions, host, changes, directory, subfolder), "Preparing")
 
 
 def _prepare(sessions: Sessions, host: Host, changes: PlannedChanges, archives: str, subfolder: str) -> None:

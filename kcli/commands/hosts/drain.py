@@ -14,7 +14,7 @@ from kcli.commands.hosts.plan.description import choose_hosts
 from kcli.commands.hosts.plan.lost_partitions import partitions_on
 from kcli.commands.hosts.sessions import approve_change
 from kcli.errors import SUCCESS, Failure
-from kcli.files import user_folders
+from kcli.files import user_directories
 from kcli.printing import print_message
 
 EXAMPLES = """
@@ -50,7 +50,7 @@ def drain(name: str, throttle: str | None, dry_run: bool, yes: bool, path: str) 
         return _reassign(["drain", *brokers, *bootstrap])
     approve_change(cluster)
     common_options = ["--watch", *(["--throttle", throttle] if throttle is not None else []), *bootstrap]
-    plan_file = os.path.join(user_folders.state_folder(), "hosts", f"{cluster.id}-drain-{name}.json")
+    plan_file = os.path.join(user_directories.state_directory(), "hosts", f"{cluster.id}-drain-{name}.json")
     os.makedirs(os.path.dirname(plan_file), exist_ok=True)
     with admin_client.connect(connection(cluster, excluded_ids=host.brokers)) as admin:
         moves = admin.list_partition_reassignments()

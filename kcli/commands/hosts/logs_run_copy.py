@@ -157,18 +157,18 @@ def _run_on_hosts(hosts: Sequence[Host], command: Callable[[Host], str], *, is_t
 
 @click.command(cls=argparse4j.Tool, examples="kcli hosts copy client.properties /etc/kafka")
 @click.argument("source", metavar="FILE")
-@click.argument("folder", metavar="DIR")
+@click.argument("directory", metavar="DIR")
 @host_option
 @file_option
 @options.output
-def copy(source: str, folder: str, names: Sequence[str], path: str) -> Report:
+def copy(source: str, directory: str, names: Sequence[str], path: str) -> Report:
     """Copy a file or directory into a directory on all hosts.
 
     Each file is replaced atomically, so a failure leaves the old version.
     """
     hosts = choose_hosts(read_cluster(path), names)
-    if not os.path.isabs(folder):
-        raise Failure(f"{folder}: the directory on the hosts must be an absolute path.")
+    if not os.path.isabs(directory):
+        raise Failure(f"{directory}: the directory on the hosts must be an absolute path.")
     with tempfile.NamedTemporaryFile() as packed, connect(read_cluster(path)) as sessions:
         approve_change(sessions.cluster)
         try:
@@ -181,7 +181,13 @@ def copy(source: str, folder: str, names: Sequence[str], path: str) -> Report:
         def send(host: Host) -> None:
             with open(packed.name, "rb") as archive:
                 sessions.on(host).request(
-                    "unpack", timeout_s=COPY_S, attachment=archive, home=folder, into=folder, whole=False, below=""
+                    "unpack",
+                    timeout_s=COPY_S,
+                    attachment=archive,
+                    home=directory,
+                    into=directory,
+                    whole=False,
+                    below="",
                 )
 
         return report_results(sessions.each(hosts, send, "Copying"), "copied")

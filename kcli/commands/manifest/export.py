@@ -166,7 +166,7 @@ def _update(admin: Admin, path: str) -> Report:
             advice = "Values shared through YAML anchors cannot be updated. 'kcli manifest diff' shows the differences."
             raise Failure(f"{path} uses YAML syntax that kcli cannot update", advice) from None
         try:
-            with atomic_writes.lock_folder(os.path.dirname(os.path.abspath(path))):
+            with atomic_writes.lock_directory(os.path.dirname(os.path.abspath(path))):
                 atomic_writes.replace_file(path, text, encoding)
         except OSError as error:
             raise Failure(f"Cannot write {path}: {error.strerror}", "The file is unchanged.") from error

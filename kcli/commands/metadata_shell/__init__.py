@@ -94,8 +94,10 @@ def _latest_local() -> str:
     from kcli.cluster import local_cluster
     from kcli.server_files import metadata_image
 
-    nodes = local_cluster.LocalCluster(local_cluster.default_path()).folders()
-    logs = [log for node in nodes for directory in node.log_dirs if (log := metadata_image.metadata_folder(directory))]
+    nodes = local_cluster.LocalCluster(local_cluster.default_path()).directories()
+    logs = [
+        log for node in nodes for directory in node.log_dirs if (log := metadata_image.metadata_directory(directory))
+    ]
     if not logs:
         raise Usage(REQUIRED, "Or specify a node's log directory with --directory DIR. The default is a local cluster.")
     return max(logs, key=metadata_image.last_written)

@@ -15,14 +15,14 @@ from kcli.errors import Failure, Setup, Usage
 from kcli.records.registry import AVRO, LATEST, Reference, RegistryRefused, Schema, SchemaVersion
 from kcli.records.registry.client import SUBJECT_NOT_FOUND, RegistryClient
 from kcli.records.registry.completed_subjects import subject_names
+from kcli.records.registry.directory import DirectoryReader
 from kcli.records.registry.discovery import readable_registry, require_registry
-from kcli.records.registry.folder import FolderReader
 from kcli.records.registry.subjects import context_of, qualified
 from kcli.text import spelling
 from kcli_schemas import InvalidSchema, read_schema_file, without_comments
 
 VERSION_NOT_FOUND = 40402
-Readable = RegistryClient | FolderReader
+Readable = RegistryClient | DirectoryReader
 
 
 class SchemaFile(NamedTuple):
@@ -38,7 +38,7 @@ def registry(body: Callable[..., object]) -> options.Body:
     return _with_registry(body, require_registry)
 
 
-def registry_or_folder(body: Callable[..., object]) -> options.Body:
+def registry_or_directory(body: Callable[..., object]) -> options.Body:
     """Like `registry`, for subcommands that also work with a clone's schema directory; the body gets a Readable."""
     return _with_registry(body, readable_registry)
 

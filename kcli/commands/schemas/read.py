@@ -27,7 +27,7 @@ MANY_SUBJECTS = 500
 @click.argument("pattern", required=False, shell_complete=subject_names)
 @click.option("--deleted", is_flag=True, help="Include soft-deleted subjects.")
 @click.option("--names", is_flag=True, help="List only the names, which is faster with many subjects.")
-@arguments.registry_or_folder
+@arguments.registry_or_directory
 @options.output
 def list_(registry: Readable, pattern: str | None, deleted: bool, names: bool) -> Report:
     """List the subjects, each with its latest version.
@@ -67,7 +67,7 @@ def list_(registry: Readable, pattern: str | None, deleted: bool, names: bool) -
 @arguments.subject(required=False)
 @arguments.version("--version", "The version of SUBJECT, which can be soft-deleted. Default: the latest.")
 @click.option("--id", "schema_id", metavar="ID", help="A schema ID or GUID, instead of SUBJECT.")
-@arguments.registry_or_folder
+@arguments.registry_or_directory
 @options.output
 def show(registry: Readable, subject: str | None, version: int | str | None, schema_id: str | None) -> Report:
     """Print a schema. Its version, ID and references go to standard error.
@@ -100,7 +100,7 @@ def show(registry: Readable, subject: str | None, version: int | str | None, sch
 @arguments.schema_file(required=False)
 @arguments.version("--version", "The old version. Default: the one before the new one; with FILE, the latest.")
 @arguments.version("--to", "The new version. Default: the latest.")
-@arguments.registry_or_folder
+@arguments.registry_or_directory
 @options.output
 def diff(
     registry: Readable, subject: str, file: SchemaFile | None, version: int | str | None, to: int | str | None

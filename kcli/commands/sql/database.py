@@ -40,15 +40,15 @@ def open_database(memory_bytes: int | None, *, read_only: bool, temp_bytes: int 
     if int(duckdb.__version__.partition(".")[0]) < MIN_MAJOR_VERSION:
         raise missing_libraries("kcli sql", [f"duckdb>={MIN_MAJOR_VERSION}"])
     try:
-        folder = tempfile.TemporaryDirectory(prefix="kcli-sql-")
+        directory = tempfile.TemporaryDirectory(prefix="kcli-sql-")
     except OSError as error:
         raise Setup(
             f"Cannot create a temporary directory: {error.strerror}", "Set TMPDIR to a directory with free space."
         ) from error
-    config: dict[str, Any] = {"temp_directory": folder.name}
+    config: dict[str, Any] = {"temp_directory": directory.name}
     if memory_bytes is not None:
         config["threads"] = min(os.cpu_count() or 1, max(2, memory_bytes // MEMORY_BYTES_PER_THREAD))
-    with folder, duckdb.connect(config=config) as database:
+    with directory, duckdb.connect(config=config) as database:
         database.execute(f"""
             SET memory_limit = '{memory_bytes or DEFAULT_MEMORY_BYTES} bytes';
             SET TimeZone = 'UTC';
@@ -64,8 +64,8 @@ def open_database(memory_bytes: int | None, *, read_only: bool, temp_bytes: int 
                 SET http_proxy = '';
                 SET http_proxy_username = '';
                 SET http_proxy_password = '';
-                SET home_directory = {literal(folder.name)};
-                SET secret_directory = {literal(folder.name)};
+                SET home_directory = {literal(directory.name)};
+                SET secret_directory = {literal(directory.name)};
                 SET allow_persistent_secrets = false;
                 SET autoinstall_known_extensions = false;
                 SET autoload_known_extensions = false;

@@ -11,7 +11,7 @@ from prompt_toolkit.key_binding import KeyBindings, KeyPressEvent
 from prompt_toolkit.layout import HSplit, Layout, Window
 from prompt_toolkit.layout.controls import FormattedTextControl
 
-from kcli.files import user_folders
+from kcli.files import user_directories
 from kcli.groups.render import lag
 from kcli.monitor.doctor_loop import DoctorLoop
 from kcli.monitor.monitored_cluster import MonitoredCluster
@@ -27,7 +27,7 @@ def show(cluster: MonitoredCluster, interval_s: float) -> None:
     with cluster.connect() as admin:
         poll_loop = PollLoop(
             admin,
-            user_folders.state_folder(),
+            user_directories.state_directory(),
             interval_s,
             doctor_loop=DoctorLoop(cluster.take_snapshot),
             cluster=cluster,

@@ -16,16 +16,16 @@ from kcli.client.connection import Connection
 from kcli.client.connection.registry_configs import URL
 from kcli.client.model import ConfigResource
 from kcli.errors import Failure, Refused, Setup
-from kcli.files.user_folders import CLONE_SCHEMAS
+from kcli.files.user_directories import CLONE_SCHEMAS
 from kcli.records.registry import SchemaSource
 
 if TYPE_CHECKING:
     from kcli.records.registry.client import RegistryClient
-    from kcli.records.registry.folder import FolderReader
+    from kcli.records.registry.directory import DirectoryReader
 
 LISTENER = "schema.registry.listener"  # a config of kcli's brokers
 LOG_DIRS = "log.dirs"
-FOLDER_URL = "file://"
+DIRECTORY_URL = "file://"
 LOOKUP_TIMEOUT_MS = 3_000
 ALL_ADDRESSES = ("", "0.0.0.0", "[::]")
 HOW_TO_NAME_ONE = f"Configure one with kcli context set NAME --schema-registry URL, or --command-property {URL}=URL."
@@ -36,20 +36,20 @@ def schema_source(connection: Connection) -> SchemaSource | None:
     url = connection.configs.get(URL)
     if url is None:
         brokers = _local_brokers(connection)
-        path = _folder_of_clone(brokers)
+        path = _directory_of_clone(brokers)
         registry = _local_registry(connection, brokers)
         if path is None:
             return registry
         if registry is not None:
-            from kcli.records.registry.folder import FolderWithRegistry
+            from kcli.records.registry.directory import DirectoryWithRegistry
 
-            return FolderWithRegistry(path, registry)
-        url = FOLDER_URL + path
-    if not url.startswith(FOLDER_URL):
+            return DirectoryWithRegistry(path, registry)
+        url = DIRECTORY_URL + path
+    if not url.startswith(DIRECTORY_URL):
         return find_registry(connection)
-    from kcli.records.registry.folder import SchemaFolder
+    from kcli.records.registry.directory import SchemaDirectory
 
-    return SchemaFolder.existing(url.removeprefix(FOLDER_URL))
+    return SchemaDirectory.existing(url.removeprefix(DIRECTORY_URL))
 
 
 def find_registry(connection: Connection) -> "RegistryClient | None":
@@ -57,7 +57,7 @@ def find_registry(connection: Connection) -> "RegistryClient | None":
     url = connection.configs.get(URL)
     if url is None:
         return _local_registry(connection, _local_brokers(connection))
-    if url.startswith(FOLDER_URL):
+    if url.startswith(DIRECTORY_URL):
         raise Setup(f"{url} is a directory, which can only be used to decode and encode records", HOW_TO_NAME_ONE)
     return _client(connection, connection.configs) if url else None  # an empty address turns it off
 
@@ -79,25 +79,25 @@ def require_registry(connection: Connection) -> "RegistryClient":
         if URL not in connection.configs and _is_local(connection):
             with admin_client.connect(connection) as admin:
                 admin.describe_cluster()  # raises if the cluster is down, which is the real problem then
-            if folder := _folder_of_clone(_local_brokers(connection)):
-                raise _only_a_folder(connection, folder)
+            if directory := _directory_of_clone(_local_brokers(connection)):
+                raise _only_a_directory(connection, directory)
             advice += " To enable it in a local cluster: kcli cluster down; kcli cluster up --schema-registry"
         raise Setup(f"No schema registry is configured for the cluster at {connection.named}", advice)
     return registry
 
 
-def readable_registry(connection: Connection) -> "RegistryClient | FolderReader":
+def readable_registry(connection: Connection) -> "RegistryClient | DirectoryReader":
     """Return the cluster's registry for read-only commands, or a schema directory if the cluster has no registry."""
-    from kcli.records.registry.folder import FolderReader, FolderWithRegistry, SchemaFolder
+    from kcli.records.registry.directory import DirectoryReader, DirectoryWithRegistry, SchemaDirectory
 
     source = schema_source(connection)
-    if isinstance(source, SchemaFolder) and not isinstance(source, FolderWithRegistry):
-        return FolderReader(source)
+    if isinstance(source, SchemaDirectory) and not isinstance(source, DirectoryWithRegistry):
+        return DirectoryReader(source)
     return require_registry(connection)
 
 
-def _only_a_folder(connection: Connection, folder: str) -> Setup:
-    directory = f"--dir {shlex.quote(os.path.dirname(folder))}"
+def _only_a_directory(connection: Connection, path: str) -> Setup:
+    directory = f"--dir {shlex.quote(os.path.dirname(path))}"
     return Setup(
         f"The clone at {connection.named} has no schema registry, only a read-only schema directory",
         f"To start a registry with these schemas: kcli cluster down {directory}; "
@@ -141,16 +141,16 @@ def _local_registry(connection: Connection, brokers: Sequence[_LocalBroker]) -> 
     return _client(connection, {URL: ",".join(urls)}) if urls else None
 
 
-def _folder_of_clone(brokers: Sequence[_LocalBroker]) -> str | None:
+def _directory_of_clone(brokers: Sequence[_LocalBroker]) -> str | None:
     """Return a clone's schema directory, next to its node directories (DIR/node-0/data), or None.
 
     Its schemas have the ids that the cloned records contain.
     """
     for broker in brokers:
         data = broker.configs.get(LOG_DIRS, "").partition(",")[0]
-        folder = os.path.join(os.path.dirname(os.path.dirname(data)), CLONE_SCHEMAS)
-        if os.path.isabs(folder) and os.path.isdir(folder):
-            return folder
+        directory = os.path.join(os.path.dirname(os.path.dirname(data)), CLONE_SCHEMAS)
+        if os.path.isabs(directory) and os.path.isdir(directory):
+            return directory
     return None
 
 

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 
 from kcli.changes.journal import Document
 from kcli.errors import Failure, Setup
-from kcli.files import atomic_writes, documents, user_folders
+from kcli.files import atomic_writes, documents, user_directories
 
 NAME_LENGTH = 24  # hexadecimal digits
 
@@ -23,7 +23,7 @@ class RunJournal:
         self._tool = tool
         self._subject = subject
         name = hashlib.sha256(json.dumps(subject, sort_keys=True).encode()).hexdigest()[:NAME_LENGTH]
-        self.path = os.path.join(user_folders.state_folder(), "journal", tool, f"{name}.json")
+        self.path = os.path.join(user_directories.state_directory(), "journal", tool, f"{name}.json")
 
     @contextmanager
     def locked(self) -> Iterator[None]:
@@ -57,11 +57,11 @@ class RunJournal:
         """Write the journal atomically, and sync it to disk. Raises Failure."""
         with self._writing():
             atomic_writes.replace_file(self.path, json.dumps({"subject": self._subject, **document}), secret=True)
-            folder = os.open(os.path.dirname(self.path), os.O_RDONLY)
+            directory = os.open(os.path.dirname(self.path), os.O_RDONLY)
             try:
-                os.fsync(folder)  # else a power cut could bring back the previous file
+                os.fsync(directory)  # else a power cut could bring back the previous file
             finally:
-                os.close(folder)
+                os.close(directory)
 
     @contextmanager
     def _writing(self) -> Iterator[None]:

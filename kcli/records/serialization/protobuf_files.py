@@ -72,7 +72,7 @@ def _available_imports(text: str, path: Path) -> dict[str, str]:
     missing = _IMPORT.findall(text)
     while missing:
         name = missing.pop()
-        candidates = (folder / name for folder in path.parents[: proto_compiler.MAX_PARENT_FOLDERS])
+        candidates = (directory / name for directory in path.parents[: proto_compiler.MAX_PARENT_DIRECTORIES])
         if name not in texts and (file := next(filter(Path.is_file, candidates), None)):
             texts[name] = read_schema_file(str(file))
             missing += _IMPORT.findall(texts[name])

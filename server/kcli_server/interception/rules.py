@@ -99,7 +99,7 @@ class Rule(NamedTuple):
 
 
 class RulesFile(NamedTuple):
-    """The contents of `cluster_folder.RULES`.
+    """The contents of `cluster_directory.RULES`.
 
     last_id      the highest id that a rule has had
     never_fired  a sentence for each of the newest rules that were removed before they had fired

@@ -8,7 +8,7 @@ from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.by_hand import ALL
 from kcli_server.interception.subjects import KINDS, Subject
 from kcli_server.model import software_names
-from kcli_server.model.cluster_folder import CONTROL_CLIENT_ID
+from kcli_server.model.cluster_directory import CONTROL_CLIENT_ID
 
 # The APIs that only nodes use, on the listeners of controllers or of brokers.
 NODE_APIS = frozenset(

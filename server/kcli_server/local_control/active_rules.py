@@ -1,7 +1,7 @@
 """The fault rules that are in force on this node, and their counts, which all nodes share through files.
 
 A node takes a number by appending one byte to a file: the position of that byte is the number. This needs no lock,
-which a paused node could hold forever. `model/cluster_folder` defines the file names.
+which a paused node could hold forever. `model/cluster_directory` defines the file names.
 """
 
 import asyncio
@@ -13,7 +13,7 @@ from contextlib import ExitStack, suppress
 from kcli_server.interception import random_faults
 from kcli_server.interception.rules import Effect, Rule, RulesFile, draw
 from kcli_server.metadata.image import Topic
-from kcli_server.model.cluster_folder import FIRED_COUNT, FIRED_SUFFIX, RULES, SKIP_SUFFIX, TIMES_SUFFIX
+from kcli_server.model.cluster_directory import FIRED_COUNT, FIRED_SUFFIX, RULES, SKIP_SUFFIX, TIMES_SUFFIX
 
 
 class ActiveRule:
@@ -25,15 +25,15 @@ class ActiveRule:
     former_topics  for stale metadata: the topics when this node first knew the rule
     """
 
-    def __init__(self, rule: Rule, folder: str, node: int, topics: Mapping[str, Topic]) -> None:
-        """Open the rule's counter files in `folder`, and continue from their counts. Raises OSError."""
+    def __init__(self, rule: Rule, directory: str, node: int, topics: Mapping[str, Topic]) -> None:
+        """Open the rule's counter files in `directory`, and continue from their counts. Raises OSError."""
         self.rule = rule
         self.removed = asyncio.Event()
         self.has_warned = False
         self.former_topics = topics if rule.effect.stale else {}
         self._position = node * FIRED_COUNT.size
         self._matches: Counter[str] = Counter()
-        path = os.path.join(folder, str(rule.id))
+        path = os.path.join(directory, str(rule.id))
         with ExitStack() as files:
             self._skip = _SharedLimit(_open(files, path + SKIP_SUFFIX, os.O_APPEND), rule.skip)
             self._times = _SharedLimit(_open(files, path + TIMES_SUFFIX, os.O_APPEND), rule.times)
@@ -100,13 +100,13 @@ def _open(files: ExitStack, path: str, flags: int = 0) -> int:
 
 
 class ActiveRules:
-    """The fault rules in the cluster directory `folder`.
+    """The fault rules in the cluster directory `directory`.
 
     Iteration yields the rules that can still fire, oldest first.
     """
 
-    def __init__(self, folder: str, node: int) -> None:
-        self._folder = folder
+    def __init__(self, directory: str, node: int) -> None:
+        self._directory = directory
         self._node = node
         self._rules: dict[Rule, ActiveRule] = {}
 
@@ -116,7 +116,7 @@ class ActiveRules:
     def reload(self, topics: Mapping[str, Topic]) -> list[Rule]:
         """Reload the rules file, and return the new rules. Raises OSError, or ValueError if the file is corrupt."""
         try:
-            with open(os.path.join(self._folder, RULES), "rb") as file:
+            with open(os.path.join(self._directory, RULES), "rb") as file:
                 rules = RulesFile.parse(file.read()).rules
         except FileNotFoundError:
             rules = ()
@@ -126,7 +126,7 @@ class ActiveRules:
             self._rules.pop(rule).close()
         new_rules = [rule for rule in rules if rule not in self._rules]
         for rule in new_rules:
-            self._rules[rule] = ActiveRule(rule, self._folder, self._node, topics)
+            self._rules[rule] = ActiveRule(rule, self._directory, self._node, topics)
         return new_rules
 
     def close(self) -> None:

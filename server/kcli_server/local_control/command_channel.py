@@ -1,7 +1,8 @@
 """The node's end of the command channel: it takes commands from a directory, runs them, and writes replies.
 
 The sender wakes the node with SIGURG, which a process ignores until it has a handler. A sender in another container
-cannot send signals, so the node also lists the directory every UNSIGNALLED_S. `model/cluster_folder` has the formats.
+cannot send signals, so the node also lists the directory every UNSIGNALLED_S. `model/cluster_directory` has the
+formats.
 """
 
 import asyncio
@@ -13,7 +14,7 @@ from contextlib import suppress
 from typing import Any
 
 from kcli_protocol.errors import Rejected
-from kcli_server.model.cluster_folder import COMMAND_SUFFIX, REPLY_SUFFIX, UNFINISHED_SUFFIX
+from kcli_server.model.cluster_directory import COMMAND_SUFFIX, REPLY_SUFFIX, UNFINISHED_SUFFIX
 
 UNSIGNALLED_S = 1.0
 
@@ -27,8 +28,8 @@ class CommandChannel:
                message for the user
     """
 
-    def __init__(self, folder: str, carry_out: Callable[[str, Mapping[str, Any]], Awaitable[object]]) -> None:
-        self._folder, self._carry_out = folder, carry_out
+    def __init__(self, directory: str, carry_out: Callable[[str, Mapping[str, Any]], Awaitable[object]]) -> None:
+        self._directory, self._carry_out = directory, carry_out
         self._running: set[asyncio.Task[None]] = set()
         self._timer: asyncio.TimerHandle | None = None
 
@@ -39,12 +40,12 @@ class CommandChannel:
             self._timer.cancel()
         self._timer = loop.call_later(UNSIGNALLED_S, self.receive)
         try:
-            names = sorted(os.listdir(self._folder))
+            names = sorted(os.listdir(self._directory))
         except OSError:
             # The cluster's directory was removed or moved, so no process can send commands.
             return
         for name in names:
-            if name.endswith(COMMAND_SUFFIX) and (text := self._take(os.path.join(self._folder, name))):
+            if name.endswith(COMMAND_SUFFIX) and (text := self._take(os.path.join(self._directory, name))):
                 task = loop.create_task(self._run_command(name.removesuffix(COMMAND_SUFFIX), text))
                 self._running.add(task)
                 task.add_done_callback(self._running.discard)
@@ -74,7 +75,7 @@ class CommandChannel:
         except Exception as error:
             log.exception("The command %s failed", command_id)
             reply = json.dumps({"error": f"{type(error).__name__}: {error}"})
-        self._write_reply(os.path.join(self._folder, command_id + REPLY_SUFFIX), reply)
+        self._write_reply(os.path.join(self._directory, command_id + REPLY_SUFFIX), reply)
 
     def _write_reply(self, path: str, reply: str) -> None:
         try:

@@ -16,25 +16,25 @@ from kcli_server.interception import releases
 from kcli_server.local_control import leader_commands, log_cleanup, metadata_sync, partition_progress, resetting
 from kcli_server.local_control.command_channel import CommandChannel
 from kcli_server.local_control.interceptor import Interceptor
-from kcli_server.model import cluster_folder
-from kcli_server.model.cluster_folder import BLOCKED_ADDRESSES, COMMANDS, FINISH_FAULTS, RELOAD
+from kcli_server.model import cluster_directory
+from kcli_server.model.cluster_directory import BLOCKED_ADDRESSES, COMMANDS, FINISH_FAULTS, RELOAD
 from kcli_server.net.partitioned_network import PartitionedNetwork
 from kcli_server.node import CannotStart, Node
 from kcli_server.ports import Network
 
 NODE_COMMANDS: Mapping[str, Callable[..., Awaitable[object]]] = {
-    cluster_folder.METADATA_OFFSET: metadata_sync.metadata_offset,
-    cluster_folder.CATCH_UP: metadata_sync.catch_up,
-    cluster_folder.RESET_METADATA: resetting.reset_metadata,
-    cluster_folder.FINISH_RESET: resetting.finish_reset,
-    cluster_folder.LED_PARTITIONS: log_cleanup.led_partitions,
-    cluster_folder.COMPACT: log_cleanup.compact,
-    cluster_folder.APPLY_RETENTION: log_cleanup.apply_retention,
-    cluster_folder.END_OFFSETS: partition_progress.end_offsets,
-    cluster_folder.FINISHED_OFFSETS: partition_progress.finished_offsets,
-    cluster_folder.DESCRIBE_LEADERS: leader_commands.describe_leaders,
-    cluster_folder.MOVE_LEADER: leader_commands.move_leader,
-    cluster_folder.CREATE_INTERNAL_TOPIC: leader_commands.create_internal_topic,
+    cluster_directory.METADATA_OFFSET: metadata_sync.metadata_offset,
+    cluster_directory.CATCH_UP: metadata_sync.catch_up,
+    cluster_directory.RESET_METADATA: resetting.reset_metadata,
+    cluster_directory.FINISH_RESET: resetting.finish_reset,
+    cluster_directory.LED_PARTITIONS: log_cleanup.led_partitions,
+    cluster_directory.COMPACT: log_cleanup.compact,
+    cluster_directory.APPLY_RETENTION: log_cleanup.apply_retention,
+    cluster_directory.END_OFFSETS: partition_progress.end_offsets,
+    cluster_directory.FINISHED_OFFSETS: partition_progress.finished_offsets,
+    cluster_directory.DESCRIBE_LEADERS: leader_commands.describe_leaders,
+    cluster_directory.MOVE_LEADER: leader_commands.move_leader,
+    cluster_directory.CREATE_INTERNAL_TOPIC: leader_commands.create_internal_topic,
 }
 
 
@@ -44,10 +44,10 @@ class ControlledNode:
     Give `network` to the node; call `open` before it starts, `on_ready` after.
     """
 
-    def __init__(self, folder: str, network: Network) -> None:
-        self._folder = folder
+    def __init__(self, directory: str, network: Network) -> None:
+        self._directory = directory
         self.network = PartitionedNetwork(network)
-        self._channel = CommandChannel(os.path.join(folder, COMMANDS), self._carry_out)
+        self._channel = CommandChannel(os.path.join(directory, COMMANDS), self._carry_out)
         self._is_ready = asyncio.Event()
         self._node: Node
         self._interceptor: Interceptor | None = None
@@ -55,7 +55,7 @@ class ControlledNode:
     def open(self, node: Node) -> None:
         """Read the files, and receive commands from now on."""
         self._node = node
-        cluster = os.path.dirname(self._folder)
+        cluster = os.path.dirname(self._directory)
         self._interceptor = Interceptor(cluster, node.broker, _earlier_release(cluster))
         node.intercept_clients(self._interceptor.intercept)
         node.intercept_registry(self._interceptor.intercept_registry)
@@ -88,7 +88,7 @@ class ControlledNode:
 
     def _reload(self) -> None:
         """Read all files again. Raises OSError, and ValueError if one is corrupt."""
-        self.network.update(_read_text(os.path.join(self._folder, BLOCKED_ADDRESSES)))
+        self.network.update(_read_text(os.path.join(self._directory, BLOCKED_ADDRESSES)))
         if self._interceptor is not None:
             self._interceptor.reload()
 
@@ -102,7 +102,7 @@ class ControlledNode:
 
 def _earlier_release(cluster: str) -> str | None:
     """The release whose API versions the cluster offers; None: it offers all. Raises CannotStart."""
-    path = os.path.join(cluster, cluster_folder.API_VERSIONS_RELEASE)
+    path = os.path.join(cluster, cluster_directory.API_VERSIONS_RELEASE)
     release = _read_text(path).strip()
     if release and release not in releases.CHANGES:
         raise CannotStart(f"{path} does not contain an earlier Apache Kafka release. Remove it, or use --api-versions.")

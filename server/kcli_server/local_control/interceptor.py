@@ -27,7 +27,7 @@ from kcli_server.local_control.fault_work import FaultWork
 from kcli_server.local_control.faulty_call import NOT_COUNTED, FaultyCall
 from kcli_server.local_control.leader_changes import LeaderChanges
 from kcli_server.local_control.recordings import Recording, Recordings, record
-from kcli_server.model.cluster_folder import FAULTS, RECORDINGS
+from kcli_server.model.cluster_directory import FAULTS, RECORDINGS
 from kcli_server.net.service import AfterWrite, Bytes, Disconnect, ServedFrames, Service, ServiceResult, Settled
 
 if TYPE_CHECKING:
@@ -37,19 +37,19 @@ log = logging.getLogger(__name__)
 
 
 class Interceptor:
-    """A node's fault rules and request recordings, loaded from the cluster's directory `folder`.
+    """A node's fault rules and request recordings, loaded from the cluster's directory `directory`.
 
     rules, recordings  the fault rules and recordings that apply to this node
     stops_fast_paths   whether a rule or recording must see every Produce or Fetch request of clients
     """
 
-    def __init__(self, folder: str, broker: Broker, release: str | None = None) -> None:
+    def __init__(self, directory: str, broker: Broker, release: str | None = None) -> None:
         """`release` is an earlier Apache Kafka release whose API versions are advertised to clients."""
         self.broker = broker
         self.work = FaultWork()
         self._release = release
-        self._all_rules = ActiveRules(os.path.join(folder, FAULTS), broker.node_id)
-        self._all_recordings = Recordings(os.path.join(folder, RECORDINGS), broker.node_id, self.update)
+        self._all_rules = ActiveRules(os.path.join(directory, FAULTS), broker.node_id)
+        self._all_recordings = Recordings(os.path.join(directory, RECORDINGS), broker.node_id, self.update)
         self._leader_changes = LeaderChanges(broker)
         self.rules: list[ActiveRule] = []
         self.recordings: list[Recording] = []

@@ -2,7 +2,7 @@
 
 A watcher holds a lock on the file that specifies which requests to record. If the watcher is killed, its lock is
 released, and the node ends that recording. Each request is a line of JSON, which is written before the response is
-sent. `model/cluster_folder` defines the file names.
+sent. `model/cluster_directory` defines the file names.
 """
 
 import asyncio
@@ -21,7 +21,7 @@ from kcli_protocol.codec import Malformed
 from kcli_server.interception.descriptions import describe_errors, describe_fields
 from kcli_server.interception.selector import Selector
 from kcli_server.local_control.exchange import Exchange
-from kcli_server.model.cluster_folder import WATCHER, segment_name, segment_numbers
+from kcli_server.model.cluster_directory import WATCHER, segment_name, segment_numbers
 from kcli_server.net.service import Bytes
 
 WATCHER_CHECK_S = 1.0
@@ -38,15 +38,15 @@ log = logging.getLogger(__name__)
 
 
 class Recording:
-    def __init__(self, folder: str, node: int) -> None:
+    def __init__(self, directory: str, node: int) -> None:
         """Read the watcher's selector, and continue this node's last segment of the recording. Raises OSError."""
-        self._folder = folder
+        self._directory = directory
         self._node = node
-        with open(os.path.join(folder, WATCHER), encoding="utf-8") as file:
+        with open(os.path.join(directory, WATCHER), encoding="utf-8") as file:
             options = json.load(file)
         self.selector = Selector.from_json(options["selector"])
         self.errors_only = bool(options["errors_only"])
-        self._segment = max(segment_numbers(os.listdir(folder)).get(node, ()), default=0)
+        self._segment = max(segment_numbers(os.listdir(directory)).get(node, ()), default=0)
         self._file = self._open_segment()
 
     def write(self, line: bytes) -> None:
@@ -58,27 +58,27 @@ class Recording:
                 self._file.close()
                 self._segment += 1
                 with suppress(FileNotFoundError):
-                    os.remove(os.path.join(self._folder, segment_name(self._node, self._segment - KEPT_SEGMENTS)))
+                    os.remove(os.path.join(self._directory, segment_name(self._node, self._segment - KEPT_SEGMENTS)))
                 self._file = self._open_segment()
             if (written := self._file.write(line)) < len(line):
                 self._file.truncate(self._file.tell() - written)
                 raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
         except OSError as error:
-            log.warning("The recording in %s ends: %s", self._folder, error.strerror)
+            log.warning("The recording in %s ends: %s", self._directory, error.strerror)
             self.close()
 
     def _open_segment(self) -> FileIO:
-        return FileIO(os.path.join(self._folder, segment_name(self._node, self._segment)), "a")
+        return FileIO(os.path.join(self._directory, segment_name(self._node, self._segment)), "a")
 
     def close(self) -> None:
         self._file.close()
 
 
 class Recordings:
-    """This node's request recordings, in the directory `folder` of the cluster."""
+    """This node's request recordings, in the directory `directory` of the cluster."""
 
-    def __init__(self, folder: str, node: int, on_change: Callable[[], None]) -> None:
-        self._folder = folder
+    def __init__(self, directory: str, node: int, on_change: Callable[[], None]) -> None:
+        self._directory = directory
         self._node = node
         self._on_change = on_change
         self._recordings: dict[str, Recording] = {}
@@ -91,14 +91,14 @@ class Recordings:
         """Start and end recordings to match the running watchers. This repeats periodically while there are any."""
         watched = []
         with suppress(FileNotFoundError):
-            watched = [name for name in os.listdir(self._folder) if _is_watched(os.path.join(self._folder, name))]
+            watched = [name for name in os.listdir(self._directory) if _is_watched(os.path.join(self._directory, name))]
         for name in self._recordings.keys() - watched:
             self._recordings.pop(name).close()
         for name in watched:
             # The watcher may have ended meanwhile.
             with suppress(FileNotFoundError):
                 if name not in self._recordings:
-                    self._recordings[name] = Recording(os.path.join(self._folder, name), self._node)
+                    self._recordings[name] = Recording(os.path.join(self._directory, name), self._node)
         if self._timer is not None:
             self._timer.cancel()
         self._timer = asyncio.get_running_loop().call_later(WATCHER_CHECK_S, self.reload) if watched else None
@@ -111,16 +111,16 @@ class Recordings:
             self._recordings.popitem()[1].close()
 
 
-def _is_watched(folder: str) -> bool:
+def _is_watched(directory: str) -> bool:
     """Whether the watcher of a recording still runs. If it has been killed, its recording is removed."""
     try:
-        with open(os.path.join(folder, WATCHER), "rb") as file:
+        with open(os.path.join(directory, WATCHER), "rb") as file:
             fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
     except BlockingIOError:
         return True
     except (FileNotFoundError, NotADirectoryError):
         return False
-    shutil.rmtree(folder, ignore_errors=True)
+    shutil.rmtree(directory, ignore_errors=True)
     return False
 
 

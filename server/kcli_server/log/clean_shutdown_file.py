@@ -9,25 +9,25 @@ from kcli_server.ports import Disk
 NO_EPOCH = -1
 
 
-def read(disk: Disk, folder: str) -> int:
+def read(disk: Disk, directory: str) -> int:
     """Return the broker epoch of the last run if it shut down cleanly; -1 if it did not, or the file has no epoch."""
-    path = f"{folder}/{checkpoint_formats.CLEAN_SHUTDOWN}"
+    path = f"{directory}/{checkpoint_formats.CLEAN_SHUTDOWN}"
     return checkpoint_formats.parse_clean_shutdown(disk.read(path)) if disk.exists(path) else NO_EPOCH
 
 
-def remove_file(disk: Disk, folder: str) -> bool:
+def remove_file(disk: Disk, directory: str) -> bool:
     """Remove the clean shutdown file; return whether it existed.
 
     The removal is durable once the directory is synced.
     """
-    path = f"{folder}/{checkpoint_formats.CLEAN_SHUTDOWN}"
+    path = f"{directory}/{checkpoint_formats.CLEAN_SHUTDOWN}"
     if not disk.exists(path):
         return False
     disk.remove(path)
     return True
 
 
-def write(disk: Disk, folder: str, broker_epoch: int) -> None:
+def write(disk: Disk, directory: str, broker_epoch: int) -> None:
     disk.replace(
-        f"{folder}/{checkpoint_formats.CLEAN_SHUTDOWN}", checkpoint_formats.format_clean_shutdown(broker_epoch)
+        f"{directory}/{checkpoint_formats.CLEAN_SHUTDOWN}", checkpoint_formats.format_clean_shutdown(broker_epoch)
     )

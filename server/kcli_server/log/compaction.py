@@ -75,7 +75,7 @@ class Compaction:
     producers  (epoch, last offset) by producer ID; the offset is -1 if the producer has only markers
     """
 
-    folder: str
+    directory: str
     sources: tuple[SourceSegment, ...]
     start: int
     end: int
@@ -151,7 +151,7 @@ class _Compactor:
         return head.last_offset < self._work.start
 
     def _batches(self, source: SourceSegment) -> Iterator[tuple[int, Header, memoryview]]:
-        file = self._disk.open(f"{self._work.folder}/{file_names.stem(source.base)}{file_names.LOG}")
+        file = self._disk.open(f"{self._work.directory}/{file_names.stem(source.base)}{file_names.LOG}")
         try:
             for at, head, data in batch_scan.batches(file, 0, source.size):
                 if batch.crc32c(data[CRC_FROM:]) != head.crc or not 0 <= head.count <= head.last_offset_delta + 1:
@@ -161,7 +161,7 @@ class _Compactor:
             file.close()
 
     def _aborted(self, source: SourceSegment) -> list[AbortedTxn]:
-        path = f"{self._work.folder}/{file_names.stem(source.base)}{file_names.TXN_INDEX}"
+        path = f"{self._work.directory}/{file_names.stem(source.base)}{file_names.TXN_INDEX}"
         return txn_index.parse(self._disk.read(path)).entries if self._disk.exists(path) else []
 
     def _groups(self, sources: list[SourceSegment]) -> Iterator[list[SourceSegment]]:
@@ -313,7 +313,7 @@ class _Output:
         self._files = OpenFiles(disk)
         interval = work.index_interval_bytes
         self._segment = LogSegment(
-            self._files, work.folder, first.base, 0, interval=interval, created_ms=0, mark=work.mark
+            self._files, work.directory, first.base, 0, interval=interval, created_ms=0, mark=work.mark
         )
         self._segment.create_files(new=True)
         self._segment.reset_indexes()

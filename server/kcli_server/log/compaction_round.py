@@ -62,7 +62,7 @@ class CompactionRound:
         log, configs = self.log, self.log.configs
         ends = [log.segments.end_of(at, log.leo) for at in range(len(self._segments))]
         return Compaction(
-            folder=log.path,
+            directory=log.path,
             sources=tuple(
                 SourceSegment(segment.base, until, segment.size)
                 for segment, until in zip(self._segments.values(), ends, strict=True)
@@ -163,14 +163,14 @@ def _do_nothing() -> None:
 class _Leftovers:
     """A job that deletes the files that a round of compaction wrote but never swapped in."""
 
-    def __init__(self, disk: Disk, folder: str, mark: str) -> None:
-        self._disk, self._folder, self._mark = disk, folder, mark
+    def __init__(self, disk: Disk, directory: str, mark: str) -> None:
+        self._disk, self._directory, self._mark = disk, directory, mark
 
     def run(self) -> None:
         with suppress(OSError):  # a deleted log has none, and the next start removes the others
-            for name in self._disk.list(self._folder):
+            for name in self._disk.list(self._directory):
                 if name.endswith(self._mark):
-                    self._disk.remove(f"{self._folder}/{name}")
+                    self._disk.remove(f"{self._directory}/{name}")
 
     def finish(self) -> None:
         pass

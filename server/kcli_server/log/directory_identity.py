@@ -16,7 +16,7 @@ from kcli_server.log.meta_properties import FILE, NotFormatted, UnusableDirector
 
 logger = logging.getLogger(__name__)
 
-METADATA_FOLDER = file_names.folder(METADATA_TOPIC, 0)
+METADATA_DIRECTORY = file_names.directory(METADATA_TOPIC, 0)
 
 
 def check(
@@ -30,10 +30,10 @@ def check(
     Raises UnusableDirectory, NotFormatted.
     """
     for directory in dirs:
-        if directory is not metadata_dir and directory.has_folder(METADATA_FOLDER):
+        if directory is not metadata_dir and directory.has_directory(METADATA_DIRECTORY):
             raise UnusableDirectory(
                 f"The metadata log is in {directory.path}, and this node looks for it in {metadata_dir.path}: set"
-                f" metadata.log.dir={directory.path}, or move {METADATA_FOLDER} there if it has none."
+                f" metadata.log.dir={directory.path}, or move {METADATA_DIRECTORY} there if it has none."
             )
     usable = [directory for directory in dirs if directory.meta is not None]
     for directory in usable:

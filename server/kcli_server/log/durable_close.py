@@ -30,8 +30,8 @@ def close_all(disk: Disk, logs: Iterable[DurableClose]) -> None:
     logs = list(logs)
     changed = [log for log in logs if not log.failed and log.write_closing_state()]
     paths = [path for log in changed for path in log.unsynced.paths]
-    folders = list(dict.fromkeys(folder for log in changed for folder in log.unsynced.folders))
-    volume = folders[0] if len(paths) > FILES_ONE_BY_ONE else None
+    directories = list(dict.fromkeys(directory for log in changed for directory in log.unsynced.directories))
+    volume = directories[0] if len(paths) > FILES_ONE_BY_ONE else None
     if volume is None:
         sync_all(disk, paths, [])
     else:
@@ -39,7 +39,7 @@ def close_all(disk: Disk, logs: Iterable[DurableClose]) -> None:
     for log in changed:
         log.publish_epochs()
     if volume is None:
-        sync_all(disk, [], folders)
+        sync_all(disk, [], directories)
     else:
         disk.sync_volume(volume)
     for log in changed:

@@ -5,15 +5,15 @@ from typing import NamedTuple
 LOG, INDEX, TIME_INDEX, TXN_INDEX, SNAPSHOT = ".log", ".index", ".timeindex", ".txnindex", ".snapshot"
 SEGMENT_SUFFIXES = (LOG, INDEX, TIME_INDEX, TXN_INDEX)
 DELETED, CLEANED, SWAP = ".deleted", ".cleaned", ".swap"
-FOLDER_MARKS = FOLDER_DELETED, FOLDER_FUTURE, FOLDER_STRAY = "-delete", "-future", "-stray"
+DIRECTORY_MARKS = DIRECTORY_DELETED, DIRECTORY_FUTURE, DIRECTORY_STRAY = "-delete", "-future", "-stray"
 NEW = ".tmp"  # of a file that is not complete yet
 EPOCHS = "leader-epoch-checkpoint"
 PARTITION_METADATA = "partition.metadata"
 DIGITS = 20
-MAX_FOLDER_NAME = 255  # of most filesystems
+MAX_DIRECTORY_NAME = 255  # of most filesystems
 
 
-class Folder(NamedTuple):
+class Directory(NamedTuple):
     """The parts of a partition directory's name. `mark` is "", or one of the FOLDER_ suffixes."""
 
     topic: str
@@ -37,14 +37,14 @@ def split(name: str) -> tuple[int, str] | None:
     return None
 
 
-def folder(topic: str, partition: int) -> str:
+def directory(topic: str, partition: int) -> str:
     return f"{topic}-{partition}"
 
 
-def marked_folder(topic: str, partition: int, unique: str, mark: str) -> str:
+def marked_directory(topic: str, partition: int, unique: str, mark: str) -> str:
     """The name of a directory that is being removed or added: topic-partition.unique-delete, shortened to fit."""
     tail = f"-{partition}.{unique}{mark}"
-    return topic[: MAX_FOLDER_NAME - len(tail)] + tail
+    return topic[: MAX_DIRECTORY_NAME - len(tail)] + tail
 
 
 def partition_of(path: str) -> tuple[str, int]:
@@ -53,20 +53,20 @@ def partition_of(path: str) -> tuple[str, int]:
     topic, _, partition = name.rpartition("-")
     if topic and partition.isdigit():  # the usual case: a name without a suffix such as -delete
         return topic, int(partition)
-    parsed = parse_folder(name)
+    parsed = parse_directory(name)
     assert parsed is not None, path
     return parsed.topic, parsed.partition
 
 
-def parse_folder(name: str) -> Folder | None:
+def parse_directory(name: str) -> Directory | None:
     """Parse a directory's name. Returns None if it is not a partition directory."""
     mark = ""
-    if name.endswith(FOLDER_MARKS):
-        mark = next(suffix for suffix in FOLDER_MARKS if name.endswith(suffix))
+    if name.endswith(DIRECTORY_MARKS):
+        mark = next(suffix for suffix in DIRECTORY_MARKS if name.endswith(suffix))
         name, dot, _ = name.rpartition(".")
         if not dot:
             return None
     topic, dash, partition = name.rpartition("-")
     if not (topic and dash and partition.isascii() and partition.isdigit()):
         return None
-    return Folder(topic, int(partition), mark)
+    return Directory(topic, int(partition), mark)

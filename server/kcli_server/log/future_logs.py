@@ -61,7 +61,7 @@ class FutureLogs:
     ) -> PartitionLog:
         """Create an empty future log in this directory. Raises StorageFailed, Rejected."""
         tp = topic, partition
-        assert self.get(*tp) is None, f"{file_names.folder(*tp)} is being moved already"
+        assert self.get(*tp) is None, f"{file_names.directory(*tp)} is being moved already"
         with _failing_directory(directory, "make a copy in"):
             self._futures[tp] = directory.create(tp, configs, topic_id, *self._times(), future=True)
         return self._futures[tp]

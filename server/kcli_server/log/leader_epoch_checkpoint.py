@@ -12,9 +12,9 @@ from kcli_server.ports import Disk
 
 
 class LeaderEpochCheckpoint:
-    def __init__(self, disk: Disk, folder: str, epochs: LeaderEpochCache) -> None:
+    def __init__(self, disk: Disk, directory: str, epochs: LeaderEpochCache) -> None:
         self._disk, self._epochs = disk, epochs
-        self._path = f"{folder}/{file_names.EPOCHS}"
+        self._path = f"{directory}/{file_names.EPOCHS}"
         self._unpublished: tuple[int, list[tuple[int, int]]] | None = None  # (the offset that requires it, its entries)
         self._entries_in_place: list[tuple[int, int]] | None = None  # those that `write_in_place` left in the file
 

@@ -72,8 +72,8 @@ class LogDir:
         self._workers = workers
         self._on_offline = on_offline
         self._lock: Lock | None = None
-        self._deleted_folders: list[tuple[int, str]] = []  # (when to delete, directory)
-        self._leftover_folders: list[str] = []
+        self._deleted_directories: list[tuple[int, str]] = []  # (when to delete, directory)
+        self._leftover_directories: list[str] = []
         self._offsets = OffsetCheckpoints(self._disk, path)
         self._cleaned: dict[PartitionName, int] = {}  # where the last compaction ended
         self.ticked: dict[PartitionLog, None] = {}  # the logs that may need more upkeep than retention
@@ -125,15 +125,19 @@ class LogDir:
             self.fail(OSError(str(damage).rstrip(".")))
         return True
 
-    def has_folder(self, folder: str) -> bool:
+    def has_directory(self, directory: str) -> bool:
         """Return whether this log directory has a subdirectory of this name."""
-        return self._disk.is_dir(f"{self.path}/{folder}")
+        return self._disk.is_dir(f"{self.path}/{directory}")
 
     def any_partition(self) -> str | None:
         """Return the path of any partition's subdirectory, excluding the metadata log, or None. Raises OSError."""
-        folders = ((name, file_names.parse_folder(name)) for name in self._disk.list(self.path))
-        names = (name for name, folder in folders if folder and not folder.mark and folder.topic != METADATA_TOPIC)
-        return next((f"{self.path}/{name}" for name in names if self.has_folder(name)), None)
+        directories = ((name, file_names.parse_directory(name)) for name in self._disk.list(self.path))
+        names = (
+            name
+            for name, directory in directories
+            if directory and not directory.mark and directory.topic != METADATA_TOPIC
+        )
+        return next((f"{self.path}/{name}" for name in names if self.has_directory(name)), None)
 
     def assign_id(self, directory_id: DirectoryId, timestamp_ms: int) -> None:
         """Write an id into the meta.properties of a directory that has none."""
@@ -166,21 +170,25 @@ class LogDir:
             repair_marker = f"{self.path}/{empty_batch_repair.MARKER}"
             needs_repair = not self._disk.exists(repair_marker)
             for name in self._disk.list(self.path):
-                folder = file_names.parse_folder(name)
-                if folder is None or folder.topic == METADATA_TOPIC or not self._disk.is_dir(f"{self.path}/{name}"):
+                directory = file_names.parse_directory(name)
+                if (
+                    directory is None
+                    or directory.topic == METADATA_TOPIC
+                    or not self._disk.is_dir(f"{self.path}/{name}")
+                ):
                     continue
-                partition = (folder.topic, folder.partition)
-                future = folder.mark == file_names.FOLDER_FUTURE
-                if folder.mark == file_names.FOLDER_DELETED or (future and partition in self.futures):
-                    self._leftover_folders.append(f"{self.path}/{name}")
-                elif folder.mark and not future:
+                partition = (directory.topic, directory.partition)
+                future = directory.mark == file_names.DIRECTORY_FUTURE
+                if directory.mark == file_names.DIRECTORY_DELETED or (future and partition in self.futures):
+                    self._leftover_directories.append(f"{self.path}/{name}")
+                elif directory.mark and not future:
                     logger.warning("Ignoring %s/%s", self.path, name)
                 else:
                     starts = LogCheckpoint(
                         offsets.recovery_points.get(partition, 0), offsets.log_starts.get(partition, 0), clean=clean
                     )
                     path = f"{self.path}/{name}"
-                    configs = configs_of(folder.topic)
+                    configs = configs_of(directory.topic)
                     if needs_repair and (partition in self._cleaned or "compact" in configs.cleanup_policy):
                         yield from empty_batch_repair.repair_log(self._disk, path, self._workers)
                     log = yield from self._load_log(path, configs, starts, now_ms, timestamp_ms)
@@ -233,11 +241,15 @@ class LogDir:
         if key in self._checkpointed:
             self.checkpoint()  # the new log must not get the offsets of an earlier one of this name
         if lazily and self._loaded and key not in self._unopened:
-            path = f"{self.path}/{file_names.folder(*key)}"
+            path = f"{self.path}/{file_names.directory(*key)}"
             self.logs[key] = PartitionLog.create_lazily(self._context, path, configs, now_ms, timestamp_ms, topic_id)
             return self.logs[key]
         unique = self._rng.uuid().hex if future else ""
-        name = file_names.marked_folder(*key, unique, file_names.FOLDER_FUTURE) if future else file_names.folder(*key)
+        name = (
+            file_names.marked_directory(*key, unique, file_names.DIRECTORY_FUTURE)
+            if future
+            else file_names.directory(*key)
+        )
         path = f"{self.path}/{name}"
         checkpoint = LogCheckpoint(log_start=log_start)
         opened = PartitionLog.open(self._context, path, configs, now_ms, timestamp_ms, topic_id, checkpoint)
@@ -251,7 +263,7 @@ class LogDir:
         """Make a future log, which is complete and durably closed, the partition's log. Raises OSError, Rejected."""
         future = self.futures.pop(partition)
         future.abandon()  # a sync that still runs in a thread must not fail because the directory is renamed
-        path = f"{self.path}/{file_names.folder(*partition)}"
+        path = f"{self.path}/{file_names.directory(*partition)}"
         self._disk.rename(future.path, path)
         self._disk.sync_dir(self.path)
         self.logs[partition] = self._reopened(path, future, now_ms, timestamp_ms)
@@ -259,7 +271,7 @@ class LogDir:
 
     def restore(self, partition: PartitionName, closed: PartitionLog, now_ms: int, timestamp_ms: int) -> PartitionLog:
         """Undo the last `delete`, and reopen its log `closed`, which was closed durably. Raises OSError, Rejected."""
-        _, path = self._deleted_folders.pop()
+        _, path = self._deleted_directories.pop()
         self._disk.rename(path, closed.path)
         self._disk.sync_dir(self.path)
         self.logs[partition] = self._reopened(closed.path, closed, now_ms, timestamp_ms)
@@ -281,13 +293,13 @@ class LogDir:
     def delete(self, partition: PartitionName, now_ms: int) -> None:
         """Delete a log: rename its directory now (durable after `sync_names`), and remove it later. Raises OSError."""
         log = self.logs[partition]
-        path = self._rename(partition, self.logs, file_names.FOLDER_DELETED)
-        if log.has_folder:
-            self._deleted_folders.append((now_ms + log.configs.file_delete_delay_ms, path))
+        path = self._rename(partition, self.logs, file_names.DIRECTORY_DELETED)
+        if log.has_directory:
+            self._deleted_directories.append((now_ms + log.configs.file_delete_delay_ms, path))
 
     def discard_future(self, partition: PartitionName) -> None:
         """Discard a future log; its directory is deleted at the next tick. Raises OSError."""
-        self._leftover_folders.append(self._rename(partition, self.futures, file_names.FOLDER_DELETED))
+        self._leftover_directories.append(self._rename(partition, self.futures, file_names.DIRECTORY_DELETED))
         self.sync_names()
 
     def set_aside(self, partition: PartitionName) -> str:
@@ -296,15 +308,15 @@ class LogDir:
 
         Raises OSError.
         """
-        return self._rename(partition, self.logs, file_names.FOLDER_STRAY)
+        return self._rename(partition, self.logs, file_names.DIRECTORY_STRAY)
 
     def _rename(self, partition: PartitionName, logs: dict[PartitionName, PartitionLog], mark: str) -> str:
         """Close a log and rename its directory with the suffix `mark`; return the new path."""
         log = logs.pop(partition)
         self._cleaned.pop(partition, None)
         log.abandon()
-        path = f"{self.path}/{file_names.marked_folder(*partition, self._rng.uuid().hex, mark)}"
-        if log.has_folder:
+        path = f"{self.path}/{file_names.marked_directory(*partition, self._rng.uuid().hex, mark)}"
+        if log.has_directory:
             self._disk.rename(log.path, path)
             self._has_renamed = True
         return path
@@ -315,11 +327,11 @@ class LogDir:
             self._disk.sync_dir(self.path)
             self._has_renamed = False
 
-    def delete_expired_folders(self, now_ms: int) -> None:
+    def delete_expired_directories(self, now_ms: int) -> None:
         """Delete the directories whose delay is over, and those that a crash left behind."""
-        due = [path for when, path in self._deleted_folders if when <= now_ms] + self._leftover_folders
-        self._deleted_folders = [(when, path) for when, path in self._deleted_folders if when > now_ms]
-        self._leftover_folders = []
+        due = [path for when, path in self._deleted_directories if when <= now_ms] + self._leftover_directories
+        self._deleted_directories = [(when, path) for when, path in self._deleted_directories if when > now_ms]
+        self._leftover_directories = []
         if due:
             self.run_in_thread(DeleteFiles(self._disk, due, self._on_deleted), REMOVALS)
 
@@ -407,7 +419,7 @@ class LogDir:
 
     def _stored_logs(self) -> dict[PartitionName, PartitionLog]:
         """Return the logs to checkpoint: all that have files on disk."""
-        return {partition: log for partition, log in (*self.logs.items(), *self.futures.items()) if log.has_folder}
+        return {partition: log for partition, log in (*self.logs.items(), *self.futures.items()) if log.has_directory}
 
     def _state(self) -> list[tuple[str, int, int, int]]:
         """The content of the checkpoints, in a form that is quickly compared."""

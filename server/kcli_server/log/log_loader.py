@@ -60,10 +60,12 @@ class LoadedLog:
 
 
 class _Loader:
-    def __init__(self, files: OpenFiles, folder: str, config: LogConfig, timestamp_ms: int, workers: Workers) -> None:
+    def __init__(
+        self, files: OpenFiles, directory: str, config: LogConfig, timestamp_ms: int, workers: Workers
+    ) -> None:
         self.files = files
         self.disk = files.disk
-        self.folder = folder
+        self.directory = directory
         self.configs = config
         self.workers = workers
         self.timestamp_ms = timestamp_ms
@@ -80,14 +82,14 @@ class _Loader:
 
     def clean_up_files(self) -> Iterator[None]:
         """Finish or undo what a crash interrupted; `names` are the remaining files."""
-        names = self.disk.list(self.folder)
+        names = self.disk.list(self.directory)
         keep = []
         swaps = []
         dropped = False
         for name in names:
             parts = file_names.split(name)
             if parts and parts[1].endswith((file_names.DELETED, file_names.CLEANED)):
-                self.disk.remove(f"{self.folder}/{name}")
+                self.disk.remove(f"{self.directory}/{name}")
                 dropped = True
             elif parts and parts[1].endswith(file_names.SWAP):
                 swaps.append(name)
@@ -95,9 +97,9 @@ class _Loader:
                 keep.append(name)
         if swaps:
             yield from self._finish_swaps(swaps)
-            keep = self.disk.list(self.folder)
+            keep = self.disk.list(self.directory)
         elif dropped:
-            self.disk.sync_dir(self.folder)
+            self.disk.sync_dir(self.directory)
         self.names = keep
 
     def _finish_swaps(self, swaps: list[str]) -> Iterator[None]:
@@ -106,7 +108,7 @@ class _Loader:
             if not name.endswith(file_names.LOG + file_names.SWAP):
                 continue
             base = end = int(name[: file_names.DIGITS])
-            path = f"{self.folder}/{file_names.stem(base)}{file_names.LOG}"
+            path = f"{self.directory}/{file_names.stem(base)}{file_names.LOG}"
             file = self.disk.open(path + file_names.SWAP)
             try:
                 for number, (_, head) in enumerate(batch_scan.headers(file, 0, file.size()), 1):
@@ -115,18 +117,18 @@ class _Loader:
                         yield
             finally:
                 file.close()
-            for file_name in self.disk.list(self.folder):
+            for file_name in self.disk.list(self.directory):
                 parts = file_names.split(file_name)
                 if parts and (base <= parts[0] < end or parts[0] == base) and parts[1] in file_names.SEGMENT_SUFFIXES:
-                    self.disk.remove(f"{self.folder}/{file_name}")
-            self.disk.sync_dir(self.folder)
+                    self.disk.remove(f"{self.directory}/{file_name}")
+            self.disk.sync_dir(self.directory)
             self.disk.rename(path + file_names.SWAP, path)
-            self.disk.sync_dir(self.folder)
+            self.disk.sync_dir(self.directory)
             self.swapped = base if self.swapped is None else min(base, self.swapped)
         for name in swaps:
-            if self.disk.exists(f"{self.folder}/{name}"):
-                self.disk.remove(f"{self.folder}/{name}")
-        self.disk.sync_dir(self.folder)
+            if self.disk.exists(f"{self.directory}/{name}"):
+                self.disk.remove(f"{self.directory}/{name}")
+        self.disk.sync_dir(self.directory)
 
     def find_segments(self) -> Iterator[None]:
         files = [parts for name in self.names if (parts := file_names.split(name))]
@@ -134,25 +136,25 @@ class _Loader:
         bases_of_logs = set(bases)
         for base, suffix in files:
             if suffix in file_names.SEGMENT_SUFFIXES and base not in bases_of_logs:
-                log.warning("Removing %s%s of %s: it has no log", file_names.stem(base), suffix, self.folder)
-                self.disk.remove(f"{self.folder}/{file_names.stem(base)}{suffix}")
+                log.warning("Removing %s%s of %s: it has no log", file_names.stem(base), suffix, self.directory)
+                self.disk.remove(f"{self.directory}/{file_names.stem(base)}{suffix}")
         snapshots_found = sorted(base for base, suffix in files if suffix == file_names.SNAPSHOT)
         # A snapshot from before the first segment lacks the producers of the batches in between.
         self.snapshots = [offset for offset in snapshots_found if not bases or offset >= bases[0]]
         for offset in snapshots_found[: len(snapshots_found) - len(self.snapshots)]:
-            self.disk.remove(producer_snapshots.path_of(self.folder, offset))
+            self.disk.remove(producer_snapshots.path_of(self.directory, offset))
         for number, base in enumerate(bases, 1):
-            size = self.disk.size(f"{self.folder}/{file_names.stem(base)}{file_names.LOG}")
+            size = self.disk.size(f"{self.directory}/{file_names.stem(base)}{file_names.LOG}")
             self.segments.append(self.segment(base, size))
             if number % SEGMENTS_A_TURN == 0:
                 yield
 
     def segment(self, base: int, size: int) -> LogSegment:
         interval = self.configs.index_interval_bytes
-        return LogSegment(self.files, self.folder, base, size, interval=interval, created_ms=self.timestamp_ms)
+        return LogSegment(self.files, self.directory, base, size, interval=interval, created_ms=self.timestamp_ms)
 
     def read_epochs(self) -> None:
-        path = f"{self.folder}/{file_names.EPOCHS}"
+        path = f"{self.directory}/{file_names.EPOCHS}"
         if file_names.EPOCHS not in self.names:
             return
         try:
@@ -169,7 +171,7 @@ class _Loader:
             for suffix in file_names.SEGMENT_SUFFIXES:
                 if self.disk.exists(segment.stem + suffix):
                     self.disk.remove(segment.stem + suffix)
-            self.disk.sync_dir(self.folder)
+            self.disk.sync_dir(self.directory)
         dropped = set(segments)
         self.segments = [segment for segment in self.segments if segment not in dropped]
 
@@ -180,13 +182,13 @@ class _Loader:
         try:
             self.leo = self.segments[-1].next_offset()
         except Rejected as damage:
-            log.warning("%s is corrupt despite a clean shutdown: %s", self.folder, damage)
+            log.warning("%s is corrupt despite a clean shutdown: %s", self.directory, damage)
             return False
         return True
 
     def load_producers(self, end: int) -> Iterator[None]:
         """Restore the producer state at offset `end`, from a snapshot and the batches after it."""
-        start = producer_snapshots.load(self.disk, self.folder, self.snapshots, end, self.producers)
+        start = producer_snapshots.load(self.disk, self.directory, self.snapshots, end, self.producers)
         after_ms = self.configs.producer_id_expiration_ms
         self.producers.expire(self.timestamp_ms, after_ms)
         if start and self._may_be_retried():
@@ -209,7 +211,7 @@ class _Loader:
         first = max(0, LogSegments(self.segments).floor(recovery_point))
         base = self.segments[first].base
         for offset in [offset for offset in self.snapshots if offset > base]:
-            self.disk.remove(producer_snapshots.path_of(self.folder, offset))
+            self.disk.remove(producer_snapshots.path_of(self.directory, offset))
             self.snapshots.remove(offset)
         yield from self.load_producers(base)
         self.leo = base
@@ -218,11 +220,11 @@ class _Loader:
             segment = self.segments[at]
             if at > first:
                 if segment.base < self.leo or (segment.base > self.leo and not may_have_gaps):
-                    log.warning("%s has a gap before offset %d; dropping what follows", self.folder, segment.base)
+                    log.warning("%s has a gap before offset %d; dropping what follows", self.directory, segment.base)
                     self.drop_segments(self.segments[at:])
                     break
                 self.leo = segment.base
-                self.unsynced.append(producer_snapshots.write(self.disk, self.folder, self.leo, self.producers))
+                self.unsynced.append(producer_snapshots.write(self.disk, self.directory, self.leo, self.producers))
             end = yield from self._recover_segment(segment)
             active = at + 1 == len(self.segments)
             if end < segment.size:
@@ -249,7 +251,7 @@ class _Loader:
                     end, self.leo = ended.value
                     return end
                 yield None
-        location = SegmentLocation.of(self.folder, segment)
+        location = SegmentLocation.of(self.directory, segment)
         checked = yield from wait_for_process(
             self.workers, self.disk, CheckSegment(location, self.epochs.entries, self.producers)
         )
@@ -272,8 +274,10 @@ class _Loader:
             if number % SEGMENTS_A_TURN == 0:
                 yield None
         if unindexed:
-            log.warning("Rebuilding the indexes of %d segments in %s: missing or corrupt", len(unindexed), self.folder)
-            locations = tuple(SegmentLocation.of(self.folder, segment) for segment in unindexed)
+            log.warning(
+                "Rebuilding the indexes of %d segments in %s: missing or corrupt", len(unindexed), self.directory
+            )
+            locations = tuple(SegmentLocation.of(self.directory, segment) for segment in unindexed)
             yield from wait_for_process(self.workers, self.disk, RebuildIndexes(locations))
 
     def _cut(self, segment: LogSegment, end: int) -> Iterator[Step]:
@@ -293,27 +297,27 @@ def _is_indexed(segment: LogSegment, existing: set[str]) -> bool:
     return has_files and (segment.size < UNINDEXED_BYTES or segment.is_indexed())
 
 
-def blank(files: OpenFiles, folder: str, config: LogConfig, log_start: int, timestamp_ms: int) -> LoadedLog:
+def blank(files: OpenFiles, directory: str, config: LogConfig, log_start: int, timestamp_ms: int) -> LoadedLog:
     """An empty log that has no directory yet."""
-    first = LogSegment(files, folder, log_start, 0, interval=config.index_interval_bytes, created_ms=timestamp_ms)
+    first = LogSegment(files, directory, log_start, 0, interval=config.index_interval_bytes, created_ms=timestamp_ms)
     epochs = LeaderEpochCache()
     return LoadedLog(LogSegments([first]), log_start, log_start, log_start, epochs, ProducerStateManager(), [])
 
 
 def load_in_steps(
     files: OpenFiles,
-    folder: str,
+    directory: str,
     config: LogConfig,
     checkpoint: LogCheckpoint,
     timestamp_ms: int,
     workers: Workers | None = None,
 ) -> Generator[Step, None, LoadedLog]:
-    """Load the log in `folder`, which exists, in steps; nothing else may use it meanwhile. Raises OSError, Rejected.
+    """Load the log in `directory`, which exists, in steps; nothing else may use it meanwhile. Raises OSError, Rejected.
 
     workers  read the large segments; by default, they are read inline
     """
     recovery_point, log_start, clean = checkpoint
-    loader = _Loader(files, folder, config, timestamp_ms, workers or InlineWorkers(files.disk))
+    loader = _Loader(files, directory, config, timestamp_ms, workers or InlineWorkers(files.disk))
     yield from loader.clean_up_files()
     yield from loader.find_segments()
     loader.read_epochs()
@@ -332,15 +336,15 @@ def load_in_steps(
             recovery_point = min(recovery_point, loader.leo)
         if loader.leo < log_start:
             log.warning(
-                "%s ends at %d, before its start offset %d: starting an empty log", folder, loader.leo, log_start
+                "%s ends at %d, before its start offset %d: starting an empty log", directory, loader.leo, log_start
             )
             loader.drop_segments(loader.segments)
     if not loader.segments:
         for offset in loader.snapshots:
-            if files.disk.exists(producer_snapshots.path_of(folder, offset)):
-                files.disk.remove(producer_snapshots.path_of(folder, offset))
+            if files.disk.exists(producer_snapshots.path_of(directory, offset)):
+                files.disk.remove(producer_snapshots.path_of(directory, offset))
         interval = config.index_interval_bytes
-        loader.segments = [LogSegment.create(files, folder, log_start, interval=interval, created_ms=timestamp_ms)]
+        loader.segments = [LogSegment.create(files, directory, log_start, interval=interval, created_ms=timestamp_ms)]
         loader.unsynced.append(loader.segments[0].log_path)
         loader.epochs.clear()
         loader.producers.clear()

@@ -68,14 +68,14 @@ class DirDescription(NamedTuple):
 class LogManagerConfig:
     """The limits and intervals of a node's logs.
 
-    In each tick, only `folders_a_tick` new logs get their directories at once; the rest get them with their first
+    In each tick, only `directories_a_tick` new logs get their directories at once; the rest get them with their first
     records.
     """
 
     max_open_files: int = MAX_OPEN_FILES
     checkpoint_ms: int = 5_000
     retention_check_ms: int = 300_000
-    folders_a_tick: int = 100
+    directories_a_tick: int = 100
 
 
 DEFAULT_CONFIGS = LogManagerConfig()
@@ -118,7 +118,7 @@ class LogManager:
         self.metadata_dir = matching[0] if matching else self._directory(metadata_dir)
         self._logs: dict[PartitionName, PartitionLog] = {}
         self.future_logs = FutureLogs(self._logs, self._times)
-        self._folders_left = config.folders_a_tick
+        self._directories_left = config.directories_a_tick
         self.cleaner = LogCleaner(lambda: self._logs.values(), self.dir_of, self.workers, rng, self._times)
         self.compaction = DEFAULT  # the limits of the cleaner, which may change
 
@@ -189,7 +189,7 @@ class LogManager:
             for partition, log in directory.logs.items():
                 if partition in self._logs and not self._logs[partition].failed:
                     raise UnusableDirectory(
-                        f"Partition {file_names.folder(*partition)} is in {self._logs[partition].path} and in {log.path}."
+                        f"Partition {file_names.directory(*partition)} is in {self._logs[partition].path} and in {log.path}."
                     )
                 self._logs[partition] = log
         self.future_logs.register_loaded([directory for directory in self.dirs if directory.offline is None])
@@ -238,7 +238,7 @@ class LogManager:
         """
         name = (topic, partition)
         former_log = self._logs.get(name)
-        assert former_log is None or former_log.failed, f"{file_names.folder(*name)} is open"
+        assert former_log is None or former_log.failed, f"{file_names.directory(*name)} is open"
         online = [directory for directory in self.dirs if directory.offline is None]
         if not online:
             raise StorageFailed("No log directory is online.")
@@ -246,13 +246,13 @@ class LogManager:
         target = target or min(online, key=lambda directory: (directory.path in self.cordoned, len(directory.logs)))
         try:
             # With several log directories, only a log's subdirectory records which one it belongs to.
-            lazily = len(self.dirs) == 1 and self._folders_left <= 0 and not log_start
+            lazily = len(self.dirs) == 1 and self._directories_left <= 0 and not log_start
             log = target.create(name, config, topic_id, *self._times(), lazily=lazily, log_start=log_start)
-            self._folders_left -= log.has_folder
+            self._directories_left -= log.has_directory
         except OSError as error:
             target.fail(error)
             raise StorageFailed(
-                f"Cannot create the log of {file_names.folder(*name)}: {error.strerror or error}"
+                f"Cannot create the log of {file_names.directory(*name)}: {error.strerror or error}"
             ) from error
         if topic_id is not None and log.topic_id != topic_id:
             target.refuse(name)
@@ -302,7 +302,7 @@ class LogManager:
     def tick(self) -> None:
         """Do what is due: maintenance of logs, checkpoints, deletions. Call it every second."""
         self.sync_names()
-        self._folders_left = self._config.folders_a_tick
+        self._directories_left = self._config.directories_a_tick
         now_ms, timestamp_ms = self._times()
         if now_ms >= self._next_retention_ms:
             self._next_retention_ms = now_ms + self._config.retention_check_ms
@@ -314,7 +314,7 @@ class LogManager:
         for directory in self._all_directories:
             if directory.offline is None:
                 self._tick_logs(directory, now_ms, timestamp_ms, [log for log in checked if log.owner is directory])
-        self._for_each_directory(lambda directory: directory.delete_expired_folders(now_ms))
+        self._for_each_directory(lambda directory: directory.delete_expired_directories(now_ms))
         if now_ms >= self._next_checkpoint_ms:
             self._next_checkpoint_ms = now_ms + self._config.checkpoint_ms
             self._for_each_directory(lambda directory: self._run_job(directory.checkpoint_job()))

@@ -91,12 +91,12 @@ class LogSegment:
     )
 
     def __init__(
-        self, files: OpenFiles, folder: str, base: int, size: int, *, interval: int, created_ms: int, mark: str = ""
+        self, files: OpenFiles, directory: str, base: int, size: int, *, interval: int, created_ms: int, mark: str = ""
     ) -> None:
         """`mark` is an extra file name suffix that the segment has until compaction is done with its files."""
         self._files = files
         self.base = base
-        self.stem = f"{folder}/{file_names.stem(base)}"
+        self.stem = f"{directory}/{file_names.stem(base)}"
         self.mark = mark
         self.log_path = self._path(file_names.LOG)
         self.size = self.written = size
@@ -116,13 +116,13 @@ class LogSegment:
 
     @classmethod
     def create(
-        cls, files: OpenFiles, folder: str, base: int, *, interval: int, created_ms: int, new: bool = False
+        cls, files: OpenFiles, directory: str, base: int, *, interval: int, created_ms: int, new: bool = False
     ) -> "LogSegment":
         """Create an empty segment, discarding files that a crash left under its name. The directory is not synced.
 
         new: the directory was just created, and is empty.
         """
-        segment = cls(files, folder, base, 0, interval=interval, created_ms=created_ms)
+        segment = cls(files, directory, base, 0, interval=interval, created_ms=created_ms)
         segment.create_files(new=new)
         return segment
 

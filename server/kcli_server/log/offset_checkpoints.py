@@ -27,15 +27,15 @@ class CheckpointedOffsets(NamedTuple):
 
 
 class OffsetCheckpoints:
-    def __init__(self, disk: Disk, folder: str) -> None:
-        self._disk, self._folder = disk, folder
+    def __init__(self, disk: Disk, directory: str) -> None:
+        self._disk, self._directory = disk, directory
         self._last_written: dict[str, bytes] = {}
         self._writes = 0
         self._job: SyncJob | None = None
 
     def read(self, name: str) -> dict[PartitionName, int]:
         """Read a checkpoint file. Return {} if it is missing or corrupt, which can only cause extra recovery."""
-        path = f"{self._folder}/{name}"
+        path = f"{self._directory}/{name}"
         try:
             data = self._disk.read(path)
             offsets = checkpoint_formats.parse_offsets(data)
@@ -63,7 +63,7 @@ class OffsetCheckpoints:
         """Durably write the checkpoint files (name -> contents) that have changed. Raises OSError."""
         self._writes += 1
         for name, data in self._changed(files).items():
-            self._disk.replace(f"{self._folder}/{name}", data)
+            self._disk.replace(f"{self._directory}/{name}", data)
             self._last_written[name] = data
 
     def write_later(self, files: Mapping[str, bytes], on_done: Callable[[OSError | None], None]) -> SyncJob | None:
@@ -76,7 +76,7 @@ class OffsetCheckpoints:
         changed, before = self._changed(files), self._writes
         if not changed or self._job is not None:
             return None
-        paths = {name: f"{self._folder}/{name}" for name in changed}
+        paths = {name: f"{self._directory}/{name}" for name in changed}
         for name, data in changed.items():
             write_whole(self._disk, paths[name] + NEW, data)
 

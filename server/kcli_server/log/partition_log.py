@@ -79,7 +79,7 @@ class PartitionLog(AppendableLog):
         written.
         """
         loaded = log_loader.blank(context.files, path, config, log_start, timestamp_ms)
-        return cls(context, path, config, loaded, now_ms, topic_id, has_folder=False)
+        return cls(context, path, config, loaded, now_ms, topic_id, has_directory=False)
 
     @classmethod
     def from_loaded(
@@ -209,7 +209,7 @@ class PartitionLog(AppendableLog):
         The node does not need them while it runs: they are for people who look at a partition with `dump-log`.
         """
         self._is_save_scheduled = False
-        if self.failed or not self.has_folder:
+        if self.failed or not self.has_directory:
             return
         if self.truncation is not None:
             self.schedule_save()

@@ -13,9 +13,9 @@ from kcli_server.ports import Disk
 log = logging.getLogger(__name__)
 
 
-def read(disk: Disk, folder: str) -> UUID | None:
+def read(disk: Disk, directory: str) -> UUID | None:
     """Return the topic ID in a directory's partition.metadata, or None if the file is missing or corrupt."""
-    path = f"{folder}/{file_names.PARTITION_METADATA}"
+    path = f"{directory}/{file_names.PARTITION_METADATA}"
     try:
         return checkpoint_formats.parse_partition_metadata(disk.read(path))
     except FileNotFoundError:
@@ -25,8 +25,8 @@ def read(disk: Disk, folder: str) -> UUID | None:
         return None
 
 
-def write(disk: Disk, folder: str, topic_id: UUID) -> str:
+def write(disk: Disk, directory: str, topic_id: UUID) -> str:
     """Write the topic id; return the path, which the caller syncs."""
-    path = f"{folder}/{file_names.PARTITION_METADATA}"
+    path = f"{directory}/{file_names.PARTITION_METADATA}"
     write_whole(disk, path, checkpoint_formats.format_partition_metadata(topic_id))
     return path

@@ -12,34 +12,34 @@ from kcli_server.ports import Disk
 log = logging.getLogger(__name__)
 
 
-def path_of(folder: str, offset: int) -> str:
-    return f"{folder}/{file_names.stem(offset)}{file_names.SNAPSHOT}"
+def path_of(directory: str, offset: int) -> str:
+    return f"{directory}/{file_names.stem(offset)}{file_names.SNAPSHOT}"
 
 
-def offsets(disk: Disk, folder: str) -> list[int]:
-    """The offsets of the snapshots in `folder`, sorted."""
-    split = (file_names.split(name) for name in disk.list(folder))
+def offsets(disk: Disk, directory: str) -> list[int]:
+    """The offsets of the snapshots in `directory`, sorted."""
+    split = (file_names.split(name) for name in disk.list(directory))
     return sorted(parts[0] for parts in split if parts and parts[1] == file_names.SNAPSHOT)
 
 
-def write(disk: Disk, folder: str, offset: int, producers: ProducerStateManager) -> str:
+def write(disk: Disk, directory: str, offset: int, producers: ProducerStateManager) -> str:
     """Write a snapshot of the producer state below `offset`; return the path, which the caller syncs.
 
     A crash before the sync may corrupt the file, which its CRC reveals.
     """
-    path = path_of(folder, offset)
+    path = path_of(directory, offset)
     write_whole(disk, path, producer_snapshot_format.format(producers.snapshot_entries()))
     return path
 
 
-def drop(disk: Disk, folder: str, start: int) -> None:
+def drop(disk: Disk, directory: str, start: int) -> None:
     """Remove the producer snapshots at offset `start` and above."""
-    for offset in offsets(disk, folder):
+    for offset in offsets(disk, directory):
         if offset >= start:
-            disk.remove(path_of(folder, offset))
+            disk.remove(path_of(directory, offset))
 
 
-def load(disk: Disk, folder: str, candidates: list[int], limit: int, producers: ProducerStateManager) -> int | None:
+def load(disk: Disk, directory: str, candidates: list[int], limit: int, producers: ProducerStateManager) -> int | None:
     """Load the latest valid snapshot at or below offset `limit`, and return its offset.
 
     Corrupt snapshots are removed. Without a valid snapshot, `producers` is cleared and None is returned.
@@ -48,10 +48,10 @@ def load(disk: Disk, folder: str, candidates: list[int], limit: int, producers: 
         if offset > limit:
             continue
         try:
-            producers.load_snapshot(producer_snapshot_format.parse(disk.read(path_of(folder, offset))))
+            producers.load_snapshot(producer_snapshot_format.parse(disk.read(path_of(directory, offset))))
         except ValueError as error:
-            log.warning("Removing producer snapshot %s: %s", path_of(folder, offset), error)
-            disk.remove(path_of(folder, offset))
+            log.warning("Removing producer snapshot %s: %s", path_of(directory, offset), error)
+            disk.remove(path_of(directory, offset))
             continue
         return offset
     producers.clear()

@@ -28,18 +28,18 @@ TURN_BYTES, TURN_BATCHES = 4 << 20, 500
 class SegmentLocation:
     """Where a segment is stored. Only the first `size` bytes of its file count."""
 
-    folder: str
+    directory: str
     base: int
     size: int
     index_interval_bytes: int
 
     @classmethod
-    def of(cls, folder: str, segment: LogSegment) -> "SegmentLocation":
-        return cls(folder, segment.base, segment.size, segment.interval)
+    def of(cls, directory: str, segment: LogSegment) -> "SegmentLocation":
+        return cls(directory, segment.base, segment.size, segment.interval)
 
     def open(self, disk: Disk) -> LogSegment:
         interval = self.index_interval_bytes
-        return LogSegment(OpenFiles(disk), self.folder, self.base, self.size, interval=interval, created_ms=0)
+        return LogSegment(OpenFiles(disk), self.directory, self.base, self.size, interval=interval, created_ms=0)
 
 
 @value_class

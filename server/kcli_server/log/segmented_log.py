@@ -52,7 +52,7 @@ class SegmentedLog:
         "epochs_file",
         "failed",
         "files",
-        "has_folder",
+        "has_directory",
         "hw",
         "leo",
         "log_start_offset",
@@ -77,14 +77,14 @@ class SegmentedLog:
         now_ms: int,
         topic_id: UUID | None,
         *,
-        has_folder: bool = True,
+        has_directory: bool = True,
     ) -> None:
-        """`has_folder` says whether the directory exists; a log without records needs none."""
+        """`has_directory` says whether the directory exists; a log without records needs none."""
         self.path = path
         self.owner = context.owner
         self.topic, self.partition = file_names.partition_of(path)
         self.topic_id = topic_id
-        self.has_folder = has_folder
+        self.has_directory = has_directory
         self.epochs = loaded.epochs
         self.producers = loaded.producers
         self.log_start_offset = loaded.log_start
@@ -182,8 +182,8 @@ class SegmentedLog:
         """Create the directory and the first file. Raises OSError."""
         self._disk.make_dirs(self.path)
         self._active.create_files(new=True)
-        self.unsynced.new_folder(self._active.log_path)
-        self.has_folder = self._changed = True
+        self.unsynced.new_directory(self._active.log_path)
+        self.has_directory = self._changed = True
         self.schedule_save()
         if self.topic_id:
             self.unsynced.add(topic_id_file.write(self._disk, self.path, self.topic_id))
@@ -213,7 +213,7 @@ class SegmentedLog:
         """Begin a new segment if the active one cannot or should not take this batch."""
         active = self._active
         if active.size == 0:
-            if not self.has_folder:
+            if not self.has_directory:
                 with self.fence_on_error():
                     self.create_files()
             if active.fits(last):

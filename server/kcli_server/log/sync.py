@@ -18,17 +18,17 @@ class SyncJob:
     """A sync that runs in any thread; `finish` is called in the thread of the log."""
 
     def __init__(
-        self, disk: Disk, paths: list[str], folders: list[str], on_done: Callable[[OSError | None], None]
+        self, disk: Disk, paths: list[str], directories: list[str], on_done: Callable[[OSError | None], None]
     ) -> None:
         self._disk = disk
         self._paths = paths
-        self._folders = folders
+        self._directories = directories
         self._done = on_done
         self._error: OSError | None = None
 
     def run(self) -> None:
         try:
-            sync_all(self._disk, self._paths, self._folders)
+            sync_all(self._disk, self._paths, self._directories)
         except OSError as error:
             self._error = error
 
@@ -45,22 +45,22 @@ def sync_in_thread(workers: Workers, disk: Disk, paths: list[str]) -> Iterator[S
 
 
 class UnsyncedFiles:
-    def __init__(self, folder: str) -> None:
-        self._folder = folder
-        self._parent = folder.rpartition("/")[0]
+    def __init__(self, directory: str) -> None:
+        self._directory = directory
+        self._parent = directory.rpartition("/")[0]
         # Pairs of an offset and the paths to sync before everything below it is durable.
         self._files_by_offset: list[tuple[int, list[str]]] = []
         self._other_files: list[str] = []
         self.next_sync_size = PIECE_BYTES  # once the active segment has this size, `add_grown_segment` is due
-        self._folder_changed = False  # whether the directory's entries changed
-        self._is_new_folder = False  # whether the directory itself is new
+        self._directory_changed = False  # whether the directory's entries changed
+        self._is_new_directory = False  # whether the directory itself is new
         self._first_name_at_risk = False  # whether a crash may lose the name of the first segment
         self._running = False
         self._generation = 0
 
-    def new_folder(self, path: str) -> None:
+    def new_directory(self, path: str) -> None:
         """Add the new directory of the log, with its first file."""
-        self._is_new_folder = self._first_name_at_risk = True
+        self._is_new_directory = self._first_name_at_risk = True
         self.add(path)
 
     def recovered(self, paths: Iterable[str], end_offset: int | None) -> None:
@@ -68,14 +68,14 @@ class UnsyncedFiles:
         self._first_name_at_risk = True  # the log may have been fully truncated
         if end_offset is None:
             self._other_files += paths
-            self._folder_changed = True
+            self._directory_changed = True
         else:
             self.add_due(end_offset, paths)
 
     def add(self, path: str) -> None:
         """Add a file whose directory entry and content may both be unsynced."""
         self._other_files.append(path)
-        self._folder_changed = True
+        self._directory_changed = True
         self.next_sync_size = PIECE_BYTES
 
     def add_grown_segment(self, path: str, size: int, last_offset: int) -> None:
@@ -91,7 +91,7 @@ class UnsyncedFiles:
         """Add files that must be synced before everything below `end_offset` is durable."""
         self._files_by_offset.append((end_offset, [*self._other_files, *paths]))
         self._other_files = []
-        self._folder_changed = True
+        self._directory_changed = True
 
     @property
     def paths(self) -> list[str]:
@@ -99,9 +99,9 @@ class UnsyncedFiles:
         return [*self._other_files, *(path for _, files in self._files_by_offset for path in files)]
 
     @property
-    def folders(self) -> list[str]:
+    def directories(self) -> list[str]:
         """The directories whose entries are unsynced; the log's own first."""
-        return [self._folder, self._parent] if self._is_new_folder else [self._folder]
+        return [self._directory, self._parent] if self._is_new_directory else [self._directory]
 
     def sync_first_segment_name(self, disk: Disk) -> None:
         """Make the directory entry of a log's first segment durable before a second segment is created. Raises OSError.
@@ -109,7 +109,7 @@ class UnsyncedFiles:
         A crash that lost the first segment but not the second would leave a log that seems to begin at the second.
         """
         if self._first_name_at_risk:
-            disk.sync_dir(self._folder)
+            disk.sync_dir(self._directory)
             self._first_name_at_risk = False
 
     @property
@@ -118,11 +118,11 @@ class UnsyncedFiles:
         return bool(self._files_by_offset)
 
     def __bool__(self) -> bool:
-        return bool(self._files_by_offset or self._other_files or self._folder_changed)
+        return bool(self._files_by_offset or self._other_files or self._directory_changed)
 
     def sync_now(self, disk: Disk, more: Iterable[str]) -> None:
         """Sync everything, and `more`, now. Raises OSError."""
-        sync_all(disk, [*self.paths, *more], self.folders if self._folder_changed else [])
+        sync_all(disk, [*self.paths, *more], self.directories if self._directory_changed else [])
         self.mark_synced()
 
     def discard_offsets(self) -> None:
@@ -135,7 +135,7 @@ class UnsyncedFiles:
     def mark_synced(self) -> None:
         """Record that everything was synced."""
         self._files_by_offset, self._other_files = [], []
-        self._folder_changed = self._is_new_folder = self._first_name_at_risk = False
+        self._directory_changed = self._is_new_directory = self._first_name_at_risk = False
         self._generation += 1
 
     def job(self, disk: Disk, on_done: Callable[[int, OSError | None], None]) -> SyncJob | None:
@@ -148,7 +148,7 @@ class UnsyncedFiles:
         due, generation, new, insecure = (
             list(self._files_by_offset),
             self._generation,
-            self._is_new_folder,
+            self._is_new_directory,
             self._first_name_at_risk,
         )
         paths = [path for _, files in due for path in files]
@@ -157,13 +157,13 @@ class UnsyncedFiles:
             self._running = False
             if error is None and generation == self._generation:
                 del self._files_by_offset[: len(due)]
-                self._is_new_folder = self._is_new_folder and not new
+                self._is_new_directory = self._is_new_directory and not new
                 self._first_name_at_risk = self._first_name_at_risk and not insecure
             # In a later generation all of this was synced, perhaps truncated since: that proves nothing about offsets.
             on_done(max(offset for offset, _ in due) if generation == self._generation else -1, error)
 
         self._running = True
-        return SyncJob(disk, paths, self.folders, finished)
+        return SyncJob(disk, paths, self.directories, finished)
 
 
 def write_whole(disk: Disk, path: str, data: bytes) -> None:
@@ -177,7 +177,7 @@ def write_whole(disk: Disk, path: str, data: bytes) -> None:
         file.close()
 
 
-def sync_all(disk: Disk, paths: Iterable[str], folders: Iterable[str]) -> None:
+def sync_all(disk: Disk, paths: Iterable[str], directories: Iterable[str]) -> None:
     """Sync files, then the directories that contain them. Missing files are skipped."""
     for path in dict.fromkeys(paths):
         try:
@@ -188,8 +188,8 @@ def sync_all(disk: Disk, paths: Iterable[str], folders: Iterable[str]) -> None:
             file.sync()
         finally:
             file.close()
-    for folder in folders:
-        disk.sync_dir(folder)
+    for directory in directories:
+        disk.sync_dir(directory)
 
 
 def sync_files(disk: Disk, paths: Sequence[str]) -> None:

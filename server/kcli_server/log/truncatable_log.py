@@ -54,7 +54,7 @@ class TruncatableLog(SegmentedLog):
         self.write()
         self._begin_truncation()
         with self.fence_on_error():
-            if not self.has_folder:
+            if not self.has_directory:
                 self.create_files()
             lower = offset < self.log_start_offset
             self.log_start_offset = offset

@@ -27,7 +27,7 @@ class FilesToSync(NamedTuple):
     """
 
     paths: list[str]
-    folders: list[str]
+    directories: list[str]
 
 
 NOTHING_TO_SYNC = FilesToSync([], [])
@@ -176,7 +176,7 @@ def _sync_end(log: LogToTruncate) -> Iterator[FilesToSync]:
     """Sync the remaining files of the truncated log, and move the recovery point to the new LEO."""
     log.unsynced.add(log.segments.active.log_path)
     epochs = log.epochs_file.write_unsynced(log.leo)
-    yield FilesToSync([*log.unsynced.paths, *epochs], log.unsynced.folders)
+    yield FilesToSync([*log.unsynced.paths, *epochs], log.unsynced.directories)
     log.epochs_file.publish(log.leo, log.unsynced)
     yield FilesToSync([], [log.path])
     log.unsynced.mark_synced()

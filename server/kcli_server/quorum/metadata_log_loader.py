@@ -40,7 +40,7 @@ from kcli_server.raft.voters import Endpoint, RaftPeer, ReplicaKey, Voter, Voter
 
 logger = logging.getLogger(__name__)
 
-METADATA_FOLDER = file_names.folder(METADATA_TOPIC, 0)
+METADATA_DIRECTORY = file_names.directory(METADATA_TOPIC, 0)
 MAX_BATCH_BYTES = 8 << 20
 READ_BYTES = 1 << 20
 
@@ -140,7 +140,7 @@ def _read_metadata(
     return image, history
 
 
-def _check_levels(folder: str, image: Image, bootstrap_records: Sequence[Record]) -> None:
+def _check_levels(directory: str, image: Image, bootstrap_records: Sequence[Record]) -> None:
     """Check that this node supports the feature levels of the latest snapshot, or of the formatted directory.
 
     Raises UnusableDirectory.
@@ -150,15 +150,15 @@ def _check_levels(folder: str, image: Image, bootstrap_records: Sequence[Record]
     }
     reason = unsupported_level({METADATA_VERSION: image.metadata_version} if image.features else formatted)
     if reason is not None:
-        raise UnusableDirectory(f"This node is too old for {folder}: its {reason}")
+        raise UnusableDirectory(f"This node is too old for {directory}: its {reason}")
 
 
 def _check_no_orphaned_topics(log: PartitionLog, logs: LogManager) -> None:
     """Raise UnusableDirectory if a new cluster would start on a node that has partitions of another cluster."""
-    folder = logs.any_partition()
-    if folder is not None:
+    directory = logs.any_partition()
+    if directory is not None:
         raise UnusableDirectory(
-            f"{folder} belongs to a topic, but the metadata log in {log.path} is empty. Is the disk with the metadata "
+            f"{directory} belongs to a topic, but the metadata log in {log.path} is empty. Is the disk with the metadata "
             "log mounted? A new cluster needs log directories without partitions."
         )
 
@@ -176,17 +176,17 @@ def _view(log: PartitionLog, ids: list[SnapshotId], promised: OffsetAndEpoch) ->
 
 def _open_log(config: NodeConfig, logs: LogManager, disk: Disk) -> tuple[PartitionLog, int]:
     """Open the metadata log. Return it with the number of unreadable bytes truncated. Raises Rejected, OSError."""
-    folder = f"{logs.metadata_dir.path}/{METADATA_FOLDER}"
-    before = _log_bytes(disk, folder)
+    directory = f"{logs.metadata_dir.path}/{METADATA_DIRECTORY}"
+    before = _log_bytes(disk, directory)
     log = logs.open_metadata_log(_configs(config))
-    return log, max(before - _log_bytes(disk, folder), 0)
+    return log, max(before - _log_bytes(disk, directory), 0)
 
 
-def _log_bytes(disk: Disk, folder: str) -> int:
+def _log_bytes(disk: Disk, directory: str) -> int:
     """The size of the metadata log on disk; 0 if there is none yet."""
-    if not disk.is_dir(folder):
+    if not disk.is_dir(directory):
         return 0
-    return sum(disk.size(f"{folder}/{name}") for name in disk.list(folder) if name.endswith(file_names.LOG))
+    return sum(disk.size(f"{directory}/{name}") for name in disk.list(directory) if name.endswith(file_names.LOG))
 
 
 def _warn_of_removed_bytes(log: PartitionLog, removed_bytes: int) -> None:
@@ -264,9 +264,9 @@ def _bootstrap_peers(config: NodeConfig) -> tuple[RaftPeer, ...]:
     return tuple(RaftPeer(NodeId(-2 - n), host, port) for n, (host, port) in enumerate(config.bootstrap_servers))
 
 
-def _election_state(disk: Disk, folder: str) -> ElectionState:
+def _election_state(disk: Disk, directory: str) -> ElectionState:
     try:
-        return parse_state(disk.read(f"{folder}/{QUORUM_STATE}"))
+        return parse_state(disk.read(f"{directory}/{QUORUM_STATE}"))
     except FileNotFoundError:
         return ElectionState()
 
@@ -294,11 +294,11 @@ def _read_controls(log: PartitionLog, history: VoterHistory) -> None:
         offset = slice_.next_offset
 
 
-def _bootstrap(disk: Disk, folder: str, snapshots: Snapshots, ids: Sequence[SnapshotId]) -> tuple[Record, ...]:
+def _bootstrap(disk: Disk, directory: str, snapshots: Snapshots, ids: Sequence[SnapshotId]) -> tuple[Record, ...]:
     """Return the bootstrap records that `format` wrote, or else the defaults of the newest metadata.version."""
     if FIRST in ids and (records := snapshots.read(FIRST).records):
         return records
     try:
-        return read(disk, f"{folder}/{BOOTSTRAP}").records
+        return read(disk, f"{directory}/{BOOTSTRAP}").records
     except FileNotFoundError:
         return bootstrap.bootstrap_records()

@@ -64,12 +64,12 @@ class DamagedSnapshot(Exception):
 class Snapshots:
     """The snapshots in one metadata log's directory."""
 
-    def __init__(self, disk: Disk, folder: str) -> None:
-        self._disk, self._folder = disk, folder
+    def __init__(self, disk: Disk, directory: str) -> None:
+        self._disk, self._directory = disk, directory
 
     def ids(self) -> list[SnapshotId]:
         """Return the ids of all complete snapshots, oldest first."""
-        names = (_NAME.fullmatch(name) for name in self._disk.list(self._folder))
+        names = (_NAME.fullmatch(name) for name in self._disk.list(self._directory))
         return sorted(SnapshotId(int(name[1]), int(name[2])) for name in names if name)
 
     def size(self, id_: SnapshotId) -> int:
@@ -114,21 +114,21 @@ class Snapshots:
 
     def clear_unfinished(self) -> None:
         """Remove the incomplete snapshots that an earlier process had fetched."""
-        for name in self._disk.list(self._folder):
+        for name in self._disk.list(self._directory):
             if name.endswith(f".checkpoint{PART}"):
-                self._disk.remove(f"{self._folder}/{name}")
+                self._disk.remove(f"{self._directory}/{name}")
 
     def finish(self, id_: SnapshotId) -> None:
         """Give a complete and durable file its final name, durably."""
         path = self._path(id_)
         self._disk.rename(path + PART, path)
-        self._disk.sync_dir(self._folder)
+        self._disk.sync_dir(self._directory)
 
     def remove(self, id_: SnapshotId) -> None:
         self._disk.remove(self._path(id_))
 
     def _path(self, id_: SnapshotId) -> str:
-        return f"{self._folder}/{id_.file_name}"
+        return f"{self._directory}/{id_.file_name}"
 
 
 def file_bytes(records: Iterable[Record], *arguments: Any, **options: Any) -> bytes:

@@ -20,9 +20,9 @@ PROMISED_END = "promised-end"
 
 
 class PromisedEnd:
-    def __init__(self, disk: Disk, folder: str) -> None:
+    def __init__(self, disk: Disk, directory: str) -> None:
         self._disk = disk
-        self._path = f"{folder}/{PROMISED_END}"
+        self._path = f"{directory}/{PROMISED_END}"
         self._file: File | None = None
 
     def read(self) -> OffsetAndEpoch:

@@ -27,10 +27,10 @@ class GivenIds:
     lost     by context: the highest ids of topics that were deleted
     """
 
-    def __init__(self, disk: Disk, workers: Workers, folder: str) -> None:
+    def __init__(self, disk: Disk, workers: Workers, directory: str) -> None:
         self._disk = disk
         self._workers = workers
-        self._path = f"{folder}/{FILE}"
+        self._path = f"{directory}/{FILE}"
         self._topic_id: str | None = None
         self.highest: dict[str, int] = {}
         self.lost: dict[str, int] = {}

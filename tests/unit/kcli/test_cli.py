@@ -204,11 +204,11 @@ def test_econnrefused_error_suggests_starting_a_cluster(tmp_path: Path) -> None:
 NO_PRINCIPAL = "Error while executing ACL command: expected a string in format principalType:principalName but got ann"
 
 
-def shell(line: str, folder: Path, **environment: str) -> "subprocess.CompletedProcess[str]":
+def shell(line: str, directory: Path, **environment: str) -> "subprocess.CompletedProcess[str]":
     """Run a command line in a shell whose `kcli` is this checkout's."""
     command = f'kcli() {{ "{sys.executable}" -m kcli "$@"; }}; {line}'
-    variables = {**os.environ, "PYTHONPATH": str(ROOT), "XDG_CONFIG_HOME": str(folder), **environment}
-    return subprocess.run(["bash", "-c", command], cwd=folder, env=variables, capture_output=True, text=True)
+    variables = {**os.environ, "PYTHONPATH": str(ROOT), "XDG_CONFIG_HOME": str(directory), **environment}
+    return subprocess.run(["bash", "-c", command], cwd=directory, env=variables, capture_output=True, text=True)
 
 
 @pytest.mark.parametrize(

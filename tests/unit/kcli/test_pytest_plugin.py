@@ -27,20 +27,20 @@ GUIDE = (ROOT / "docs/guides/test-your-application.md").read_text()
 def installed(tmp_path: Path) -> Path:
     """A directory with the entry points of an installed kcli."""
     entry_points = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["entry-points"]["pytest11"]
-    folder = tmp_path / "site" / "kcli_kafka_as_installed-1.dist-info"
-    folder.mkdir(parents=True)
-    (folder / "METADATA").write_text("Metadata-Version: 2.1\nName: kcli-kafka-as-installed\nVersion: 1\n")
+    directory = tmp_path / "site" / "kcli_kafka_as_installed-1.dist-info"
+    directory.mkdir(parents=True)
+    (directory / "METADATA").write_text("Metadata-Version: 2.1\nName: kcli-kafka-as-installed\nVersion: 1\n")
     lines = "".join(f"{name}-as-installed = {module}\n" for name, module in entry_points.items())
-    (folder / "entry_points.txt").write_text(f"[pytest11]\n{lines}")
-    return folder.parent
+    (directory / "entry_points.txt").write_text(f"[pytest11]\n{lines}")
+    return directory.parent
 
 
-def run(folder: Path, site: Path, test: str, *options: str) -> "subprocess.CompletedProcess[str]":
-    (folder / "test_example.py").write_text(test)
+def run(directory: Path, site: Path, test: str, *options: str) -> "subprocess.CompletedProcess[str]":
+    (directory / "test_example.py").write_text(test)
     path = os.pathsep.join([str(site), str(ROOT)])
     return subprocess.run(
         [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "-p", "no:kcli", "-W", "error", *options],
-        cwd=folder,
+        cwd=directory,
         env={**os.environ, "PYTHONPATH": path, "PYTEST_ADDOPTS": ""},
         capture_output=True,
         text=True,

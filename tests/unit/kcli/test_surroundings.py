@@ -18,9 +18,9 @@ from tests.support.waiting import free_port
 @pytest.fixture
 def public() -> Iterator[Path]:
     """A directory that other users can read, unlike tmp_path."""
-    with tempfile.TemporaryDirectory(prefix="kcli-public-") as folder:
-        Path(folder).chmod(0o755)
-        yield Path(folder)
+    with tempfile.TemporaryDirectory(prefix="kcli-public-") as directory:
+        Path(directory).chmod(0o755)
+        yield Path(directory)
 
 
 COMMANDS = """

@@ -53,8 +53,8 @@ def manifest(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def shared_cluster(tmp_path_factory, manifest):
-    folder = tmp_path_factory.mktemp("cluster")
-    with Cluster(folder, config=CONFIG, schema_registry=True, manifest=manifest, secure=True) as running:
+    directory = tmp_path_factory.mktemp("cluster")
+    with Cluster(directory, config=CONFIG, schema_registry=True, manifest=manifest, secure=True) as running:
         yield running
 
 

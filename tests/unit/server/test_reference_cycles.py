@@ -37,11 +37,11 @@ def without_collector() -> Iterator[None]:
     gc.enable()
 
 
-def tls_contexts(folder: Path) -> tuple[Tls, ssl.SSLContext]:
+def tls_contexts(directory: Path) -> tuple[Tls, ssl.SSLContext]:
     """Return the TLS contexts for a server and for its client."""
     authority = certificate_authority.create("ours")
-    (folder / "node.pem").write_text(certificate_authority.issue(authority, "node", [HOST]))
-    context = tls.server_context({"ssl.keystore.location": str(folder / "node.pem")})
+    (directory / "node.pem").write_text(certificate_authority.issue(authority, "node", [HOST]))
+    context = tls.server_context({"ssl.keystore.location": str(directory / "node.pem")})
     return Tls(lambda: context, pytest.fail), ssl.create_default_context(cadata=authority.certificate)
 
 

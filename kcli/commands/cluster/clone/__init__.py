@@ -11,11 +11,11 @@ from kcli.cluster.local_cluster import CLONE_STATE, LocalCluster
 from kcli.command_line import argparse4j, options
 from kcli.command_line.connecting import Body
 from kcli.command_line.jopt_simple import EXPLAIN_HELP
-from kcli.commands.cluster import cluster_folder
+from kcli.commands.cluster import cluster_directory
 from kcli.commands.cluster.clone import render
 from kcli.commands.cluster.clone.plan import READ_COMMITTED, READ_UNCOMMITTED, Origin, Outcome, Request
 from kcli.errors import Failure, Setup, Usage
-from kcli.files.user_folders import CLONE_SCHEMAS
+from kcli.files.user_directories import CLONE_SCHEMAS
 from kcli.records.ranges import options as range_options
 from kcli.report import Report
 
@@ -169,9 +169,9 @@ def report(cluster: LocalCluster, outcome: Outcome | None, text: str) -> Report:
     """
     failures = _fill_registry(cluster)
     if outcome is None:
-        return cluster_folder.report(cluster, text)._replace(failures=failures)
+        return cluster_directory.report(cluster, text)._replace(failures=failures)
     outcome = outcome._replace(failures=outcome.failures + failures)
-    whole = cluster_folder.report(cluster, render.text(outcome) + text, clone=render.data(outcome))
+    whole = cluster_directory.report(cluster, render.text(outcome) + text, clone=render.data(outcome))
     return whole._replace(failures=outcome.failures)
 
 
@@ -179,7 +179,7 @@ def _fill_registry(cluster: LocalCluster) -> tuple[str, ...]:
     """Import the clone's schemas into the cluster's running schema registry, and return any error messages."""
     if not cluster.has_file(CLONE_SCHEMAS):
         return ()
-    if not any(folder.is_alive and local.read_node(folder).registry_port for folder in cluster.folders()):
+    if not any(directory.is_alive and local.read_node(directory).registry_port for directory in cluster.directories()):
         return ()
     from kcli.commands.cluster.clone.registry_import import import_schemas  # HTTP is slow to import
 
@@ -191,7 +191,7 @@ def _fill_registry(cluster: LocalCluster) -> tuple[str, ...]:
 
 
 @click.command(cls=argparse4j.Tool, examples=PULL_EXAMPLES)
-@cluster_folder.dir_option
+@cluster_directory.dir_option
 @click.option(
     "--discard-local", is_flag=True, help="Delete the records that were produced locally to the cloned topics."
 )
@@ -203,7 +203,7 @@ def pull(path: str | None, discard_local: bool, clone_request: Request | None) -
     Running nodes are stopped during the copy, and then restarted. The --from options are needed only if the source's
     address or credentials have changed.
     """
-    cluster = cluster_folder.cluster_to_change(path)
+    cluster = cluster_directory.cluster_to_change(path)
     with cluster.locked():
         running = cluster.nodes_to_run()
         outcome = fill(cluster, (clone_request or Request())._replace(discard_local=discard_local))

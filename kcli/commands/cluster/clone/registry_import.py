@@ -15,19 +15,19 @@ from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.nodes import read_node
 from kcli.cluster.security_configs import ADMIN
 from kcli.errors import Failure, few_of
-from kcli.files.user_folders import CLONE_SCHEMAS
+from kcli.files.user_directories import CLONE_SCHEMAS
 from kcli.records.registry import RegistryRefused, SchemaVersion, subjects
 from kcli.records.registry.client import RegistryClient
-from kcli.records.registry.folder import SchemaFolder
+from kcli.records.registry.directory import SchemaDirectory
 
 
 def import_schemas(cluster: LocalCluster) -> None:
     """Import the cloned schemas that a running cluster's registry lacks. Raises Failure."""
-    nodes = [read_node(node) for node in cluster.folders()]
+    nodes = [read_node(node) for node in cluster.directories()]
     credentials = properties.load(cluster.client_properties(ADMIN)) if nodes[0].login else {}
     registry = RegistryClient(credentials | {URL: ",".join(node_configs.registry_urls(nodes).values())})
     refused: dict[str, str] = {}
-    for version in _versions(SchemaFolder(os.path.join(cluster.path, CLONE_SCHEMAS))):
+    for version in _versions(SchemaDirectory(os.path.join(cluster.path, CLONE_SCHEMAS))):
         try:
             if not _has_version(registry, version):
                 _import(registry, version)
@@ -40,15 +40,17 @@ def import_schemas(cluster: LocalCluster) -> None:
         )
 
 
-def _versions(folder: SchemaFolder) -> Iterator[SchemaVersion]:
+def _versions(directory: SchemaDirectory) -> Iterator[SchemaVersion]:
     """Yield the schema versions to import, referenced schemas first.
 
     A schema without a known subject gets a generated one.
     """
-    needs = {key: [*map(version.schema.target, version.schema.references)] for key, version in folder.versions.items()}
-    yield from (folder.versions[key] for key in TopologicalSorter(needs).static_order() if key in folder.versions)
-    with_subject = {(version.schema.context, version.id) for version in folder.versions.values()}
-    for (context, schema_id), schema in folder.schemas.items():
+    needs = {
+        key: [*map(version.schema.target, version.schema.references)] for key, version in directory.versions.items()
+    }
+    yield from (directory.versions[key] for key in TopologicalSorter(needs).static_order() if key in directory.versions)
+    with_subject = {(version.schema.context, version.id) for version in directory.versions.values()}
+    for (context, schema_id), schema in directory.schemas.items():
         if isinstance(schema_id, int) and (context, schema_id) not in with_subject:
             yield SchemaVersion(subjects.qualified(context, f"cloned-schema-{schema_id}"), 1, schema_id, schema)
 

@@ -63,7 +63,7 @@ def copy_from_source(cluster: LocalCluster, request: Request) -> Outcome:
         schemas = schema_copier(cluster, connection, print_message, is_required=clone.has_schemas)
         if schemas is not None:
             schemas.fetch_subjects(selection.topics)
-        if running := [folder for folder in cluster.folders() if folder.is_alive]:
+        if running := [directory for directory in cluster.directories() if directory.is_alive]:
             print_message("Stopping the local cluster to write its files.")
             cluster.set_nodes_to_restart(cluster.nodes_to_run())
             nodes.stop_nodes(running)
@@ -125,7 +125,7 @@ def _check_source(cluster: LocalCluster, clone: Clone, admin: Admin) -> Clone:
         if failure.advice == NO_BROKER:  # it would suggest a local cluster
             failure.advice = "Check the address of the source, and that this machine can reach it."
         raise
-    if cluster_id == cluster.folders()[0].cluster_id:
+    if cluster_id == cluster.directories()[0].cluster_id:
         raise Failure("The source is this cluster itself.", "Give the clone its own directory: --dir DIR --port 0")
     if clone.cluster_id not in (None, cluster_id):
         raise Failure(
@@ -189,7 +189,7 @@ class _Run:
             print_message(f"--max-size skips the {'oldest' if newest else 'newest'} of {describe_size(estimate)}.")
             ranges = plan.fit_ranges(ranges, request.max_bytes / estimate.bytes, newest)
             estimate = total(self._source.ranges.estimate(ranges).values())
-        free_bytes = shutil.disk_usage(self._cluster.folders()[0].log_dirs[0]).free
+        free_bytes = shutil.disk_usage(self._cluster.directories()[0].log_dirs[0]).free
         if estimate.bytes > free_bytes:
             raise Failure(
                 f"The disk of {self._cluster.path} has only {format_size(free_bytes)} free, which is not enough for "
@@ -226,9 +226,9 @@ class _Run:
             print_message(f"Deleted the local records of {few_of(discarded)}.")
         local.skip_producer_ids(plan.first_producer_id(wall_clock_ms()))
         min_epochs = {part.key: clone.topics[part.topic].first_local_epoch for part in ranges}
-        for folder in self._cluster.folders():
+        for directory in self._cluster.directories():
             # The source's records may be more sensitive than the directory's default permissions assume.
-            folder.protect()
+            directory.protect()
         local.choose_leaders(min_epochs | {local.offsets_partition(group): 0 for group in groups})
         local.save_metadata()
         starts = {}

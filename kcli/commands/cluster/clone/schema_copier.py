@@ -17,10 +17,10 @@ from kcli.cluster import nodes
 from kcli.cluster.local_cluster import CLONE_STATE, LocalCluster
 from kcli.commands.cluster.clone import render
 from kcli.errors import Failure, Setup
-from kcli.files.user_folders import CLONE_SCHEMAS
+from kcli.files.user_directories import CLONE_SCHEMAS
 from kcli.records.record_schemas import records_with_schemas, versions_of
 from kcli.records.registry import NOT_FOUND, RegistryRefused, Schema, SchemaSource, SchemaVersion, discovery, subjects
-from kcli.records.registry.folder import SchemaFolder, SchemaId
+from kcli.records.registry.directory import SchemaDirectory, SchemaId
 from kcli.records.registry.references import MAX_REFERENCES
 from kcli.records.serialization import KEY, VALUE
 from kcli.records.serialization.framing import schema_id_of
@@ -60,7 +60,9 @@ def schema_copier(
 def _may_have_own_ids(cluster: LocalCluster) -> bool:
     """Return whether a clone without copied schemas has a local registry, whose ids could clash with the source's."""
     is_clone_without_schemas = cluster.has_file(CLONE_STATE) and not cluster.has_file(CLONE_SCHEMAS)
-    return is_clone_without_schemas and any(nodes.read_node(folder).registry_port for folder in cluster.folders())
+    return is_clone_without_schemas and any(
+        nodes.read_node(directory).registry_port for directory in cluster.directories()
+    )
 
 
 class SchemaCopier:
@@ -76,7 +78,7 @@ class SchemaCopier:
         self._registry = registry
         self._notice = notice
         self._is_required = is_required
-        self._folder = SchemaFolder(os.path.join(cluster.path, CLONE_SCHEMAS))
+        self._directory = SchemaDirectory(os.path.join(cluster.path, CLONE_SCHEMAS))
         self._dir_option = nodes.dir_option(cluster)
         self._seen_ids: set[tuple[str, str, SchemaId]] = set()
         self._unknown_counts = Counter[tuple[str, str]]()  # by topic, and KEY or VALUE
@@ -85,11 +87,11 @@ class SchemaCopier:
     @property
     def count(self) -> int | None:
         """The number of schemas in the clone, or None if there are none and --schemas was not specified."""
-        return self._folder.count if self._is_required or self._folder.schemas else None
+        return self._directory.count if self._is_required or self._directory.schemas else None
 
     def save(self) -> None:
         if self.count is not None:
-            self._folder.save()
+            self._directory.save()
 
     def fetch_subjects(self, topics: Iterable[str]) -> None:
         """Fetch the missing versions of the topics' key and value subjects, without saving them yet."""
@@ -103,13 +105,13 @@ class SchemaCopier:
 
     def copy_schemas_of(self, batches: Sequence[FetchedBatch]) -> None:
         """Fetch and save the schemas that the records in these batches use."""
-        counts = len(self._folder.schemas), len(self._folder.versions)
+        counts = len(self._directory.schemas), len(self._directory.versions)
         with self._using_registry():
             for batch in () if self._has_given_up else batches:
                 # A clone keeps a batch that cannot be decoded as it is.
                 with suppress(Corrupt):
                     self._fetch_named_by(batch)
-        if counts != (len(self._folder.schemas), len(self._folder.versions)):
+        if counts != (len(self._directory.schemas), len(self._directory.versions)):
             self.save()
 
     @contextmanager
@@ -144,7 +146,7 @@ class SchemaCopier:
             else:
                 schema = self._registry.schema_by_guid(schema_id, subject)
             self._fetch_references(schema)
-            self._folder.add_schema(schema_id, schema)
+            self._directory.add_schema(schema_id, schema)
             self._fetch_subjects_of(schema_id, schema.context, subject)
             return
         self._unknown_counts[topic, part] += 1
@@ -161,23 +163,23 @@ class SchemaCopier:
                 self._fetch_version(subject, number)
 
     def _fetch_version(self, subject: str, number: int) -> None:
-        if (subject, number) not in self._folder.versions:
+        if (subject, number) not in self._directory.versions:
             version = self._registry.version(subject, number)
             self._fetch_references(version.schema)
-            self._folder.add(version)
+            self._directory.add(version)
 
     def _fetch_references(self, schema: Schema) -> None:
         pending = list(map(schema.target, schema.references))
         fetched = dict[tuple[str, int], SchemaVersion]()
         while pending:
             subject, number = pending.pop()
-            if (subject, number) not in self._folder.versions and (subject, number) not in fetched:
+            if (subject, number) not in self._directory.versions and (subject, number) not in fetched:
                 if len(fetched) == MAX_REFERENCES:
                     raise Failure(f"A schema refers to more than {MAX_REFERENCES} others")
                 version = fetched[subject, number] = self._registry.version(subject, number, deleted=True)
                 pending += map(version.schema.target, version.schema.references)
         for version in fetched.values():
-            self._folder.add(version)
+            self._directory.add(version)
 
 
 @contextmanager

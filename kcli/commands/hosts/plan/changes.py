@@ -85,7 +85,7 @@ def current_program(cluster: HostsCluster, state: HostState) -> str | None:
         match = re.search(r'"(/[^"]+)/bin/kafka-server-start\.sh"', nodes)
         return match and match[1].removeprefix(f"{cluster.path(host_files.PROGRAM)}/")
     launcher = state.files.get(cluster.path(host_files.LAUNCHER)) or ""
-    return next((name for name in state.programs if host_files.program_folder(cluster, name) in launcher), None)
+    return next((name for name in state.programs if host_files.program_directory(cluster, name) in launcher), None)
 
 
 def parse_version(program: str) -> tuple[int, ...]:

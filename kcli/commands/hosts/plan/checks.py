@@ -77,9 +77,9 @@ def _server_problems(cluster: HostsCluster, state: HostState) -> list[str]:
     problems = []
     if not state.java and "JAVA_HOME" not in cluster.environment:
         problems.append("there is no java: install it, or set its path: environment: {JAVA_HOME: /opt/java}")
-    folder = cluster.program or ""
-    if folder.startswith("/") and state.files.get(host_files.start_script(cluster, folder)) is None:
-        problems.append(f"there is no Apache Kafka in {folder}")
+    directory = cluster.program or ""
+    if directory.startswith("/") and state.files.get(host_files.start_script(cluster, directory)) is None:
+        problems.append(f"there is no Apache Kafka in {directory}")
     return problems
 
 

@@ -41,13 +41,13 @@ def start_digest(cluster: HostsCluster, member: HostNode, program: str) -> str:
     return hashlib.sha256(json.dumps(parts).encode()).hexdigest()[:12]
 
 
-def program_folder(cluster: HostsCluster, program: str) -> str:
+def program_directory(cluster: HostsCluster, program: str) -> str:
     return program if program.startswith("/") else cluster.path(PROGRAM, program)
 
 
 def start_script(cluster: HostsCluster, program: str) -> str:
     """The script that starts a server of Apache Kafka."""
-    return f"{program_folder(cluster, program)}/bin/kafka-server-start.sh"
+    return f"{program_directory(cluster, program)}/bin/kafka-server-start.sh"
 
 
 def format_command(cluster: HostsCluster, member: HostNode, program: str, first_voters: Mapping[int, str]) -> list[str]:
@@ -56,7 +56,7 @@ def format_command(cluster: HostsCluster, member: HostNode, program: str, first_
     first_voters  the result of `voters.first_voters`
     """
     tool = (
-        [f"{program_folder(cluster, program)}/bin/kafka-storage.sh"]
+        [f"{program_directory(cluster, program)}/bin/kafka-storage.sh"]
         if cluster.server == KAFKA
         else [_kcli(cluster), "storage"]
     )
@@ -71,7 +71,7 @@ def format_command(cluster: HostsCluster, member: HostNode, program: str, first_
 def version_mapping_command(cluster: HostsCluster, program: str, python: str) -> list[str]:
     """The command that prints the features of a program, one per line: metadata.version=33 (4.4-IV2)"""
     if cluster.server == KAFKA:
-        return [f"{program_folder(cluster, program)}/bin/kafka-storage.sh", "version-mapping"]
+        return [f"{program_directory(cluster, program)}/bin/kafka-storage.sh", "version-mapping"]
     path = f"PYTHONPATH={cluster.path(PROGRAM, program)}"
     return ["env", path, python, "-P", "-m", "kcli", "storage", "version-mapping"]
 

@@ -60,9 +60,9 @@ class Program(NamedTuple):
                 for name, path in _installed_files(self.needed):
                     archive.add(os.path.realpath(path), name, recursive=False)
             else:
-                with tempfile.TemporaryDirectory() as folder:
-                    _download(self.needed, self.made_for, folder)
-                    archive.add(folder, "", filter=lambda entry: None if entry.name.endswith(".whl") else entry)
+                with tempfile.TemporaryDirectory() as directory:
+                    _download(self.needed, self.made_for, directory)
+                    archive.add(directory, "", filter=lambda entry: None if entry.name.endswith(".whl") else entry)
 
 
 class Archive(NamedTuple):
@@ -118,11 +118,11 @@ def _installed_files(packages: Sequence[metadata.Distribution]) -> Iterator[tupl
                 yield str(path), str(path.locate())
 
 
-def _download(packages: Sequence[metadata.Distribution], platform: str, folder: str) -> None:
+def _download(packages: Sequence[metadata.Distribution], platform: str, directory: str) -> None:
     """Download packages for another platform, and unpack them into a directory. Raises Failure."""
     options = host_packages.pip_options(platform)
     versions = [f"{package.name}=={package.version}" for package in packages]
-    pip = [sys.executable, "-m", "pip", "download", "--quiet", "--disable-pip-version-check", "--dest", folder]
+    pip = [sys.executable, "-m", "pip", "download", "--quiet", "--disable-pip-version-check", "--dest", directory]
     result = subprocess.run([*pip, *options, *versions], capture_output=True, text=True, stdin=subprocess.DEVNULL)
     if result.returncode:
         lines = result.stderr.strip().splitlines()
@@ -132,10 +132,10 @@ def _download(packages: Sequence[metadata.Distribution], platform: str, folder: 
             "This machine needs pip and a package index. Alternatively, run kcli hosts on a machine with the same "
             "platform as the hosts.",
         )
-    for name in os.listdir(folder):
+    for name in os.listdir(directory):
         if name.endswith(".whl"):
-            with zipfile.ZipFile(os.path.join(folder, name)) as wheel:
-                wheel.extractall(folder)
+            with zipfile.ZipFile(os.path.join(directory, name)) as wheel:
+                wheel.extractall(directory)
 
 
 def _source_files(package: str) -> Iterator[tuple[str, str]]:
@@ -144,10 +144,10 @@ def _source_files(package: str) -> Iterator[tuple[str, str]]:
     assert spec
     assert spec.origin
     root = os.path.dirname(spec.origin)
-    for folder, _, names in os.walk(root, followlinks=True):
-        if EXCLUDED.isdisjoint(os.path.relpath(folder, root).split(os.sep)):
+    for directory, _, names in os.walk(root, followlinks=True):
+        if EXCLUDED.isdisjoint(os.path.relpath(directory, root).split(os.sep)):
             for name in names:
-                path = os.path.join(folder, name)
+                path = os.path.join(directory, name)
                 yield os.path.join(package, os.path.relpath(path, root)), path
 
 

@@ -101,7 +101,7 @@ class ReplicaMoves:
         self.resume(partition)
 
     def _check_directory(self, topic: str, index: int, path: str) -> LogDir:
-        if len(f"{topic}-{index}.{UUID_HEX}{file_names.FOLDER_FUTURE}") > file_names.MAX_FOLDER_NAME:
+        if len(f"{topic}-{index}.{UUID_HEX}{file_names.DIRECTORY_FUTURE}") > file_names.MAX_DIRECTORY_NAME:
             raise Rejected(ErrorCode.INVALID_TOPIC_EXCEPTION)
         directory = next((log_dir for log_dir in self._logs.dirs if log_dir.path == path), None)
         if directory is None:

@@ -294,17 +294,17 @@ def test_the_journal_has_no_secrets_and_only_its_owner_reads_it(session, config)
 def test_the_history_hides_a_secret_that_an_earlier_release_has_recorded(session):
     values = {"former": {"my.token": None}, "new": {"my.token": "Sesame"}}
     entry = {"cluster_id": "world", "when": "", "what": "alter", "types": ["brokers"], "names": ["1"], **values}
-    folder = session.home / "kcli-kafka/journal/configs"
-    folder.mkdir(parents=True)
-    (folder / "20260102-030405.json").write_text(json.dumps(entry))
+    directory = session.home / "kcli-kafka/journal/configs"
+    directory.mkdir(parents=True)
+    (directory / "20260102-030405.json").write_text(json.dumps(entry))
     assert "my.token not set -> (hidden)" in session.kcli("history")[0]
     assert "Sesame" not in session.kcli("configs history --json")[0]
 
 
 def test_history_last_and_undo_do_not_read_older_journal_entries(session):
-    folder = session.home / "kcli-kafka/journal/configs"
-    folder.mkdir(parents=True)
-    (folder / "20260102-030405.json").write_text("This would be reported as corrupt.")
+    directory = session.home / "kcli-kafka/journal/configs"
+    directory.mkdir(parents=True)
+    (directory / "20260102-030405.json").write_text("This would be reported as corrupt.")
     for line in (RESET, SET_RETENTION, "undo"):
         session.kcli(line)
     assert session.kcli("history --last 3")[1:] == ("", 0)

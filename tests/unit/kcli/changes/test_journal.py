@@ -17,7 +17,7 @@ FEATURES = journal.journal_of_changes("features")
 
 
 @pytest.fixture(autouse=True)
-def _folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def _directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
 
 
@@ -29,7 +29,7 @@ def test_entries_of_one_second_keep_their_order() -> None:
 
 def test_corrupt_journal_entry_does_not_block_the_other_entries() -> None:
     first, damaged = (FEATURES.add("c", "upgrade", former={}) for _ in range(2))
-    Path(FEATURES.folder, f"{damaged}.json").write_text("{")
+    Path(FEATURES.directory, f"{damaged}.json").write_text("{")
     with pytest.raises(Failure, match="is not JSON") as refused:  # it may be the last change
         FEATURES.find(None, "c")
     assert refused.value.advice is not None
@@ -44,7 +44,7 @@ def test_corrupt_journal_entry_does_not_block_the_other_entries() -> None:
 def test_empty_journal_file_is_ignored() -> None:
     """An older version left such files on full disks."""
     first = FEATURES.add("c", "upgrade", former={})
-    Path(FEATURES.folder, "20991231-235959.json").touch()
+    Path(FEATURES.directory, "20991231-235959.json").touch()
     assert FEATURES.ids() == (first,)
 
 
@@ -66,7 +66,7 @@ def test_a_full_disk_leaves_no_part_of_an_entry() -> None:
         assert FEATURES.add("c", "upgrade", former={}) is None
         FEATURES.complete(first, undoes="x")
     assert stderr.getvalue().count("cannot be written: File too large") == 2
-    assert [file.name for file in Path(FEATURES.folder).iterdir()] == [f"{first}.json"]
+    assert [file.name for file in Path(FEATURES.directory).iterdir()] == [f"{first}.json"]
     assert FEATURES.find(None, "c").undoes is None
 
 

@@ -19,7 +19,7 @@ def control_directory(tmp_path, monkeypatch):
 
 def connection_to(configs):
     """Return the connection of kcli's own client, with this process standing in for the server."""
-    container_node.create_folder(NODE | configs).record_process(processes.find_process(os.getpid()))
+    container_node.create_directory(NODE | configs).record_process(processes.find_process(os.getpid()))
     return own_connection(container_node.container_cluster())
 
 
@@ -46,5 +46,5 @@ def test_a_node_without_a_plaintext_listener_says_what_it_needs() -> None:
 
 
 def test_no_node_directory_is_created_for_an_invalid_server_config() -> None:
-    assert container_node.create_folder(NODE | {"listeners": "PLAINTEXT://:port"}) is None
+    assert container_node.create_directory(NODE | {"listeners": "PLAINTEXT://:port"}) is None
     assert container_node.container_cluster() is None

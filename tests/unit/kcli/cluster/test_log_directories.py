@@ -8,7 +8,7 @@ import pytest
 
 from kcli.client.model import DirectoryMeta
 from kcli.cluster.local_cluster import LocalCluster
-from kcli.cluster.node_folder import NodeFolder
+from kcli.cluster.node_directory import NodeDirectory
 from kcli.errors import Failure
 from kcli.server_files import storage
 from kcli_protocol.ids import DirectoryId, NodeId, uuid_text
@@ -23,18 +23,18 @@ def formatted(path: str, number: int) -> str:
     return path
 
 
-def cluster(path: Path, *directories: str, **configs: str) -> NodeFolder:
+def cluster(path: Path, *directories: str, **configs: str) -> NodeDirectory:
     """Create a cluster of one node that has been started once. `{}` in a path stands for the cluster's directory."""
-    folder = LocalCluster(str(path)).folder(0)
+    directory = LocalCluster(str(path)).directory(0)
     paths = [formatted(directory.format(path), number) for number, directory in enumerate(directories, 1)]
     others = {name.replace("_", "."): value.format(path) for name, value in configs.items()}
-    folder.write_configs({"node.id": "0", "log.dirs": ",".join(paths)} | others)
-    folder.prepare_data()
-    return folder
+    directory.write_configs({"node.id": "0", "log.dirs": ",".join(paths)} | others)
+    directory.prepare_data()
+    return directory
 
 
-def node_in(path: Path) -> NodeFolder:
-    return LocalCluster(str(path)).folder(0)
+def node_in(path: Path) -> NodeDirectory:
+    return LocalCluster(str(path)).directory(0)
 
 
 INSIDE = ("{}/node-0/data", "{}/node-0/second", "{}/disks/third")
@@ -92,14 +92,14 @@ def test_a_copy_must_not_use_external_directories_of_the_original(tmp_path: Path
 
 def test_a_copy_must_not_use_linked_directories_of_the_original(tmp_path: Path) -> None:
     """node-0/data was moved to a larger disk and replaced by a link."""
-    folder = cluster(tmp_path / "a", "{}/node-0/data")
-    os.rename(folder.data, tmp_path / "large")
-    os.symlink(tmp_path / "large", folder.data)
-    folder.prepare_data()
+    directory = cluster(tmp_path / "a", "{}/node-0/data")
+    os.rename(directory.data, tmp_path / "large")
+    os.symlink(tmp_path / "large", directory.data)
+    directory.prepare_data()
     shutil.copytree(tmp_path / "a", tmp_path / "b", symlinks=True)
     with pytest.raises(Failure, match=f"^{tmp_path}/large belongs to the cluster in {tmp_path}/a, from which"):
         node_in(tmp_path / "b").prepare_data()
-    folder.prepare_data()
+    directory.prepare_data()
 
 
 def test_a_moved_cluster_keeps_its_external_directories(tmp_path: Path) -> None:
@@ -117,18 +117,18 @@ def test_a_moved_cluster_keeps_its_external_directories(tmp_path: Path) -> None:
 def test_old_data_is_not_used_if_the_new_disk_is_not_mounted(tmp_path: Path) -> None:
     """node-0/data was copied to a larger disk, and still exists."""
     large = str(tmp_path / "large" / "node-0" / "data")
-    folder = cluster(tmp_path / "a", large)
-    formatted(folder.data, 1)
+    directory = cluster(tmp_path / "a", large)
+    formatted(directory.data, 1)
     shutil.rmtree(tmp_path / "large")
-    folder.prepare_data()
-    assert folder.log_dirs == [large]
+    directory.prepare_data()
+    assert directory.log_dirs == [large]
     assert not os.path.exists(large)
 
 
-def register(folder: NodeFolder, *directories: int) -> None:
+def register(directory: NodeDirectory, *directories: int) -> None:
     """Write the directories with which the node ran last into its metadata log."""
     ids = tuple(DirectoryId(id_(number)) for number in directories)
-    log = Path(folder.log_dirs[0], "__cluster_metadata-0")
+    log = Path(directory.log_dirs[0], "__cluster_metadata-0")
     log.mkdir()
     record = metadata_records.RegisterBrokerRecord(NodeId(0), False, id_(9), log_dirs=ids)
     (log / "00000000000000000005-0000000001.checkpoint").write_bytes(snapshot([record]))
@@ -136,29 +136,29 @@ def register(folder: NodeFolder, *directories: int) -> None:
 
 @pytest.mark.parametrize("has_run", [True, False])
 def test_log_dirs_added_to_the_config_are_formatted(has_run: bool, tmp_path: Path) -> None:
-    folder = cluster(tmp_path / "a", "{}/node-0/data")
+    directory = cluster(tmp_path / "a", "{}/node-0/data")
     if has_run:
-        register(folder, 1)
-    folder.change_configs({"log.dirs": f"{folder.data},{tmp_path}/new,more"})
-    folder.prepare_data()
-    metas = [storage.read_meta(path) for path in (folder.data, f"{tmp_path}/new", f"{folder.path}/more")]
+        register(directory, 1)
+    directory.change_configs({"log.dirs": f"{directory.data},{tmp_path}/new,more"})
+    directory.prepare_data()
+    metas = [storage.read_meta(path) for path in (directory.data, f"{tmp_path}/new", f"{directory.path}/more")]
     assert [(meta.cluster_id, meta.node_id) for meta in metas if meta] == [(CLUSTER, 0)] * 3
     assert len({meta.directory_id for meta in metas if meta}) == 3
 
 
 def test_the_directory_of_a_disk_that_is_not_mounted_is_not_formatted(tmp_path: Path) -> None:
-    folder = cluster(tmp_path / "a", "{}/node-0/data", f"{tmp_path}/disk")
-    register(folder, 1, 2)
+    directory = cluster(tmp_path / "a", "{}/node-0/data", f"{tmp_path}/disk")
+    register(directory, 1, 2)
     shutil.rmtree(tmp_path / "disk")
     os.mkdir(tmp_path / "disk")
     with pytest.raises(Failure) as refused:
-        folder.prepare_data()
+        directory.prepare_data()
     assert refused.value.message == (
         f"{tmp_path}/disk is not formatted, and a log directory that node 0 had is missing. Is its disk mounted?"
     )
     assert refused.value.advice == (
         "If its records are permanently lost: kcli storage format --ignore-formatted"
-        f" -t {CLUSTER} -c {folder.path}/server.properties"
+        f" -t {CLUSTER} -c {directory.path}/server.properties"
     )
     assert os.listdir(tmp_path / "disk") == []
 

@@ -21,7 +21,7 @@ def cluster(tmp_path: Path) -> Iterator[LocalCluster]:
         new_cluster, node_configs.plan_nodes(1, None, NodeAddresses(port=0), local.port_allocator("localhost")), {}
     )
     yield new_cluster
-    local.kill_nodes(new_cluster.folders())
+    local.kill_nodes(new_cluster.directories())
 
 
 def test_with_port_0_a_cluster_gets_other_ports_if_one_is_taken(
@@ -29,26 +29,26 @@ def test_with_port_0_a_cluster_gets_other_ports_if_one_is_taken(
 ) -> None:
     """Parallel tests look for free ports at the same moment."""
     monkeypatch.setattr(local, "PORT_RELEASE_S", 0.0)
-    (folder,) = cluster.folders()
-    before = local.read_node(folder)
+    (directory,) = cluster.directories()
+    before = local.read_node(directory)
     assert before.port is not None
     with socket.create_server(("127.0.0.1", before.port)):
         with pytest.raises(local.PortTaken, match=f"^Port {before.port} is in use"):
-            local.start_nodes([folder])
+            local.start_nodes([directory])
         assert membership.start_on_free_ports(cluster) == {0}
-    after = local.read_node(folder)
+    after = local.read_node(directory)
     assert after.port != before.port
     assert after.controller_port == before.controller_port
-    assert local.responding_nodes([folder]) == [after]
+    assert local.responding_nodes([directory]) == [after]
 
 
 def test_with_port_0_a_running_cluster_keeps_its_ports(cluster: LocalCluster) -> None:
-    (folder,) = cluster.folders()
-    before = local.read_node(folder)
+    (directory,) = cluster.directories()
+    before = local.read_node(directory)
     assert membership.start_on_free_ports(cluster) == {0}
     membership.change_addresses(cluster, NodeAddresses(port=0))
     assert membership.start_on_free_ports(cluster) == set()
-    assert local.read_node(folder) == before
+    assert local.read_node(directory) == before
     with pytest.raises(Failure, match=r"^Node 0 is running, but addresses can only be changed"):
         membership.change_addresses(cluster, NodeAddresses(port=0, host="127.0.0.1"))
 
@@ -63,20 +63,20 @@ def test_the_advertised_name_must_resolve_if_there_are_several_brokers(cluster: 
 
 def test_server_of_another_cluster_at_a_nodes_port_is_not_taken_for_it(cluster: LocalCluster) -> None:
     """Ports of containers may be published without a listener; on a Mac, one server may hide another."""
-    (folder,) = cluster.folders()
-    assert local.start_nodes([folder]) == {0}
-    meta = Path(folder.data, "meta.properties")
+    (directory,) = cluster.directories()
+    assert local.start_nodes([directory]) == {0}
+    meta = Path(directory.data, "meta.properties")
     meta.write_text(meta.read_text().replace("cluster.id=", "cluster.id=another-"))
-    assert local.responding_nodes([folder]) == []
+    assert local.responding_nodes([directory]) == []
 
 
 def test_no_broker_is_added_without_a_cluster_id_or_a_count(cluster: LocalCluster) -> None:
-    Path(cluster.folder(0).data, "meta.properties").unlink()
+    Path(cluster.directory(0).data, "meta.properties").unlink()
     with pytest.raises(Failure, match=r"The cluster id of .* is unknown"):
         membership.add_brokers(cluster, 1, 0, {})
     with pytest.raises(Failure, match="--count 0: the count must be at least 1"):
         membership.add_brokers(cluster, 0, 0, {})
-    assert len(cluster.folders()) == 1
+    assert len(cluster.directories()) == 1
 
 
 def test_without_another_running_broker_a_broker_is_only_removed_by_force(cluster: LocalCluster) -> None:

@@ -19,7 +19,7 @@ def cluster(tmp_path_factory):
 
 @pytest.fixture
 def node(cluster):
-    return LocalCluster(str(cluster.dir)).folder(0)
+    return LocalCluster(str(cluster.dir)).directory(0)
 
 
 def test_changed_control_file_is_in_effect_once_the_node_confirms_reload(cluster, node) -> None:

@@ -20,13 +20,13 @@ SECONDS = 30.0
 class Fakes:
     """Starts fake servers, and kills them at the end of the test."""
 
-    def __init__(self, folder: Path) -> None:
-        self.folder, self.log = folder, folder / "log"
+    def __init__(self, directory: Path) -> None:
+        self.directory, self.log = directory, directory / "log"
         self.started: list[Process] = []
 
     def start(self, *behavior: str) -> Process:
         words = [sys.executable, "-m", "tests.support.fake_server", str(free_port()), *behavior]
-        process = processes.spawn(words, str(self.log), str(self.folder), {**os.environ, "PYTHONPATH": str(ROOT)})
+        process = processes.spawn(words, str(self.log), str(self.directory), {**os.environ, "PYTHONPATH": str(ROOT)})
         self.started.append(process)
         if behavior != ("die",):
             until(lambda: "ready" in self.log.read_text(), SECONDS, "the fake server")
@@ -135,11 +135,11 @@ def test_output_is_appended_to_the_log(fakes: Fakes) -> None:
 
 
 def test_the_current_directory_of_a_process_is_recognized_by_any_path(fakes: Fakes, tmp_path: Path) -> None:
-    (tmp_path / "link").symlink_to(fakes.folder)
+    (tmp_path / "link").symlink_to(fakes.directory)
     process = fakes.start()
     assert processes.runs_in(process, str(tmp_path / "link"))
     assert processes.runs_in(process, str(tmp_path.parent)) is False
-    assert processes.runs_in(process._replace(started="1"), str(fakes.folder)) is None
+    assert processes.runs_in(process._replace(started="1"), str(fakes.directory)) is None
 
 
 def test_terminating_signal_returns_the_signal_that_ended_a_process(fakes: Fakes) -> None:

@@ -88,9 +88,9 @@ def test_server_record_is_removed_when_its_process_has_ended(tmp_path: Path, sta
 def test_malformed_server_record_files_are_ignored(
     name: str, text: str, tmp_path: Path, started: list[Process]
 ) -> None:
-    folder = tmp_path / "kcli-kafka" / "servers"
-    folder.mkdir(parents=True)
-    (folder / name).write_text(text)
+    directory = tmp_path / "kcli-kafka" / "servers"
+    directory.mkdir(parents=True)
+    (directory / name).write_text(text)
     assert servers.recorded_servers() == []
 
 

@@ -113,10 +113,10 @@ def test_tab_completion_offers_only_valid_words(offered, line: str, words: str) 
     ("line", "tool"), [("topics undo ", "topics"), ("undo ", "acls"), ("reassign undo 2", "reassign-partitions")]
 )
 def test_journal_entries_are_completed_newest_first(offered, tmp_path: Path, line: str, tool: str) -> None:
-    folder = tmp_path / "kcli-kafka" / "journal" / tool
-    folder.mkdir(parents=True)
+    directory = tmp_path / "kcli-kafka" / "journal" / tool
+    directory.mkdir(parents=True)
     for entry in ("20261222-101500", "20261223-090000"):
-        (folder / f"{entry}.json").write_text("{}")
+        (directory / f"{entry}.json").write_text("{}")
     assert offered(line) == ["20261223-090000", "20261222-101500"]
 
 

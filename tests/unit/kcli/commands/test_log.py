@@ -19,7 +19,7 @@ STEM = "00000000000000000000"
 
 
 @pytest.fixture
-def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+def directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """The working directory: a log directory with two replicas of a partition."""
     for name in ("orders-0", "replica/orders-0"):
         shutil.copytree(FIXTURES / "plain", tmp_path / name)
@@ -33,14 +33,14 @@ def kcli(capfdbinary: pytest.CaptureFixture[bytes], *args: str) -> tuple[int, st
     return code, out.decode(), err.decode()
 
 
-def test_the_docs_show_the_output_of_explain(folder: Path, capfdbinary: pytest.CaptureFixture[bytes]) -> None:
+def test_the_docs_show_the_output_of_explain(directory: Path, capfdbinary: pytest.CaptureFixture[bytes]) -> None:
     code, out, _ = kcli(capfdbinary, "log", "explain", "orders-0", "13")
     shown = re.search(r"(?:^    .*\n)+(?=\nFor a time)", PAGE.read_text(), re.MULTILINE)
     assert shown
     assert (code, out) == (0, re.sub("^    ", "", shown[0], flags=re.MULTILINE))
 
 
-def test_a_time_is_looked_up_in_the_time_index(folder: Path, capfdbinary: pytest.CaptureFixture[bytes]) -> None:
+def test_a_time_is_looked_up_in_the_time_index(directory: Path, capfdbinary: pytest.CaptureFixture[bytes]) -> None:
     """The record at 1700000030000 is the first at or after second 29.500; the previous record is at 22.000."""
     code, out, _ = kcli(capfdbinary, "log", "explain", "orders-0", "@1700000029500", "--dir", ".", "--output", "json")
     document = json.loads(out)
@@ -60,20 +60,22 @@ def test_a_time_is_looked_up_in_the_time_index(folder: Path, capfdbinary: pytest
     ],
 )
 def test_missing_files_and_offsets_are_errors(
-    place: str, words: str, folder: Path, capfdbinary: pytest.CaptureFixture[bytes]
+    place: str, words: str, directory: Path, capfdbinary: pytest.CaptureFixture[bytes]
 ) -> None:
     code, out, err = kcli(capfdbinary, "log", "explain", "orders-0", place)
     assert code == 1
     assert words in out + err
 
 
-def test_replicas_are_compared_in_their_common_offsets(folder: Path, capfdbinary: pytest.CaptureFixture[bytes]) -> None:
+def test_replicas_are_compared_in_their_common_offsets(
+    directory: Path, capfdbinary: pytest.CaptureFixture[bytes]
+) -> None:
     os.truncate(f"replica/orders-0/{STEM}.log", 1100)  # within a batch that is being written
     code, out, _ = kcli(capfdbinary, "log", "diff", "orders-0", "replica/orders-0")
     assert (code, out) == (0, "The same bytes from offset 0 to 14.\norders-0 continues to offset 22.\n")
 
 
-def test_log_diff_reports_which_replica_is_corrupt(folder: Path, capfdbinary: pytest.CaptureFixture[bytes]) -> None:
+def test_log_diff_reports_which_replica_is_corrupt(directory: Path, capfdbinary: pytest.CaptureFixture[bytes]) -> None:
     path = Path(f"replica/orders-0/{STEM}.log")
     data = bytearray(path.read_bytes())
     data[1145] ^= 1
@@ -87,10 +89,10 @@ def test_log_diff_reports_which_replica_is_corrupt(folder: Path, capfdbinary: py
     assert corrupt.endswith("(damaged: the CRC of the batch does not match its bytes)")
 
 
-def test_json_matches_its_schema(folder: Path, capfdbinary: pytest.CaptureFixture[bytes]) -> None:
-    segments.write(folder)
-    shutil.copytree(FIXTURES / "txn", folder / "txn")
-    files = [str(file) for file in folder.rglob("*") if file.is_file()]
+def test_json_matches_its_schema(directory: Path, capfdbinary: pytest.CaptureFixture[bytes]) -> None:
+    segments.write(directory)
+    shutil.copytree(FIXTURES / "txn", directory / "txn")
+    files = [str(file) for file in directory.rglob("*") if file.is_file()]
     decoders = {"metadata": "--cluster-metadata-decoder", "groups": "--offsets-decoder"}
     seen = 0
     for file in files:

@@ -26,11 +26,11 @@ SECONDS = 60
 class Work:
     """A working directory with a server.properties file; calling the object runs kcli there."""
 
-    def __init__(self, calls: Calls, folder: Path) -> None:
-        self.calls, self.folder = calls, folder
+    def __init__(self, calls: Calls, directory: Path) -> None:
+        self.calls, self.directory = calls, directory
         self.port, controller = free_port(), free_port()
-        self.environment = {"XDG_STATE_HOME": str(folder / "state"), "SIGNAL": "", "LOG_DIR": ""}
-        (folder / "server.properties").write_text(
+        self.environment = {"XDG_STATE_HOME": str(directory / "state"), "SIGNAL": "", "LOG_DIR": ""}
+        (directory / "server.properties").write_text(
             "process.roles=broker,controller\n"
             "node.id=5\n"
             f"controller.quorum.voters=5@127.0.0.1:{controller}\n"
@@ -40,7 +40,7 @@ class Work:
         )
 
     def __call__(self, *line: str, **environment: str) -> tuple[str, str, int]:
-        result = self.calls.kcli(line, b"", self.folder, environment=self.environment | environment)
+        result = self.calls.kcli(line, b"", self.directory, environment=self.environment | environment)
         return result.stdout.decode(), result.stderr.decode(), result.returncode
 
     def format(self) -> None:
@@ -50,7 +50,7 @@ class Work:
         words = [sys.executable, "-m", "kcli", "server-start", "server.properties", *line]
         process = subprocess.Popen(
             words,
-            cwd=self.folder,
+            cwd=self.directory,
             env={**os.environ, **self.environment, "PYTHONPATH": str(ROOT)},
             stdout=subprocess.DEVNULL,
         )
@@ -69,7 +69,7 @@ def test_daemons_are_ready_after_start_and_gone_after_stop(work: Work) -> None:
     work.format()
     out, err, code = work("server-start", "-daemon", "server.properties")
     assert (err, code) == ("", 0)
-    log = work.folder / "state" / "kcli-kafka" / "servers" / "node-5.log"
+    log = work.directory / "state" / "kcli-kafka" / "servers" / "node-5.log"
     assert out.startswith("Server 5 is up: process ")
     assert out.endswith(f", 127.0.0.1:{work.port}, log {log}. Stop it with: kcli server-stop --node-id=5\n")
     assert answers("127.0.0.1", work.port)
@@ -93,7 +93,7 @@ def test_daemons_are_ready_after_start_and_gone_after_stop(work: Work) -> None:
 
 def test_daemon_start_returns_without_a_majority_of_controllers(work: Work) -> None:
     """Otherwise a script could not start the other controllers."""
-    configs = work.folder / "server.properties"
+    configs = work.directory / "server.properties"
     configs.write_text(configs.read_text().replace("voters=", f"voters=6@127.0.0.1:{free_port()},"))
     work.format()
     out, err, code = work("server-start", "-daemon", "server.properties")
@@ -105,7 +105,7 @@ def test_migration_advice_turns_three_zookeeper_configs_into_one_cluster(work: W
     first_port = free_ports(3)
     configs = {}
     for node in range(3):
-        path = work.folder / f"{node}.properties"
+        path = work.directory / f"{node}.properties"
         old = {
             "broker.id": f"{node} # unique",
             "listeners": f"PLAINTEXT://127.0.0.1:{first_port + node}",
@@ -136,7 +136,7 @@ def test_sigquit_prints_the_threads_and_the_server_continues(work: Work) -> None
     work.format()
     out, _, _ = work("server-start", "-daemon", "server.properties")
     os.kill(int(re.search(r"process (\d+)", out)[1]), signal.SIGQUIT)
-    log = work.folder / "state" / "kcli-kafka" / "servers" / "node-5.log"
+    log = work.directory / "state" / "kcli-kafka" / "servers" / "node-5.log"
     until(lambda: "(most recent call first)" in log.read_text(), SECONDS, "the stacks of the threads")
     assert answers("127.0.0.1", work.port)
 
@@ -154,7 +154,7 @@ def test_starting_a_daemon_twice_fails(work: Work) -> None:
 def test_log_dir_variable_sets_the_daemon_log_directory(work: Work) -> None:
     work.format()
     assert work("server-start", "-daemon", "server.properties", LOG_DIR="logs")[2] == 0
-    assert "is ready" in (work.folder / "logs" / "kafkaServer.out").read_text()
+    assert "is ready" in (work.directory / "logs" / "kafkaServer.out").read_text()
 
 
 def test_a_foreground_server_accepts_overrides_and_signals(work: Work) -> None:
@@ -179,7 +179,7 @@ def test_server_stop_also_stops_servers_that_are_in_the_foreground_and_paused(wo
 
 def test_server_py_in_the_working_directory_is_not_imported(work: Work) -> None:
     work.format()
-    (work.folder / "server.py").write_text("raise SystemExit('the wrong one')\n")
+    (work.directory / "server.py").write_text("raise SystemExit('the wrong one')\n")
     assert work("server-start", "-daemon", "server.properties")[1:] == ("", 0)
 
 
@@ -216,13 +216,13 @@ def test_invalid_server_start_and_stop_options_are_rejected(line: str, words: st
 
 
 def test_copied_local_cluster_node_gets_log_dirs_rewritten_to_the_copy(work: Work) -> None:
-    folder = work.folder / "copy" / "node-5"
-    (folder / "data").mkdir(parents=True)
-    (folder / "data" / "meta.properties").touch()
-    configs = (work.folder / "server.properties").read_text()
-    (folder / "server.properties").write_text(configs.replace("=data", f"={work.folder}/original/node-5/data"))
+    directory = work.directory / "copy" / "node-5"
+    (directory / "data").mkdir(parents=True)
+    (directory / "data" / "meta.properties").touch()
+    configs = (work.directory / "server.properties").read_text()
+    (directory / "server.properties").write_text(configs.replace("=data", f"={work.directory}/original/node-5/data"))
     assert work("server-start", "copy/node-5/server.properties")[2] == 1
-    assert f"log.dirs={folder}/data\n" in (folder / "server.properties").read_text()
+    assert f"log.dirs={directory}/data\n" in (directory / "server.properties").read_text()
 
 
 def test_server_stop_rejects_an_unknown_signal_name(work: Work) -> None:

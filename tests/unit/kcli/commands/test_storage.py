@@ -126,8 +126,8 @@ def test_meta_properties_match_kafkas(work: Path) -> None:
 
 
 def test_written_files_can_be_read_back(work: Path) -> None:
-    folder = write(work)
-    assert files.read_meta(str(folder)) == DirectoryMeta(CLUSTER, 1, DIRECTORY)
+    directory = write(work)
+    assert files.read_meta(str(directory)) == DirectoryMeta(CLUSTER, 1, DIRECTORY)
     assert files.read_meta(str(work)) is None
 
 

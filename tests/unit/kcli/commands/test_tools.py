@@ -17,17 +17,17 @@ ROOT = Path(__file__).parents[4]
 SCHEMA = json.loads((ROOT / "schemas/output/tools.schema.json").read_text())
 
 
-def run_shell(line: str, folder: Path, path: str = "") -> "subprocess.CompletedProcess[str]":
+def run_shell(line: str, directory: Path, path: str = "") -> "subprocess.CompletedProcess[str]":
     """Run a shell command in a directory where `my env/bin/kcli` runs this checkout."""
-    program = folder / "my env" / "bin" / "kcli"
+    program = directory / "my env" / "bin" / "kcli"
     program.parent.mkdir(parents=True, exist_ok=True)
     # As pip writes the script when the path contains a space: the shebang cannot name the interpreter.
     program.write_text(
         f"#!/bin/sh\n'''exec' \"{sys.executable}\" \"$0\" \"$@\"\n' '''\nfrom kcli.__main__ import main\nmain()\n"
     )
     program.chmod(0o755)
-    environment = {"PATH": f"{path}/usr/bin:/bin", "PYTHONPATH": str(ROOT), "HOME": str(folder)}
-    return subprocess.run(["sh", "-c", line], cwd=folder, env=environment, capture_output=True, text=True)
+    environment = {"PATH": f"{path}/usr/bin:/bin", "PYTHONPATH": str(ROOT), "HOME": str(directory)}
+    return subprocess.run(["sh", "-c", line], cwd=directory, env=environment, capture_output=True, text=True)
 
 
 def test_scripts_run_kcli(tmp_path: Path) -> None:

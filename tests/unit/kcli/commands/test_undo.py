@@ -87,9 +87,9 @@ OLD = {
 
 @pytest.mark.parametrize("tool", OLD)
 def test_journal_entries_from_version_0_2_can_be_undone(tool: str, world: World, tmp_path: Path) -> None:
-    folder = tmp_path / "kcli-kafka/journal" / tool
-    folder.mkdir(parents=True)
-    (folder / "20260102-030405.json").write_text(json.dumps({**ENTRY, **OLD[tool]}))
+    directory = tmp_path / "kcli-kafka/journal" / tool
+    directory.mkdir(parents=True)
+    (directory / "20260102-030405.json").write_text(json.dumps({**ENTRY, **OLD[tool]}))
     before = state(world)
     assert run([tool, "history"], world, tmp_path)[2] == 0
     unchecked = "Without topic ids, kcli cannot check whether topic t was replaced after 20260102-030405.\n"

@@ -19,19 +19,19 @@ CALLS = (
     ["--output", "json"],
     *([f"--{name}-decoder"] for name in DECODERS),
 )
-FOLDERS = ("plain", "txn", "mixed", "metadata", "groups", "remote", "old")
+DIRECTORIES = ("plain", "txn", "mixed", "metadata", "groups", "remote", "old")
 MAX_OUTPUT_BYTES = 2_000_000
 
 
 @pytest.fixture(scope="module")
 def sound(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    folder = tmp_path_factory.mktemp("sound")
-    segments.write(folder)
+    directory = tmp_path_factory.mktemp("sound")
+    segments.write(directory)
     for name in ("plain", "txn"):
-        (folder / name).mkdir()
+        (directory / name).mkdir()
         for file in (FIXTURES / name).iterdir():
-            (folder / name / file.name).write_bytes(file.read_bytes())
-    return folder
+            (directory / name / file.name).write_bytes(file.read_bytes())
+    return directory
 
 
 def damaged(data: bytes, rng: random.Random) -> bytes:
@@ -52,17 +52,17 @@ def damaged(data: bytes, rng: random.Random) -> bytes:
     return bytes(out)
 
 
-def copies(sound: Path, folder: Path, rng: random.Random) -> Iterator[Path]:
+def copies(sound: Path, directory: Path, rng: random.Random) -> Iterator[Path]:
     """Copy the files of a random fixture directory, corrupt one of them, and yield the copies, the corrupt one
     first.
     """
-    files = sorted((sound / rng.choice(FOLDERS)).iterdir())
+    files = sorted((sound / rng.choice(DIRECTORIES)).iterdir())
     chosen = rng.choice([file for file in files if file.stat().st_size])
     for file in (chosen, *files):
         data = file.read_bytes()
-        if not (folder / file.name).exists():
-            (folder / file.name).write_bytes(damaged(data, rng) if file == chosen else data)
-        yield folder / file.name
+        if not (directory / file.name).exists():
+            (directory / file.name).write_bytes(damaged(data, rng) if file == chosen else data)
+        yield directory / file.name
 
 
 @pytest.mark.parametrize("seed", seeds(24, thorough=120))
@@ -90,7 +90,7 @@ def test_log_explain_and_diff_survive_corrupt_files(
     list(copies(sound, tmp_path, rng))
     place = rng.choice((str(rng.randrange(120)), f"@{segments.NOW + rng.randrange(-9, 50_000)}"))
     assert run(["log", "explain", str(tmp_path), place]) in (0, 1)
-    assert run(["log", "diff", str(tmp_path), str(sound / rng.choice(FOLDERS))]) in (0, 1, 2)
+    assert run(["log", "diff", str(tmp_path), str(sound / rng.choice(DIRECTORIES))]) in (0, 1, 2)
     assert b"Traceback" not in capfdbinary.readouterr().err
 
 

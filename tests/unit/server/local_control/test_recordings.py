@@ -16,8 +16,8 @@ from tests.support import login_node
 from tests.support.intercepted_node import InterceptedNode
 
 
-def text_of_files(folder: Path) -> str:
-    return "".join(path.read_text() for path in folder.rglob("*") if path.is_file())
+def text_of_files(directory: Path) -> str:
+    return "".join(path.read_text() for path in directory.rglob("*") if path.is_file())
 
 
 async def test_recording_captures_selected_requests_and_outcomes_while_active(tmp_path) -> None:

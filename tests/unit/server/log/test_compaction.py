@@ -15,7 +15,7 @@ from kcli_server.log.compaction_round import CompactionRound, RoundLimits
 from kcli_server.log.partition_log import AppendOrigin, PartitionLog
 from kcli_server.ports import ProcessJob
 from tests.sim.disk import MemoryDisk
-from tests.support.logs import ABORT, COMMIT, FOLDER, NOW, idempotent, marker, new_disk, open_log, reopened
+from tests.support.logs import ABORT, COMMIT, DIRECTORY, NOW, idempotent, marker, new_disk, open_log, reopened
 
 CONFIGS: dict[str, Any] = {
     "cleanup_policy": frozenset({"compact"}),
@@ -243,9 +243,9 @@ def test_compaction_keeps_a_producers_last_batch_as_an_empty_batch(clean: bool) 
     )
     compacted(log)
     assert heads(log) == [(1, 1, 0, False), (2, 2, 1, False)]
-    for name in disk.list(FOLDER):
+    for name in disk.list(DIRECTORY):
         if name.endswith(".snapshot"):
-            disk.remove(f"{FOLDER}/{name}")
+            disk.remove(f"{DIRECTORY}/{name}")
     again = reopened(log, disk, clean=clean, **CONFIGS)
     again.append(idempotent(7, 2, key=b"a"), 0, NOW)
 
@@ -265,17 +265,17 @@ def test_segment_files_replaced_by_compaction_are_deleted_after_a_delay() -> Non
     disk = new_disk()
     log = filled(disk, put(("a", "1")), put(("a", "2" * 150)), file_delete_delay_ms=100)
     compacted(log)
-    assert f"{0:020d}.log.deleted" in disk.list(FOLDER)
+    assert f"{0:020d}.log.deleted" in disk.list(DIRECTORY)
     log.tick(0, NOW, 2)
     log.tick(100, NOW, 2)
-    assert not [name for name in disk.list(FOLDER) if name.endswith((".deleted", ".cleaned", ".swap"))]
+    assert not [name for name in disk.list(DIRECTORY) if name.endswith((".deleted", ".cleaned", ".swap"))]
 
 
 def test_a_segment_without_changes_is_not_rewritten() -> None:
     disk = new_disk()
     log = filled(disk, put(("a", "1" * 120)), put(("b", "1" * 120)))
     compacted(log)
-    assert not [name for name in disk.list(FOLDER) if name.endswith((".deleted", ".cleaned", ".swap"))]
+    assert not [name for name in disk.list(DIRECTORY) if name.endswith((".deleted", ".cleaned", ".swap"))]
     assert [segment.base for segment in log.segments] == [0, 1, 2]
 
 

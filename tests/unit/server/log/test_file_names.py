@@ -1,7 +1,7 @@
 import pytest
 
 from kcli_server.log import file_names
-from kcli_server.log.file_names import Folder
+from kcli_server.log.file_names import Directory
 
 
 @pytest.mark.parametrize(
@@ -22,13 +22,13 @@ def test_a_segment_file_has_twenty_digits_and_a_suffix(name: str, parts: tuple[i
 
 
 @pytest.mark.parametrize(
-    ("name", "folder"),
+    ("name", "directory"),
     [
-        ("orders-0", Folder("orders", 0)),
-        ("a-b.c_d-12", Folder("a-b.c_d", 12)),
-        ("orders-3.0f-delete", Folder("orders", 3, "-delete")),
-        ("orders-3.0f-future", Folder("orders", 3, "-future")),
-        ("orders-3.0f-stray", Folder("orders", 3, "-stray")),
+        ("orders-0", Directory("orders", 0)),
+        ("a-b.c_d-12", Directory("a-b.c_d", 12)),
+        ("orders-3.0f-delete", Directory("orders", 3, "-delete")),
+        ("orders-3.0f-future", Directory("orders", 3, "-future")),
+        ("orders-3.0f-stray", Directory("orders", 3, "-stray")),
         ("x-delete", None),
         ("lost+found", None),
         ("orders-", None),
@@ -36,11 +36,11 @@ def test_a_segment_file_has_twenty_digits_and_a_suffix(name: str, parts: tuple[i
         ("orders-x", None),
     ],
 )
-def test_partition_directory_name_is_parsed_into_topic_and_partition(name: str, folder: Folder | None) -> None:
-    assert file_names.parse_folder(name) == folder
+def test_partition_directory_name_is_parsed_into_topic_and_partition(name: str, directory: Directory | None) -> None:
+    assert file_names.parse_directory(name) == directory
 
 
 def test_long_topic_name_is_shortened_in_a_deleted_directorys_name() -> None:
-    name = file_names.marked_folder("t" * 249, 7, "f" * 32, "-delete")
+    name = file_names.marked_directory("t" * 249, 7, "f" * 32, "-delete")
     assert len(name) == 255
-    assert file_names.parse_folder(name) == Folder("t" * 213, 7, "-delete")
+    assert file_names.parse_directory(name) == Directory("t" * 213, 7, "-delete")

@@ -52,8 +52,8 @@ def assert_complete(log: PartitionLog | None) -> None:
 
 def names(disk: MemoryDisk) -> list[str]:
     """The directories of the partition, without the unique part of their names."""
-    folders = [f"{path}/{name}" for path in (ONE, TWO) for name in disk.list(path) if name.startswith("t-0")]
-    return [f"{name.split('.')[0]}{name[name.rfind('-') :]}" if "." in name else name for name in folders]
+    directories = [f"{path}/{name}" for path in (ONE, TWO) for name in disk.list(path) if name.startswith("t-0")]
+    return [f"{name.split('.')[0]}{name[name.rfind('-') :]}" if "." in name else name for name in directories]
 
 
 def test_caught_up_future_log_replaces_the_current_log() -> None:

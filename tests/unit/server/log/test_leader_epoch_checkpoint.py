@@ -7,9 +7,9 @@ import pytest
 from kcli_server.log.partition_log import PartitionLog
 from kcli_server.log.sync import SyncJob
 from tests.sim.disk import MemoryDisk
-from tests.support.logs import FOLDER, NOW, new_disk, open_log, records, reopened
+from tests.support.logs import DIRECTORY, NOW, new_disk, open_log, records, reopened
 
-FILE = f"{FOLDER}/leader-epoch-checkpoint"
+FILE = f"{DIRECTORY}/leader-epoch-checkpoint"
 
 
 def grown(disk: MemoryDisk, batches: int, log: PartitionLog | None = None) -> PartitionLog:

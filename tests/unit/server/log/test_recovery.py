@@ -20,7 +20,7 @@ from kcli_server.log.partition_log import AppendOrigin, PartitionLog
 from kcli_server.log.segment_check import RebuildIndexes, SegmentLocation
 from kcli_server.ports import ProcessJob
 from tests.sim.disk import MemoryDisk
-from tests.support.logs import ABORT, FOLDER, NOW, content, idempotent, marker, new_disk, open_log, records, reopened
+from tests.support.logs import ABORT, DIRECTORY, NOW, content, idempotent, marker, new_disk, open_log, records, reopened
 
 FIXTURES = Path(__file__).parents[3] / "fixtures" / "log"
 SMALL: dict[str, Any] = {"segment_bytes": 270, "index_interval_bytes": 0}
@@ -34,7 +34,7 @@ def _read(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> No
 
 
 def path(base: int, suffix: str = ".log") -> str:
-    return f"{FOLDER}/{base:020d}{suffix}"
+    return f"{DIRECTORY}/{base:020d}{suffix}"
 
 
 def filled(disk: MemoryDisk, batches: int = 8) -> PartitionLog:
@@ -103,7 +103,7 @@ def test_recovery_truncates_the_log_at_a_corrupt_batch() -> None:
     overwrite(disk, path(3), b"X", 88 + 80)
     again = reopened(log, disk, clean=False, **SMALL)
     assert (again.leo, content(again)) == (4, before[: 4 * 88 - (88 - 78)])
-    assert [name for name in disk.list(FOLDER) if name.endswith(".log")] == [f"{0:020d}.log", f"{3:020d}.log"]
+    assert [name for name in disk.list(DIRECTORY) if name.endswith(".log")] == [f"{0:020d}.log", f"{3:020d}.log"]
     assert again.epochs.latest == 1
 
 
@@ -136,8 +136,8 @@ def test_a_missing_index_is_built_in_a_worker_process(
         overwrite(disk, name, b"\xff" * 12, len(before) - 12)
     workers, point = RecordingWorkers(disk), log.recovery_point
     checkpoint = log_loader.LogCheckpoint(point, clean=True)
-    run_to_end(log_loader.load_in_steps(log.files, FOLDER, log.configs, checkpoint, NOW, workers))
-    assert workers.jobs == [RebuildIndexes((SegmentLocation.of(FOLDER, log.segments[1]),))]
+    run_to_end(log_loader.load_in_steps(log.files, DIRECTORY, log.configs, checkpoint, NOW, workers))
+    assert workers.jobs == [RebuildIndexes((SegmentLocation.of(DIRECTORY, log.segments[1]),))]
     assert disk.read(name) == before
 
 
@@ -151,7 +151,7 @@ def test_the_indexes_of_many_segments_are_built_by_one_process() -> None:
         disk.remove(name) if name.endswith(".index") else cut(disk, name, 1)
     workers, point = RecordingWorkers(disk), log.recovery_point
     checkpoint = log_loader.LogCheckpoint(point, clean=True)
-    run_to_end(log_loader.load_in_steps(log.files, FOLDER, log.configs, checkpoint, NOW, workers))
+    run_to_end(log_loader.load_in_steps(log.files, DIRECTORY, log.configs, checkpoint, NOW, workers))
     assert len(workers.jobs) == 1
     assert {name: disk.read(name) for name in before if not name.endswith("txnindex")} == {
         name: data for name, data in before.items() if not name.endswith("txnindex")
@@ -294,12 +294,12 @@ def test_leftover_deleted_cleaned_and_index_swap_files_are_removed() -> None:
     for name in (path(0, ".log.deleted"), path(0, ".log.cleaned"), path(0, ".index.cleaned"), path(3, ".index.swap")):
         overwrite(disk, name, b"anything")
     overwrite(disk, path(1, ".index"), b"an index without log")
-    snapshot = f"{FOLDER}/00000000000000000211-0000000002.checkpoint"
+    snapshot = f"{DIRECTORY}/00000000000000000211-0000000002.checkpoint"
     overwrite(disk, snapshot, b"a snapshot of the metadata")
     again = reopened(log, disk, clean=True, **SMALL)
     assert state(again) == before
     assert disk.exists(snapshot)
-    assert not [name for name in disk.list(FOLDER) if name.endswith((".deleted", ".cleaned", ".swap"))]
+    assert not [name for name in disk.list(DIRECTORY) if name.endswith((".deleted", ".cleaned", ".swap"))]
     assert not disk.exists(path(1, ".index"))
 
 
@@ -330,14 +330,14 @@ def test_log_that_ends_before_its_start_offset_is_reset_to_that_offset() -> None
 def test_epochs_from_before_a_truncation_are_ignored() -> None:
     disk = new_disk()
     log = filled(disk)
-    overwrite(disk, f"{FOLDER}/leader-epoch-checkpoint", b"0\n3\n0 0\n1 1\n5 4\n")
+    overwrite(disk, f"{DIRECTORY}/leader-epoch-checkpoint", b"0\n3\n0 0\n1 1\n5 4\n")
     again = reopened(log, disk, clean=False, **SMALL)
     assert again.epochs.entries == [(0, 0), (1, 3), (2, 6)]
 
 
 def test_pre_0_11_message_format_is_rejected_and_the_file_is_kept() -> None:
     disk = new_disk()
-    disk.make_dirs(FOLDER)
+    disk.make_dirs(DIRECTORY)
     message = bytes([1, 0]) + bytes(8) + b"\xff\xff\xff\xff" + b"\0\0\0\1v"
     data = bytes(8) + (len(message) + 4).to_bytes(4, "big") + zlib.crc32(message).to_bytes(4, "big") + message
     overwrite(disk, path(0), data + data + data)
@@ -349,10 +349,10 @@ def test_pre_0_11_message_format_is_rejected_and_the_file_is_kept() -> None:
 
 def kafka_fixture(name: str) -> tuple[MemoryDisk, dict[str, bytes]]:
     disk, files = new_disk(), {}
-    disk.make_dirs(FOLDER)
+    disk.make_dirs(DIRECTORY)
     for file in sorted((FIXTURES / name).iterdir()):
-        files[f"{FOLDER}/{file.name}"] = file.read_bytes()
-        overwrite(disk, f"{FOLDER}/{file.name}", file.read_bytes())
+        files[f"{DIRECTORY}/{file.name}"] = file.read_bytes()
+        overwrite(disk, f"{DIRECTORY}/{file.name}", file.read_bytes())
     return disk, files
 
 
@@ -364,8 +364,8 @@ def test_a_log_of_apache_kafka_is_opened_and_written_back_unchanged(name: str, l
     log = open_log(disk, checkpoint=LogCheckpoint(clean=clean), index_interval_bytes=200 if name == "plain" else 4096)
     assert log.leo == leo
     log.close()
-    ours = {path: data for path, data in disk.files().items() if path.startswith(FOLDER)}
-    ours.pop(f"{FOLDER}/leader-epoch-checkpoint", None)
+    ours = {path: data for path, data in disk.files().items() if path.startswith(DIRECTORY)}
+    ours.pop(f"{DIRECTORY}/leader-epoch-checkpoint", None)
     assert ours == files
 
 

@@ -63,8 +63,8 @@ class Server:
 
 
 @contextmanager
-def filled(folder: Path, *, committed: bool) -> Iterator[PartitionLog]:
-    log = open_log(OsDisk(), str(folder / "t-0"))
+def filled(directory: Path, *, committed: bool) -> Iterator[PartitionLog]:
+    log = open_log(OsDisk(), str(directory / "t-0"))
     for _ in range(RECORDS):
         log.append(records(size=RECORD_BYTES), 0, NOW)
     log.hw = log.leo if committed else 0
@@ -73,7 +73,7 @@ def filled(folder: Path, *, committed: bool) -> Iterator[PartitionLog]:
 
 
 def received(
-    folder: Path,
+    directory: Path,
     loop: str,
     happens: Callable[[PartitionLog], object],
     *,
@@ -83,7 +83,7 @@ def received(
     """Return what a client receives if it reads nothing until `happens` has changed the log, and the log's prior
     data.
     """
-    certificate = folder / "node.pem" if encrypted else None
+    certificate = directory / "node.pem" if encrypted else None
     if certificate is not None:
         certificate.write_text(certificate_authority.issue(OURS, "node", [HOST]))
 
@@ -105,7 +105,7 @@ def received(
         return got[4:], before
 
     errors = []
-    with filled(folder, committed=committed) as log, asyncio.Runner(loop_factory=LOOPS[loop]) as runner:
+    with filled(directory, committed=committed) as log, asyncio.Runner(loop_factory=LOOPS[loop]) as runner:
         runner.get_loop().set_exception_handler(lambda loop, context: errors.append(context))
         # Unlike `runner.run`, this does not format the megabytes of the result when it restores its signal handler.
         result = runner.get_loop().run_until_complete(main(log))

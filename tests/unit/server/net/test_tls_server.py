@@ -43,24 +43,24 @@ class Welcoming(asyncio.Protocol):
         transport.close()
 
 
-def client(folder: Path, store: str) -> ssl.SSLContext:
+def client(directory: Path, store: str) -> ssl.SSLContext:
     """Return a client's TLS context that trusts our certificate authority and presents the certificate in `store`."""
     context = ssl.create_default_context(cadata=OURS.certificate)
-    path = folder / "client.pem"
+    path = directory / "client.pem"
     path.write_text(store)
     context.load_cert_chain(path)
     return context
 
 
-def serve(folder: Path, main: Callable[[int, list[str]], Awaitable[None]]) -> list[str]:
+def serve(directory: Path, main: Callable[[int, list[str]], Awaitable[None]]) -> list[str]:
     """Run `main` against a TLS port that requires client certificates. Returns the server's warnings."""
     complaints = list[str]()
-    (folder / "node.pem").write_text(certificate_authority.issue(OURS, "node", [HOST]))
-    (folder / "trust.pem").write_text(OURS.certificate)
+    (directory / "node.pem").write_text(certificate_authority.issue(OURS, "node", [HOST]))
+    (directory / "trust.pem").write_text(OURS.certificate)
     context = tls.server_context(
         {
-            "ssl.keystore.location": str(folder / "node.pem"),
-            "ssl.truststore.location": str(folder / "trust.pem"),
+            "ssl.keystore.location": str(directory / "node.pem"),
+            "ssl.truststore.location": str(directory / "trust.pem"),
             "ssl.client.auth": "required",
         }
     )
@@ -69,7 +69,7 @@ def serve(folder: Path, main: Callable[[int, list[str]], Awaitable[None]]) -> li
         server = TlsServer([socket.create_server((HOST, 0))], Welcoming, Tls(lambda: context, complaints.append))
         try:
             await main(server.port, complaints)
-            good = client(folder, certificate_authority.issue(OURS, "ann"))
+            good = client(directory, certificate_authority.issue(OURS, "ann"))
             reader, writer = await asyncio.open_connection(HOST, server.port, ssl=good)
             assert await reader.read() == WELCOME
             writer.close()

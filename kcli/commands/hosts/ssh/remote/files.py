@@ -45,8 +45,8 @@ def _writing(path: str) -> Iterator[None]:
     except OSError as error:
         if error.errno != errno.ENOSPC:
             raise
-        folder = mount_point(path)
-        raise Refusal(f"Cannot write {path}: no space left on the disk that is mounted at {folder}") from error
+        directory = mount_point(path)
+        raise Refusal(f"Cannot write {path}: no space left on the disk that is mounted at {directory}") from error
 
 
 def mount_point(path: str) -> str:
@@ -112,7 +112,7 @@ def unpack(request: Request) -> Answer:
         if request["whole"]:
             _unpack_whole(request, attachment)
         else:
-            _make_folder(request["into"])
+            _make_directory(request["into"])
             _unpack(attachment, request["into"], request["below"])
     finally:
         attachment.skip()  # the next request follows it
@@ -134,7 +134,7 @@ def _unpack_whole(request: Request, attachment: Attachment) -> None:
             shutil.rmtree(part, ignore_errors=True)
 
 
-def _make_folder(path: str) -> None:
+def _make_directory(path: str) -> None:
     """Create a directory with its parents. Raises Refusal if there is a file with this name."""
     if os.path.lexists(path) and not os.path.isdir(path):
         raise Refusal(f"{path} is a file, not a directory.")
@@ -142,13 +142,13 @@ def _make_folder(path: str) -> None:
         os.makedirs(path, exist_ok=True)
 
 
-def _unpack(attachment: Attachment, folder: str, below: str) -> None:
+def _unpack(attachment: Attachment, directory: str, below: str) -> None:
     with tarfile.open(fileobj=attachment, mode="r|*") as archive:  # type: ignore[call-overload]  # it only reads
         for member in archive:
             name = f"{member.name}/".removeprefix("./").removeprefix(below).rstrip("/")
             if name.startswith("/") or ".." in name.split("/"):
                 raise Refusal(f"{member.name}: this path is outside the target directory.")
-            path = os.path.join(folder, name)
+            path = os.path.join(directory, name)
             with _writing(path):
                 _extract(archive, member, path)
 

@@ -32,7 +32,9 @@ def describe(request: Request) -> Answer:
     home = request["home"]
     programs = os.path.join(home, "program")
     former = former_home(request["cluster"])
-    lists = [read_text(os.path.join(folder, request["formatted"])) or "" for folder in (home, former) if folder]
+    lists = [
+        read_text(os.path.join(directory, request["formatted"])) or "" for directory in (home, former) if directory
+    ]
     recorded = {line.partition("\t")[0] for text in lists for line in text.splitlines()}
     return {
         "user": getpass.getuser(),
@@ -81,8 +83,8 @@ def _nearest_existing(path: str) -> str:
 
 
 def _is_writable(path: str) -> bool:
-    folder = _nearest_existing(path)
-    return os.path.isdir(folder) and os.access(folder, os.W_OK | os.X_OK)
+    directory = _nearest_existing(path)
+    return os.path.isdir(directory) and os.access(directory, os.W_OK | os.X_OK)
 
 
 def _describe_directory(path: str) -> dict[str, Any]:

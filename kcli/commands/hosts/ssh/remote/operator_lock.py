@@ -17,7 +17,7 @@ PATIENCE_S = 20.0  # after an interrupt, the other operator's agent still finish
 
 class OperatorLock:
     def __init__(self) -> None:
-        self._folder: int | None = None
+        self._directory: int | None = None
 
     def acquire(self, request: Request) -> Answer:
         """Lock the cluster's directory, and record the request's `operator` there for other operators to see.
@@ -27,8 +27,8 @@ class OperatorLock:
         home = request["home"]
         if not os.path.isdir(home):  # the cluster is new here
             return {"taken_by": None}
-        if self._folder is None:
-            self._folder = os.open(home, os.O_RDONLY)  # stays open, and locked, until this process ends
+        if self._directory is None:
+            self._directory = os.open(home, os.O_RDONLY)  # stays open, and locked, until this process ends
         note = os.path.join(home, ".operator")
         if not wait_for(self._try_lock, PATIENCE_S):
             holder = json.loads(read_text(note) or "{}")
@@ -38,9 +38,9 @@ class OperatorLock:
         return {"taken_by": None}
 
     def _try_lock(self) -> bool:
-        assert self._folder is not None
+        assert self._directory is not None
         try:
-            fcntl.flock(self._folder, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            fcntl.flock(self._directory, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             return False
         return True

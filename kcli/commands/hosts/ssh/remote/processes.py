@@ -118,8 +118,8 @@ def listens(pid: int, port: int) -> bool:
     return False
 
 
-def _list_directory(folder: str) -> list[str]:
+def _list_directory(directory: str) -> list[str]:
     try:
-        return os.listdir(folder)
+        return os.listdir(directory)
     except (FileNotFoundError, ProcessLookupError):
         return []

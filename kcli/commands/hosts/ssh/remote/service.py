@@ -187,9 +187,9 @@ def _change_owner(paths: list[str], account: pwd.struct_passwd) -> None:
     for path in paths:
         if os.lstat(path).st_uid == account.pw_uid:
             continue
-        for folder, folders, names in os.walk(path, topdown=False):
-            for name in (*folders, *names):
-                os.chown(os.path.join(folder, name), account.pw_uid, account.pw_gid, follow_symlinks=False)
+        for directory, directories, names in os.walk(path, topdown=False):
+            for name in (*directories, *names):
+                os.chown(os.path.join(directory, name), account.pw_uid, account.pw_gid, follow_symlinks=False)
         os.chown(path, account.pw_uid, account.pw_gid, follow_symlinks=False)
 
 

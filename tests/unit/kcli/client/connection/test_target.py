@@ -13,9 +13,9 @@ CREDENTIALS = "security.protocol=SASL_SSL\nsasl.jaas.config="
 class Home:
     """A temporary config home, with helpers to set up properties files, contexts and environment variables."""
 
-    def __init__(self, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        self.folder, self.monkeypatch = folder, monkeypatch
-        monkeypatch.setenv("XDG_CONFIG_HOME", str(folder))
+    def __init__(self, directory: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.directory, self.monkeypatch = directory, monkeypatch
+        monkeypatch.setenv("XDG_CONFIG_HOME", str(directory))
         self.variables(KCLI_BOOTSTRAP_SERVER="", KCLI_CONTEXT="")
 
     def variables(self, **values: str) -> None:
@@ -23,12 +23,12 @@ class Home:
             self.monkeypatch.setenv(name, value)
 
     def file(self, name: str, text: str) -> str:
-        (self.folder / name).write_text(text)
-        return str(self.folder / name)
+        (self.directory / name).write_text(text)
+        return str(self.directory / name)
 
     def contexts(self, text: str) -> None:
-        (self.folder / "kcli-kafka").mkdir()
-        (self.folder / "kcli-kafka" / "config.toml").write_text(text.replace("~", str(self.folder)))
+        (self.directory / "kcli-kafka").mkdir()
+        (self.directory / "kcli-kafka" / "config.toml").write_text(text.replace("~", str(self.directory)))
 
     def where(
         self, bootstrap: str | None = None, config: str | None = None, *typed: str, context: str | None = None
@@ -128,8 +128,8 @@ def test_empty_bootstrap_address_is_an_error_instead_of_using_the_default(home: 
 def test_context_can_take_bootstrap_servers_from_its_config_file(home: Home) -> None:
     home.file("prod.properties", f"bootstrap.servers=file:1\n{CREDENTIALS}prod")
     home.variables(KCLI_CONTEXT="only")
-    (home.folder / "kcli-kafka" / "config.toml").write_text(
-        f'[contexts.only]\ncommand-config = "{home.folder}/prod.properties"'
+    (home.directory / "kcli-kafka" / "config.toml").write_text(
+        f'[contexts.only]\ncommand-config = "{home.directory}/prod.properties"'
     )
     assert home.where() == ("file:1", "prod")
 
@@ -179,7 +179,7 @@ def test_suggested_options_identify_the_same_cluster_in_any_shell(home: Home) ->
 
 def test_suggested_command_config_option_has_an_absolute_path(home: Home, monkeypatch: pytest.MonkeyPatch) -> None:
     path = home.file("other.properties", "bootstrap.servers=c:1")
-    monkeypatch.chdir(home.folder)
+    monkeypatch.chdir(home.directory)
     assert target.options(None, "other.properties") == ("--command-config", path)
 
 

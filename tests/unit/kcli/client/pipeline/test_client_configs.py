@@ -14,8 +14,10 @@ from kcli_protocol.records.batch import CODECS
 
 def test_every_known_client_config_is_read_by_the_code() -> None:
     """The exceptions are the configs listed in `NO_EFFECT`."""
-    folders = (Path(package.__file__).parent for package in (kcli, kcli_security))
-    sources = (path for folder in folders for path in folder.rglob("*.py") if path != Path(known_configs.__file__))
+    directories = (Path(package.__file__).parent for package in (kcli, kcli_security))
+    sources = (
+        path for directory in directories for path in directory.rglob("*.py") if path != Path(known_configs.__file__)
+    )
     written = "".join(path.read_text() for path in sources)
     unread = {name for name in known_configs.PRODUCERS | known_configs.CONSUMERS if f'"{name}"' not in written}
     # The value of the first is checked; Confluent's scripts have a reader property with the name of the second.

@@ -29,17 +29,17 @@ SCHEMA = json.loads((Path(__file__).parents[5] / "schemas/output/cluster.schema.
 class User:
     """A user with a private state directory, who runs `kcli cluster`."""
 
-    def __init__(self, calls: Calls, folder: Path) -> None:
-        self.calls, self.folder, self.port = calls, folder, free_ports(10)
-        self.default = folder / "kcli-kafka" / "clusters" / "default"
+    def __init__(self, calls: Calls, directory: Path) -> None:
+        self.calls, self.directory, self.port = calls, directory, free_ports(10)
+        self.default = directory / "kcli-kafka" / "clusters" / "default"
 
     def __call__(self, *line: str, stdin: bytes = b"", **environment: str) -> tuple[str, str, int]:
         variables = {
-            "XDG_STATE_HOME": str(self.folder),
-            "XDG_CONFIG_HOME": str(self.folder),
+            "XDG_STATE_HOME": str(self.directory),
+            "XDG_CONFIG_HOME": str(self.directory),
             "KCLI_BOOTSTRAP_SERVER": "",
         }
-        result = self.calls.kcli(["cluster", *line], stdin, self.folder, environment=variables | environment)
+        result = self.calls.kcli(["cluster", *line], stdin, self.directory, environment=variables | environment)
         return result.stdout.decode(), result.stderr.decode(), result.returncode
 
     def up(self, *line: str) -> str:
@@ -57,22 +57,24 @@ class User:
 
     def advice_of(self, *line: str) -> list[str]:
         """Return the advice that another kcli command prints when no broker responds."""
-        variables = {"XDG_STATE_HOME": str(self.folder), "XDG_CONFIG_HOME": str(self.folder)}
+        variables = {"XDG_STATE_HOME": str(self.directory), "XDG_CONFIG_HOME": str(self.directory)}
         line_without_broker = [*line, "--bootstrap-server", f"localhost:{free_port()}"]
         return (
-            self.calls.kcli(line_without_broker, b"", self.folder, environment=variables)
+            self.calls.kcli(line_without_broker, b"", self.directory, environment=variables)
             .stderr.decode()
             .splitlines()[1:]
         )
 
     def topic(self, port: int, name: str, *line: str) -> None:
         result = self.calls.kcli(
-            ["topics", "--bootstrap-server", f"localhost:{port}", "--create", "--topic", name, *line], b"", self.folder
+            ["topics", "--bootstrap-server", f"localhost:{port}", "--create", "--topic", name, *line],
+            b"",
+            self.directory,
         )
         assert result.returncode == 0, result.stderr
 
     def topics(self, port: int) -> list[str]:
-        result = self.calls.kcli(["topics", "--bootstrap-server", f"localhost:{port}", "--list"], b"", self.folder)
+        result = self.calls.kcli(["topics", "--bootstrap-server", f"localhost:{port}", "--list"], b"", self.directory)
         return result.stdout.decode().splitlines()
 
     def clusters(self, below: Path) -> dict[str, list[str]]:
@@ -152,9 +154,9 @@ def test_doctor_reports_the_dead_node_at_the_given_address(user: User) -> None:
     """The doctor queries the other nodes of the local cluster."""
     user.up("--brokers", "2")
     user("kill", "0")
-    variables = {"XDG_STATE_HOME": str(user.folder), "XDG_CONFIG_HOME": str(user.folder)}
+    variables = {"XDG_STATE_HOME": str(user.directory), "XDG_CONFIG_HOME": str(user.directory)}
     line = ["doctor", "listeners", "--bootstrap-server", f"localhost:{user.port}"]
-    status = user.calls.kcli(line, b"", user.folder, environment=variables).stdout.decode()
+    status = user.calls.kcli(line, b"", user.directory, environment=variables).stdout.decode()
     assert f"Broker 0 advertises localhost:{user.port}, but does not respond there" in status
     user("kill", "1")
 
@@ -196,7 +198,7 @@ def test_controllers_can_be_separate_nodes(user: User) -> None:
 def test_ctrl_c_stops_the_nodes_that_cluster_up_started(user: User) -> None:
     """A node that is paused before it responds keeps `up` waiting."""
     user.create()
-    with RunningKcli("cluster", "up", XDG_STATE_HOME=str(user.folder)) as starting:
+    with RunningKcli("cluster", "up", XDG_STATE_HOME=str(user.directory)) as starting:
         account = user.default / "node-0" / "process"
         until(account.exists, 30, "the start")
         os.kill(int(account.read_text().split()[0]), signal.SIGSTOP)
@@ -439,7 +441,7 @@ def test_kill_of_an_unknown_node_id_is_rejected(user: User) -> None:
 
 def test_logs_can_be_followed(user: User) -> None:
     user.up()
-    with RunningKcli("cluster", "logs", "0", "-f", XDG_STATE_HOME=str(user.folder)) as following:
+    with RunningKcli("cluster", "logs", "0", "-f", XDG_STATE_HOME=str(user.directory)) as following:
         until(lambda: b"is ready" in following.stdout, 30, "the log so far")
         with (user.default / "node-0" / "server.log").open("a") as log:
             log.write("added\n")

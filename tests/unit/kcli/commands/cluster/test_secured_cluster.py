@@ -13,56 +13,60 @@ ACL = ["--allow-principal", "User:user", "--operation", "All", "--topic", "*", "
 
 
 @pytest.fixture(scope="module")
-def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
-    folder = tmp_path_factory.mktemp("secured") / "cluster"
-    result = kcli("cluster", "up", "--secure", "--port", "0", "--dir", str(folder), "--schema-registry")
+def directory(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
+    directory = tmp_path_factory.mktemp("secured") / "cluster"
+    result = kcli("cluster", "up", "--secure", "--port", "0", "--dir", str(directory), "--schema-registry")
     assert result.returncode == 0, result.stderr
-    yield folder
-    moved = folder if folder.exists() else folder.with_name("moved")
+    yield directory
+    moved = directory if directory.exists() else directory.with_name("moved")
     kcli("cluster", "down", "--dir", str(moved))
 
 
-def run(folder: Path, user: str, tool: str, *words: str, stdin: bytes = b"") -> tuple[int, bytes, bytes]:
-    configs = (folder / "node-0" / "server.properties").read_text()
+def run(directory: Path, user: str, tool: str, *words: str, stdin: bytes = b"") -> tuple[int, bytes, bytes]:
+    configs = (directory / "node-0" / "server.properties").read_text()
     port = configs.partition("SASL_SSL\\://localhost\\:")[2] or configs.partition("SASL_SSL://localhost:")[2]
     bootstrap = f"localhost:{port.partition(',')[0].split()[0]}"
-    credentials = ["--command-config", str(folder / f"{user}.properties")] if user else []
+    credentials = ["--command-config", str(directory / f"{user}.properties")] if user else []
     result = kcli(tool, "--bootstrap-server", bootstrap, *credentials, *words, stdin=stdin)
     return result.returncode, result.stdout, result.stderr
 
 
-def test_secured_cluster_requires_authentication_and_acls(folder: Path) -> None:
-    assert run(folder, "admin", "topics", "--create", "--topic", "t")[0] == 0
-    assert run(folder, "", "topics", "--list")[0] == 1
-    code, _, err = run(folder, "user", "console-producer", "--topic", "t", stdin=b"a\n")
+def test_secured_cluster_requires_authentication_and_acls(directory: Path) -> None:
+    assert run(directory, "admin", "topics", "--create", "--topic", "t")[0] == 0
+    assert run(directory, "", "topics", "--list")[0] == 1
+    code, _, err = run(directory, "user", "console-producer", "--topic", "t", stdin=b"a\n")
     assert (code, b"Not authorized to access topics: [t]" in err) == (1, True)
-    assert run(folder, "admin", "acls", "--add", *ACL)[0] == 0
-    assert run(folder, "user", "console-producer", "--topic", "t", stdin=b"a\n")[0] == 0
-    assert b"a\n" in run(folder, "user", "console-consumer", "--topic", "t", "--from-beginning", "--max-messages=1")[1]
+    assert run(directory, "admin", "acls", "--add", *ACL)[0] == 0
+    assert run(directory, "user", "console-producer", "--topic", "t", stdin=b"a\n")[0] == 0
+    assert (
+        b"a\n" in run(directory, "user", "console-consumer", "--topic", "t", "--from-beginning", "--max-messages=1")[1]
+    )
 
 
-def test_new_users_get_a_password(folder: Path) -> None:
-    result = kcli("cluster", "user", "ann", "--dir", str(folder))
-    assert result.stdout.decode().splitlines()[0] == f"User ann logs in with: --command-config {folder}/ann.properties"
-    assert run(folder, "ann", "topics", "--list")[0] == 0
-    before = (folder / "ann.properties").read_text()
-    result = kcli("cluster", "user", "ann", "--dir", str(folder))
+def test_new_users_get_a_password(directory: Path) -> None:
+    result = kcli("cluster", "user", "ann", "--dir", str(directory))
+    assert (
+        result.stdout.decode().splitlines()[0] == f"User ann logs in with: --command-config {directory}/ann.properties"
+    )
+    assert run(directory, "ann", "topics", "--list")[0] == 0
+    before = (directory / "ann.properties").read_text()
+    result = kcli("cluster", "user", "ann", "--dir", str(directory))
     assert (result.returncode, result.stderr.decode().splitlines()[0]) == (1, "User ann already exists.")
-    assert kcli("cluster", "user", "ann", "--renew", "--dir", str(folder)).returncode == 0
-    assert (folder / "ann.properties").read_text() != before
-    assert run(folder, "ann", "topics", "--list")[0] == 0
-    assert kcli("cluster", "user", "admin", "--dir", str(folder)).returncode == 1
+    assert kcli("cluster", "user", "ann", "--renew", "--dir", str(directory)).returncode == 0
+    assert (directory / "ann.properties").read_text() != before
+    assert run(directory, "ann", "topics", "--list")[0] == 0
+    assert kcli("cluster", "user", "admin", "--dir", str(directory)).returncode == 1
 
 
-def test_schema_registry_uses_the_clusters_passwords_and_acls(folder: Path, capsys) -> None:
+def test_schema_registry_uses_the_clusters_passwords_and_acls(directory: Path, capsys) -> None:
     def as_user(user: str, *words: str) -> tuple[int, str]:
-        code = cli.run([*words, "--command-config", str(folder / f"{user}.properties")])
+        code = cli.run([*words, "--command-config", str(directory / f"{user}.properties")])
         return code, "".join(capsys.readouterr())
 
-    assert cli.run(["cluster", "user", "bob", "--dir", str(folder)]) == 0
+    assert cli.run(["cluster", "user", "bob", "--dir", str(directory)]) == 0
     assert "User:bob lacks the permission Read on the topic _schemas" in as_user("bob", "schemas", "list")[1]
     read_right = ("--allow-principal", "User:bob", "--operation", "Read", "--topic", "_schemas")
-    assert run(folder, "admin", "acls", "--add", *read_right)[0] == 0
+    assert run(directory, "admin", "acls", "--add", *read_right)[0] == 0
     assert as_user("bob", "schemas", "compatibility") == (0, "BACKWARD\n")
     change = ("schemas", "compatibility", "--set", "FULL")
     assert "lacks the permission Write" in as_user("bob", *change)[1]
@@ -71,25 +75,25 @@ def test_schema_registry_uses_the_clusters_passwords_and_acls(folder: Path, caps
     assert (code, "denied access: Unauthorized" in output) == (1, True)
 
 
-def test_only_the_owner_can_read_passwords_and_records(folder: Path) -> None:
+def test_only_the_owner_can_read_passwords_and_records(directory: Path) -> None:
     for path in ("admin.properties", "user.properties", "node-0/server.properties", "node-0", "node-0/data"):
-        assert not stat.S_IMODE((folder / path).stat().st_mode) & 0o077, path
-    assert (folder / "ca.pem").read_text().startswith("-----BEGIN CERTIFICATE-----")
+        assert not stat.S_IMODE((directory / path).stat().st_mode) & 0o077, path
+    assert (directory / "ca.pem").read_text().startswith("-----BEGIN CERTIFICATE-----")
 
 
-def test_up_corrects_the_permissions_of_clusters_from_earlier_versions(folder: Path) -> None:
+def test_up_corrects_the_permissions_of_clusters_from_earlier_versions(directory: Path) -> None:
     for path in ("node-0", "node-0/data"):
-        (folder / path).chmod(0o755)
-    (folder / "ca.pem").unlink()
-    assert kcli("cluster", "up", "--dir", str(folder)).returncode == 0
-    test_only_the_owner_can_read_passwords_and_records(folder)
+        (directory / path).chmod(0o755)
+    (directory / "ca.pem").unlink()
+    assert kcli("cluster", "up", "--dir", str(directory)).returncode == 0
+    test_only_the_owner_can_read_passwords_and_records(directory)
 
 
-def test_a_cluster_can_be_moved_and_wiped(folder: Path) -> None:
-    assert run(folder, "admin", "topics", "--create", "--if-not-exists", "--topic", "t")[0] == 0
-    assert kcli("cluster", "status", "--dir", str(folder)).returncode == 0
-    assert kcli("cluster", "down", "--dir", str(folder)).returncode == 0
-    moved = folder.rename(folder.with_name("moved"))
+def test_a_cluster_can_be_moved_and_wiped(directory: Path) -> None:
+    assert run(directory, "admin", "topics", "--create", "--if-not-exists", "--topic", "t")[0] == 0
+    assert kcli("cluster", "status", "--dir", str(directory)).returncode == 0
+    assert kcli("cluster", "down", "--dir", str(directory)).returncode == 0
+    moved = directory.rename(directory.with_name("moved"))
     assert kcli("cluster", "up", "--dir", str(moved)).returncode == 0
     assert b"t\n" in run(moved, "admin", "topics", "--list")[1]
     assert kcli("cluster", "down", "--dir", str(moved)).returncode == 0

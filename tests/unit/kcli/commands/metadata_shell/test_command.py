@@ -29,16 +29,16 @@ SCHEMA = json.loads((ROOT / "schemas/output/metadata-shell.schema.json").read_te
 LAST = "offset 103, epoch 4, time 2023-11-14T22:13:20.223Z[UTC]\n"
 
 
-def shell(line: str, folder: Path) -> tuple[str, str, int]:
-    return run(["metadata-shell", *line.split()], None, folder)
+def shell(line: str, directory: Path) -> tuple[str, str, int]:
+    return run(["metadata-shell", *line.split()], None, directory)
 
 
 @pytest.fixture
 def log(tmp_path: Path) -> Path:
     """The directory of a metadata log that continues after a snapshot, and ends within a transaction."""
-    folder = tmp_path / "data" / "__cluster_metadata-0"
-    metadata_files.write_log(folder)
-    return folder
+    directory = tmp_path / "data" / "__cluster_metadata-0"
+    metadata_files.write_log(directory)
+    return directory
 
 
 def test_a_directory_is_read_from_its_newest_snapshot_and_later_records(log: Path, tmp_path: Path) -> None:

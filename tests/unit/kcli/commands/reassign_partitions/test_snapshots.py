@@ -49,7 +49,7 @@ ROW = {"topic": "t", "partition": 0, "replicas": [1], "bytes": 300, "writeBytesP
 
 
 @pytest.fixture(autouse=True)
-def in_an_empty_folder(tmp_path, monkeypatch):
+def in_an_empty_directory(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 

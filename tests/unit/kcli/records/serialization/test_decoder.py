@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 
 from kcli.errors import Setup
 from kcli.records.registry import AVRO, JSON, PROTOBUF, Reference, RegistryUnreachable, Schema, SchemaVersion
-from kcli.records.registry.folder import SchemaFolder
+from kcli.records.registry.directory import SchemaDirectory
 from kcli.records.serialization import VALUE, InvalidValue, Notation, Undecodable, framing, schema_cache
 from kcli.records.serialization.decoder import Decoded, RecordDecoder
 from kcli.records.serialization.encoder import format_encoder, schema_encoder
@@ -73,10 +73,10 @@ def test_schema_id_header_selects_the_schema(schemas):
 
 
 def test_schema_id_is_resolved_in_the_topics_registry_context(tmp_path):
-    folder = SchemaFolder(str(tmp_path))
-    folder.add(SchemaVersion("stock-value", 1, 1, Schema(AVRO, '"long"')))
-    folder.add(SchemaVersion(":.eu:pay-value", 1, 1, Schema(AVRO, '"boolean"', context=".eu")))
-    decoder = RecordDecoder(lambda: folder)
+    directory = SchemaDirectory(str(tmp_path))
+    directory.add(SchemaVersion("stock-value", 1, 1, Schema(AVRO, '"long"')))
+    directory.add(SchemaVersion(":.eu:pay-value", 1, 1, Schema(AVRO, '"boolean"', context=".eu")))
+    decoder = RecordDecoder(lambda: directory)
     texts = [decoder.value(b"\0\0\0\0\1\1", (), topic).text for topic in ("stock", "pay", "stock", "other")]
     assert texts == [b"-1", b"true", b"-1", b"-1"]
 

@@ -76,7 +76,7 @@ def cluster(tmp_path: Path) -> Iterator[LocalCluster]:
     cluster = LocalCluster(str(tmp_path / "clone"))
     guard.kill_nodes_at_exit(cluster.path)
     yield cluster
-    local.kill_nodes(cluster.folders())
+    local.kill_nodes(cluster.directories())
 
 
 @pytest.fixture
@@ -323,7 +323,7 @@ def test_clone_by_offset_range_and_pull_restarts_nodes_after_a_killed_pull(
     assert kcli("up", "--from", source.bootstrap, "--topic", topic, *options).logs == {(topic, 0): (3, 7)}
     with cluster.locked(), click.Context(clone.pull):
         clone.fill(cluster, Request())
-    assert not cluster.folders()[0].is_alive
+    assert not cluster.directories()[0].is_alive
     assert kcli("pull").out.endswith("The cluster is up again.\n")
     kcli("down")
     assert cluster.nodes_to_run() == []

@@ -7,7 +7,7 @@ import pytest
 from kcli.client.connection import Connection
 from kcli.errors import Setup
 from kcli.records.registry import AVRO, PROTOBUF, Reference, RegistryRefused, Schema, SchemaVersion, discovery
-from kcli.records.registry.folder import SchemaFolder
+from kcli.records.registry.directory import SchemaDirectory
 
 FIRST = SchemaVersion("orders-value", 2, 7, Schema(AVRO, '"string"', metadata='{"tags": {}}', guid="a-guid"), "a-guid")
 LATEST = SchemaVersion("orders-value", 10, 9, Schema(PROTOBUF, "message A {}", (Reference("b.proto", "b", 1),)))
@@ -18,13 +18,13 @@ def connection(url: str) -> Connection:
 
 
 def test_saved_schemas_can_be_read_through_a_file_url(tmp_path: Path) -> None:
-    folder = SchemaFolder(str(tmp_path / "my schemas"))
-    folder.add(LATEST)
-    folder.add(FIRST)
-    folder.add_schema(11, Schema(AVRO, '"long"'))
-    folder.save()
+    directory = SchemaDirectory(str(tmp_path / "my schemas"))
+    directory.add(LATEST)
+    directory.add(FIRST)
+    directory.add_schema(11, Schema(AVRO, '"long"'))
+    directory.save()
 
-    for url in (f"file://{folder.path}", Path(folder.path).as_uri()):
+    for url in (f"file://{directory.path}", Path(directory.path).as_uri()):
         source = discovery.schema_source(connection(url))
         assert (source.version("orders-value"), source.version("orders-value", "2")) == (LATEST, FIRST)
         assert source.schema_by_id(7) == source.schema_by_guid("a-guid") == FIRST.schema
@@ -36,12 +36,12 @@ def test_saved_schemas_can_be_read_through_a_file_url(tmp_path: Path) -> None:
 
 def test_schema_id_is_resolved_in_the_context_of_the_subject(tmp_path: Path) -> None:
     payment = SchemaVersion(":.eu:pay-value", 1, 7, Schema(AVRO, '"long"', context=".eu"))
-    folder = SchemaFolder(str(tmp_path))
-    folder.add(FIRST)
-    folder.add(payment)
-    folder.save()
+    directory = SchemaDirectory(str(tmp_path))
+    directory.add(FIRST)
+    directory.add(payment)
+    directory.save()
 
-    source = SchemaFolder(str(tmp_path))
+    source = SchemaDirectory(str(tmp_path))
     assert [source.schema_by_id(7, subject) for subject in ("pay-value", ":.eu:other")] == [payment.schema] * 2
     assert [source.schema_by_id(7, subject) for subject in ("orders-value", "other", "")] == [FIRST.schema] * 3
 

@@ -12,7 +12,7 @@ from kcli_server.log.partition_log import AppendOrigin, PartitionLog
 from tests.sim.disk import MemoryDisk
 from tests.support.logs import (
     ABORT,
-    FOLDER,
+    DIRECTORY,
     NOW,
     content,
     idempotent,
@@ -144,7 +144,7 @@ def test_a_flush_makes_everything_durable() -> None:
     log.flush()
     assert log.recovery_point == 5
     for base in bases(log):
-        path = f"{FOLDER}/{base:020d}.log"
+        path = f"{DIRECTORY}/{base:020d}.log"
         assert disk.synced(path) == disk.read(path)
 
 
@@ -178,7 +178,7 @@ def test_rolled_segments_are_synced_by_a_job_that_moves_the_recovery_point() -> 
     assert log.recovery_point == 1
     job.finish()
     assert log.recovery_point == 6
-    assert disk.synced(f"{FOLDER}/{3:020d}.log") == disk.read(f"{FOLDER}/{3:020d}.log")
+    assert disk.synced(f"{DIRECTORY}/{3:020d}.log") == disk.read(f"{DIRECTORY}/{3:020d}.log")
     assert log.sync_job() is None
 
 
@@ -350,7 +350,7 @@ def test_deleted_segment_files_are_renamed_first_and_removed_after_a_delay() -> 
     disk = new_disk()
     log = filled(disk, 4, retention_bytes=0, file_delete_delay_ms=500)
     log.tick(1000, NOW, 3)
-    deleted = f"{FOLDER}/{0:020d}.log.deleted"
+    deleted = f"{DIRECTORY}/{0:020d}.log.deleted"
     assert (disk.exists(deleted), disk.exists(deleted[:-8])) == (True, False)
     log.tick(1499, NOW, 3)
     assert disk.exists(deleted)
@@ -388,7 +388,7 @@ def test_a_closed_log_is_synced_and_opened_without_recovery() -> None:
     log.close()
     files = disk.files()
     assert all(disk.synced(path) == data for path, data in files.items())
-    assert checkpoint_formats.parse_epochs(files[f"{FOLDER}/leader-epoch-checkpoint"]) == [(0, 0), (3, 5)]
+    assert checkpoint_formats.parse_epochs(files[f"{DIRECTORY}/leader-epoch-checkpoint"]) == [(0, 0), (3, 5)]
     again = reopened(log, disk, clean=True, segment_bytes=270)
     assert (again.leo, again.recovery_point, again.epochs.entries) == (6, 6, [(0, 0), (3, 5)])
     assert again.producers.snapshot_entries() == log.producers.snapshot_entries()

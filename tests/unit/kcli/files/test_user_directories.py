@@ -4,7 +4,7 @@ from pathlib import Path
 import pytest
 
 from kcli.errors import Setup
-from kcli.files import user_folders
+from kcli.files import user_directories
 
 
 @pytest.fixture
@@ -19,15 +19,15 @@ def alone(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 def test_user_directories_follow_the_xdg_specification(alone: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    assert user_folders.config_folder() == f"{alone}/ann/.config/kcli-kafka"
-    assert user_folders.state_folder() == f"{alone}/ann/.local/state/kcli-kafka"
+    assert user_directories.config_directory() == f"{alone}/ann/.config/kcli-kafka"
+    assert user_directories.state_directory() == f"{alone}/ann/.local/state/kcli-kafka"
     monkeypatch.setenv("XDG_STATE_HOME", "/var/kcli")
-    assert user_folders.state_folder() == "/var/kcli/kcli-kafka"
+    assert user_directories.state_directory() == "/var/kcli/kcli-kafka"
 
 
 def test_relative_xdg_path_is_ignored(alone: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_STATE_HOME", "state")
-    assert user_folders.state_folder() == f"{alone}/ann/.local/state/kcli-kafka"
+    assert user_directories.state_directory() == f"{alone}/ann/.local/state/kcli-kafka"
 
 
 @pytest.mark.parametrize("home", ["", "ann", "/no/such/place"])
@@ -35,7 +35,7 @@ def test_unusable_home_falls_back_to_a_fixed_private_temp_directory(
     alone: Path, monkeypatch: pytest.MonkeyPatch, home: str
 ) -> None:
     monkeypatch.setenv("HOME", home)
-    assert user_folders.state_folder() == f"{alone}/kcli-{os.getuid()}/.local/state/kcli-kafka"
+    assert user_directories.state_directory() == f"{alone}/kcli-{os.getuid()}/.local/state/kcli-kafka"
     assert (alone / f"kcli-{os.getuid()}").stat().st_mode & 0o777 == 0o700
 
 
@@ -43,5 +43,5 @@ def test_fallback_home_that_is_a_symlink_is_rejected(alone: Path, monkeypatch: p
     monkeypatch.setenv("HOME", "")
     (alone / f"kcli-{os.getuid()}").symlink_to(alone / "ann")
     with pytest.raises(Setup, match="belongs to another user") as caught:
-        user_folders.state_folder()
+        user_directories.state_directory()
     assert caught.value.advice == "Specify a writable directory: export XDG_STATE_HOME=/path/to/directory"

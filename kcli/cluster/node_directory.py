@@ -21,7 +21,7 @@ from kcli.cluster.servers import StartingServer
 from kcli.errors import Failure
 from kcli.polling import Polling
 from kcli_protocol.properties import format_properties
-from kcli_server.model.cluster_folder import BLOCKED_ADDRESSES, COMMANDS
+from kcli_server.model.cluster_directory import BLOCKED_ADDRESSES, COMMANDS
 
 STOP_TIMEOUT_S = 60.0
 SIGNAL_TIMEOUT_S = 5.0
@@ -50,7 +50,7 @@ class NodeState(NamedTuple):
     uptime_ms: int | None = None
 
 
-class NodeFolder:
+class NodeDirectory:
     def __init__(self, path: str, node: int) -> None:
         self.path = path
         self.node = node
@@ -225,11 +225,11 @@ class NodeFolder:
     def prepare_data(self) -> None:
         """Correct the paths of log directories after the directory was moved, and format new ones. Raises Failure."""
         configs = self.load_configs()
-        last_folder = log_directories.last_node_folder(configs, self.path)
+        last_directory = log_directories.last_node_directory(configs, self.path)
         if changes := log_directories.relocated_configs(configs, self.path):
             self.change_configs(changes)
             configs = self.load_configs()
-        log_directories.claim_directories(configs, self.path, last_folder)
+        log_directories.claim_directories(configs, self.path, last_directory)
         log_directories.format_new_directories(configs, self.path, self.node)
 
     def protect(self) -> None:
@@ -256,11 +256,13 @@ class NodeFolder:
         return next((properties.load(path).get("cluster.id") for path in paths if os.path.exists(path)), None)
 
 
-def node_folder_of(configs: str) -> NodeFolder | None:
+def node_directory_of(configs: str) -> NodeDirectory | None:
     """Return the node directory that contains this server.properties; None if the file is not in a local cluster."""
     path, name = os.path.split(os.path.abspath(configs))
     node = os.path.basename(path).removeprefix(PREFIX)
-    return NodeFolder(path, int(node)) if name == CONFIGS and node.isdigit() and path.endswith(PREFIX + node) else None
+    return (
+        NodeDirectory(path, int(node)) if name == CONFIGS and node.isdigit() and path.endswith(PREFIX + node) else None
+    )
 
 
 def is_locked(path: str) -> bool:

@@ -11,7 +11,7 @@ from kcli.cluster import container_node, known_clusters, node_configs, status_te
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import DIR_VARIABLE, LocalCluster, default_path
 from kcli.cluster.node_commands import TIMEOUT_S
-from kcli.cluster.node_folder import NodeFolder
+from kcli.cluster.node_directory import NodeDirectory
 from kcli.cluster.own_client import own_connection
 from kcli.command_line import completed_names, protection
 from kcli.command_line.seconds import Seconds
@@ -86,7 +86,7 @@ def cluster_at(path: str | None) -> LocalCluster:
 def existing_cluster(path: str | None) -> LocalCluster:
     """The cluster of --dir. Raises Failure: it does not exist."""
     cluster = cluster_at(path)
-    if not cluster.folders():
+    if not cluster.directories():
         raise Failure(
             f"There is no cluster in {cluster.path}.",
             f"Create one with: kcli cluster up{local.dir_option(cluster)}\n{other_target_note('')}".rstrip("\n"),
@@ -99,7 +99,7 @@ def cluster_under_test(path: str | None) -> LocalCluster:
 
     For commands that start and stop no node.
     """
-    is_default_missing = path is None and not cluster_at(None).folders()
+    is_default_missing = path is None and not cluster_at(None).directories()
     return (is_default_missing and container_node.container_cluster()) or existing_cluster(path)
 
 
@@ -115,7 +115,7 @@ def cluster_to_change(path: str | None) -> LocalCluster:
 
 def approve_change(cluster: LocalCluster) -> None:
     """Raise ChangeRefused unless the data and nodes of an existing cluster may be changed."""
-    protection.approve_cluster(next(filter(None, (folder.cluster_id for folder in cluster.folders())), None))
+    protection.approve_cluster(next(filter(None, (directory.cluster_id for directory in cluster.directories())), None))
 
 
 def other_target_note(bootstrap: str) -> str:
@@ -134,14 +134,14 @@ def other_target_note(bootstrap: str) -> str:
     return f"Other commands use {source.bootstrap} ({source.description}). To list its brokers: kcli brokers\n"
 
 
-def chosen_nodes(cluster: LocalCluster, ids: Sequence[int]) -> list[NodeFolder]:
+def chosen_nodes(cluster: LocalCluster, ids: Sequence[int]) -> list[NodeDirectory]:
     """The nodes of these ids, without duplicates. Raises Failure: there is no such node."""
-    folders = {folder.node: folder for folder in cluster.folders()}
+    directories = {directory.node: directory for directory in cluster.directories()}
     for node in ids:
-        if node not in folders:
-            known = ", ".join(map(str, folders))
+        if node not in directories:
+            known = ", ".join(map(str, directories))
             raise Failure(f"The cluster has no node {node}: it has {known}.", "See: kcli cluster status")
-    return [folders[node] for node in dict.fromkeys(ids)]
+    return [directories[node] for node in dict.fromkeys(ids)]
 
 
 def report(cluster: LocalCluster, text: str, **more_data: object) -> Report:

@@ -22,7 +22,7 @@ SCHEMA_NOT_FOUND = 40403
 SchemaId = int | str  # a number, or a GUID
 
 
-class SchemaFolder:
+class SchemaDirectory:
     """A SchemaSource backed by a directory, which need not exist before `save`. Raises Setup if its file is unreadable.
 
     schemas   by context and id, and by context and GUID
@@ -131,7 +131,7 @@ class SchemaFolder:
             raise Failure(f"Cannot write {self._file}: {error.strerror}.") from error
 
 
-class FolderWithRegistry(SchemaFolder):
+class DirectoryWithRegistry(SchemaDirectory):
     """A clone's schema directory, combined with the clone's registry for schemas that were registered later.
 
     The directory takes precedence for the ids in cloned records, whatever the registry has.
@@ -160,26 +160,26 @@ class FolderWithRegistry(SchemaFolder):
         return second(subject, version, deleted=deleted)
 
 
-class FolderReader:
+class DirectoryReader:
     """A directory with the methods of a RegistryClient that `kcli schemas` needs to list, show and compare schemas."""
 
-    def __init__(self, folder: SchemaFolder) -> None:
-        self._folder = folder
-        self.url = folder.path
-        self.schema_by_id = folder.schema_by_id
-        self.schema_by_guid = folder.schema_by_guid
-        self.version = folder.version
+    def __init__(self, directory: SchemaDirectory) -> None:
+        self._directory = directory
+        self.url = directory.path
+        self.schema_by_id = directory.schema_by_id
+        self.schema_by_guid = directory.schema_by_guid
+        self.version = directory.version
 
     def subjects(self, *, deleted: bool = False) -> list[str]:
-        return sorted({subject for subject, _ in self._folder.versions})
+        return sorted({subject for subject, _ in self._directory.versions})
 
     def versions(self, subject: str, *, deleted: bool = False) -> list[int]:
         """The numbers of a subject's versions, in order. Raises RegistryRefused if there is no such subject."""
         self.version(subject)
-        return sorted(number for name, number in self._folder.versions if name == subject)
+        return sorted(number for name, number in self._directory.versions if name == subject)
 
     def subjects_of_id(self, schema_id: int, subject: str = "") -> list[tuple[str, int]]:
-        return self._folder.versions_of(schema_id, context_of(subject))
+        return self._directory.versions_of(schema_id, context_of(subject))
 
     def compatibility(self, subject: str | None = None) -> None:
         """A directory has no compatibility levels."""

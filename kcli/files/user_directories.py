@@ -1,4 +1,5 @@
-"""The directories for a user's data: contexts are in `config_folder`, journals and local clusters in `state_folder`.
+"""The directories for a user's data: contexts are in `config_directory`, journals and local clusters in
+`state_directory`.
 
 They follow the XDG base directory specification, which ignores relative paths in its variables. Users without a home
 directory, as in many containers, get a fixed one under the temporary directory.
@@ -13,17 +14,17 @@ NAME = "kcli-kafka"
 CLONE_SCHEMAS = "clone-schemas"  # in the directory of a local cluster
 
 
-def config_folder() -> str:
+def config_directory() -> str:
     """$XDG_CONFIG_HOME/kcli-kafka, which may not exist yet. Raises Setup."""
-    return _folder("XDG_CONFIG_HOME", ".config")
+    return _directory("XDG_CONFIG_HOME", ".config")
 
 
-def state_folder() -> str:
+def state_directory() -> str:
     """$XDG_STATE_HOME/kcli-kafka, which may not exist yet. Raises Setup."""
-    return _folder("XDG_STATE_HOME", ".local", "state")
+    return _directory("XDG_STATE_HOME", ".local", "state")
 
 
-def _folder(variable: str, *below_home: str) -> str:
+def _directory(variable: str, *below_home: str) -> str:
     base = os.environ.get(variable, "")
     return os.path.join(base if os.path.isabs(base) else os.path.join(_home(variable), *below_home), NAME)
 
@@ -40,13 +41,13 @@ def _home(variable: str) -> str:
     return home if _is_home(home) else _temporary(variable)
 
 
-def _is_home(folder: str) -> bool:
+def _is_home(directory: str) -> bool:
     """Whether this can be a home directory: systems give `/` or `/nonexistent` to users without one."""
-    if not os.path.isabs(folder):
+    if not os.path.isabs(directory):
         return False
-    if os.path.isdir(folder) and os.path.normpath(folder) != "/":
+    if os.path.isdir(directory) and os.path.normpath(directory) != "/":
         return True
-    return os.access(os.path.dirname(os.path.normpath(folder)), os.W_OK)
+    return os.access(os.path.dirname(os.path.normpath(directory)), os.W_OK)
 
 
 def _temporary(variable: str) -> str:

@@ -73,23 +73,23 @@ def find_partition(partition: str, directory: str | None) -> tuple[str, ...]:
         raise Failure(f"'{partition}' is not a partition name", "Use TOPIC-PARTITION, such as orders-0.")
     if directory is not None and not os.path.isdir(directory):
         raise Failure(f"There is no directory {directory}")
-    folders = [directory] if directory is not None else _of_local_cluster()
-    matches = tuple(path for folder in folders for path in _find_folders(folder, partition, DEPTH))
+    directories = [directory] if directory is not None else _of_local_cluster()
+    matches = tuple(path for directory in directories for path in _find_directories(directory, partition, DEPTH))
     if matches:
         return matches
-    if not folders:
+    if not directories:
         raise Failure(
             f"There is no local cluster in which to look for {partition}",
             "Specify a log directory with --dir, or pass the path of the partition directory.",
         )
-    raise Failure(f"There is no {partition} in {few_of(folders)}", "Specify its log directory with --dir.")
+    raise Failure(f"There is no {partition} in {few_of(directories)}", "Specify its log directory with --dir.")
 
 
 def _of_local_cluster() -> list[str]:
-    return [path for node in LocalCluster(default_path()).folders() for path in node.log_dirs]
+    return [path for node in LocalCluster(default_path()).directories() for path in node.log_dirs]
 
 
-def _find_folders(directory: str, name: str, depth: int) -> Iterator[str]:
+def _find_directories(directory: str, name: str, depth: int) -> Iterator[str]:
     """The directories called `name` in a directory and below. Partitions' directories are not searched."""
     if os.path.basename(os.path.abspath(directory)) == name:
         yield directory
@@ -102,4 +102,4 @@ def _find_folders(directory: str, name: str, depth: int) -> Iterator[str]:
     with os.scandir(directory) as entries:
         subfolders = sorted(entry.path for entry in entries if entry.is_dir(follow_symlinks=False))
     for subfolder in subfolders:
-        yield from _find_folders(subfolder, name, depth - 1)
+        yield from _find_directories(subfolder, name, depth - 1)
