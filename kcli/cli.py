@@ -14,7 +14,7 @@ from kcli.client.transport import request_trace
 from kcli.command_line import confluent_scripts, guesses, kafka_scripts
 from kcli.command_line.conventions import ALIASES, NESTED_COMMANDS
 from kcli.command_line.kafka_scripts import command_name
-from kcli.errors import FAILED, INTERRUPTED, NO_BROKER, SUCCESS, Failure, Refused, Usage
+from kcli.errors import FAILED, INTERRUPTED, NO_BROKER, SUCCESS, BrokerError, Failure, Usage
 from kcli.printing import print_message, print_result
 from kcli.text import spelling
 
@@ -149,7 +149,7 @@ class Commands(click.Group):
             return None, None, []  # a shell completes a word after something that is not a command, such as `help`
         name = args[0]
         if name not in COMMANDS and name not in ALIASES and name not in HIDDEN:
-            kafka_scripts.refuse_unsupported_script(typed, name)
+            kafka_scripts.reject_unsupported_script(typed, name)
             raise Usage(f"kcli has no command '{typed}'.", _suggest_command(name, args[1:]))
         return super().resolve_command(ctx, args)
 
@@ -218,12 +218,12 @@ def run(args: Sequence[str], obj: Any = None) -> int:
 
 
 def _run_and_explain(args: Sequence[str], obj: Any) -> int:
-    from kcli.command_line import explain_refusals  # only with --explain
+    from kcli.command_line import explain_rejections  # only with --explain
 
     command = command_name(next((word for word in args if not word.startswith("-")), ""))
-    with explain_refusals.collect_refusals(ALIASES.get(command, command).partition(" ")[0]) as refusals:
+    with explain_rejections.collect_rejections(ALIASES.get(command, command).partition(" ")[0]) as rejections:
         code = _run_and_report(args, obj)
-    for line in refusals.lines(failed=code != SUCCESS):
+    for line in rejections.lines(failed=code != SUCCESS):
         print_message(line)
     return code
 
@@ -248,10 +248,10 @@ def _run_and_report(args: Sequence[str], obj: Any) -> int:
         _discard_output()  # the reader of the pipe has what it wanted
         return SUCCESS
     except (ValueError, MemoryError) as error:
-        refusal = _unusable_input(error, args)
-        if refusal is None:
+        rejection = _unusable_input(error, args)
+        if rejection is None:
             raise
-        return _report(refusal, debug)
+        return _report(rejection, debug)
     except OSError as error:
         if isinstance(error, FileNotFoundError) and not _current_directory_exists():
             return _report(Failure("The current directory no longer exists", "Change to another directory: cd"), debug)
@@ -380,7 +380,11 @@ def _report(failure: Failure, debug: bool) -> int:
     if err:
         print_message(err)
     advice = failure.advice
-    if isinstance(failure, Refused) and failure.name.endswith(AUTHORIZATION_FAILED) and request_trace.tracer is None:
+    if (
+        isinstance(failure, BrokerError)
+        and failure.name.endswith(AUTHORIZATION_FAILED)
+        and request_trace.tracer is None
+    ):
         advice = advice or "Add --explain to see which ACL is missing."
     if advice == NO_BROKER:
         from kcli.cluster import default_cluster  # only if no broker responds

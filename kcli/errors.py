@@ -125,7 +125,7 @@ def wrong_advertised_address(failure: Unreachable, broker: int, reported_by: str
     )
 
 
-class Refused(Failure):
+class BrokerError(Failure):
     """A broker's response with an error code; `message` is the broker's own, or else that of the code."""
 
     def __init__(

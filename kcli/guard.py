@@ -9,20 +9,20 @@ from typing import Any, Protocol
 from kcli.errors import Setup
 
 
-class ChangeRefused(Setup):
+class ChangeNotAllowed(Setup):
     """The cluster is read-only, or it is protected and the user has not agreed, or the command is a dry run."""
 
 
 class Guard(Protocol):
     def approve_change(self, connection: Any, registry: Any) -> None:
-        """Approve a change or raise ChangeRefused; see the module-level `approve_change`."""
+        """Approve a change or raise ChangeNotAllowed; see the module-level `approve_change`."""
 
 
 current: Guard | None = None
 
 
 def approve_change(connection: Any = None, registry: Any = None) -> None:
-    """Get approval to change a cluster. This may prompt the user, once per command. Raises ChangeRefused.
+    """Get approval to change a cluster. This may prompt the user, once per command. Raises ChangeNotAllowed.
 
     connection  the Connection to the cluster; None for the running command's cluster
     registry    the RegistryIdentity of a schema registry, if that is what would change

@@ -16,7 +16,7 @@ from kcli.client.model.acls import (
     AuthorizerConfig,
     ResourcePattern,
 )
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.address_ranges import is_range
 
 
@@ -24,12 +24,12 @@ def configs(admin: Admin) -> AuthorizerConfig:
     """Read the authorizer's configs from one broker. They are unknown if the client is connected to controllers."""
     try:
         broker = ConfigResource("broker", str(admin.describe_cluster().brokers[0].id))
-    except Refused as refused:
-        if refused.name != "MISMATCHED_ENDPOINT_TYPE":
+    except BrokerError as error:
+        if error.name != "MISMATCHED_ENDPOINT_TYPE":
             raise
         return rights.authorizer_configs(None)
     configs = admin.describe_configs([broker], [SUPER_USERS, ALLOW_IF_NO_ACL, AUTHORIZER])[broker]
-    values = None if isinstance(configs, Refused) else {config.name: config.value for config in configs}
+    values = None if isinstance(configs, BrokerError) else {config.name: config.value for config in configs}
     return rights.authorizer_configs(values)
 
 
@@ -40,7 +40,7 @@ def ignored_ranges(admin: Admin, acls: Iterable[Acl]) -> list[str]:
 
 
 def judge_access(admin: Admin, question: AccessQuestion, authorizer: AuthorizerConfig) -> AccessVerdict:
-    """Return whether the brokers would authorize an operation, and which ACL decides. Raises Refused."""
+    """Return whether the brokers would authorize an operation, and which ACL decides. Raises BrokerError."""
     verdict = _check_access(admin, question, authorizer)
     alternative = rights.alternative_right(question)
     if verdict.allowed or alternative is None:

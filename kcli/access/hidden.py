@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable
 
 from kcli.client.admin import Admin
 from kcli.client.model.moves import LogDirectory
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 
 HIDDEN_TOPICS = "Brokers have replicas of topics that this user is not authorized to describe"
@@ -29,7 +29,7 @@ def is_any_topic_hidden(admin: Admin, names: Collection[str]) -> bool:
     """
     try:
         admin.describe_topics(sorted(names))
-    except Refused as error:
+    except BrokerError as error:
         if error.code not in (ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.INVALID_TOPIC_EXCEPTION):
             raise
         return error.code == ErrorCode.TOPIC_AUTHORIZATION_FAILED
@@ -39,4 +39,4 @@ def is_any_topic_hidden(admin: Admin, names: Collection[str]) -> bool:
 def may_hide_transactions(admin: Admin) -> bool:
     """Whether a list of transactions may be incomplete. ACLs that only restrict certain IDs are not detected."""
     result = admin.describe_transactions([_UNUSED_TRANSACTIONAL_ID])[_UNUSED_TRANSACTIONAL_ID]
-    return isinstance(result, Refused) and result.code == ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
+    return isinstance(result, BrokerError) and result.code == ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED

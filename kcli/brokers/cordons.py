@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource
 from kcli.client.model.moves import CORDONED_LOG_DIRS
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 
 
 def cordoned_log_dirs(admin: Admin, brokers: Iterable[int]) -> dict[int, tuple[str, ...]]:
@@ -20,5 +20,5 @@ def cordoned_log_dirs(admin: Admin, brokers: Iterable[int]) -> dict[int, tuple[s
             if path.strip()
         )
         for resource, configs in configs.items()
-        if not isinstance(configs, Refused)
+        if not isinstance(configs, BrokerError)
     }

@@ -9,7 +9,7 @@ from typing import TypeVar
 
 from kcli.client.admin import Admin
 from kcli.client.model import Topic
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli_protocol.errors import ErrorCode
 
 Item = TypeVar("Item")
@@ -19,7 +19,7 @@ NOT_OFFERED = (ErrorCode.UNSUPPORTED_VERSION, ErrorCode.INVALID_REQUEST, ErrorCo
 
 def is_not_offered(admin: Admin, failure: Failure) -> bool:
     """Whether a query has failed because the cluster does not offer it. A missing ACL is a failure like any other."""
-    if not isinstance(failure, Refused):
+    if not isinstance(failure, BrokerError):
         return False
     if failure.code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
         try:
@@ -35,7 +35,7 @@ def require_replicas(topics: Iterable[Topic], consequence: str) -> None:
         raise Failure(f"This cluster does not report the replicas of its partitions, so {consequence}.")
 
 
-def real_failures(admin: Admin, failed: Mapping[Item, Refused]) -> dict[Item, Refused]:
+def real_failures(admin: Admin, failed: Mapping[Item, BrokerError]) -> dict[Item, BrokerError]:
     """Filter out the errors that only mean that the cluster does not offer a query."""
     examples = {error.code: error for error in failed.values()}
     not_offered = {code for code, error in examples.items() if is_not_offered(admin, error)}

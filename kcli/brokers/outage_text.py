@@ -3,7 +3,7 @@
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator
 
-from kcli.brokers.plan.outages import LOSES_RECORDS, OFFLINE, REFUSES_WRITES, AffectedPartition, Outage
+from kcli.brokers.plan.outages import LOSES_RECORDS, OFFLINE, REJECTS_WRITES, AffectedPartition, Outage
 from kcli.errors import few_of
 from kcli.text.tables import table_lines
 from kcli.text.units import count_of
@@ -13,7 +13,7 @@ MAX_ROWS = 20
 EFFECT_PHRASES = {
     LOSES_RECORDS: "may lose records in an unclean election",
     OFFLINE: "would be offline",
-    REFUSES_WRITES: "would refuse writes with acks=all",
+    REJECTS_WRITES: "would refuse writes with acks=all",
 }
 COORDINATOR_EFFECTS = {
     "__consumer_offsets": "Some groups could not commit offsets or rebalance",
@@ -70,7 +70,7 @@ def _cause(partition: AffectedPartition) -> str:
         return f"not in sync on {node_names(partition.awaited, 'broker')}"
     if not partition.in_sync and not partition.awaited:
         return "no replica elsewhere"
-    if partition.effect != REFUSES_WRITES:
+    if partition.effect != REJECTS_WRITES:
         return f"no replica in sync; {node_names(partition.awaited, 'broker')} down or behind"
     return f"{count_of(len(partition.in_sync) + len(partition.awaited), 'replica')} left, {partition.min_isr} needed"
 

@@ -7,7 +7,7 @@ from kcli.brokers.cordons import cordoned_log_dirs
 from kcli.brokers.offered import is_not_offered
 from kcli.client.admin import Admin
 from kcli.client.model.moves import Cordons
-from kcli.errors import Refused, Unreachable
+from kcli.errors import BrokerError, Unreachable
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 
@@ -24,12 +24,12 @@ def list_brokers(admin: Admin) -> Report:
     try:
         leader = admin.describe_quorum().leader
         controller = leader if leader >= 0 else None
-    except (Refused, Unreachable) as failure:  # the list is useful without the controller
+    except (BrokerError, Unreachable) as failure:  # the list is useful without the controller
         has_quorum = not is_not_offered(admin, failure)
-        if has_quorum and isinstance(failure, Refused) and failure.code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
+        if has_quorum and isinstance(failure, BrokerError) and failure.code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
             advice = "This user is not authorized to see the active controller."
     cordons: Cordons = {}
-    with suppress(Refused, Unreachable), admin.within(CORDONS_TIMEOUT_MS):
+    with suppress(BrokerError, Unreachable), admin.within(CORDONS_TIMEOUT_MS):
         cordons = cordoned_log_dirs(admin, [broker.id for broker in cluster.brokers if not broker.fenced])
     text = broker_table.table(cluster, controller, cordons, has_quorum=has_quorum)
     return Report(text, broker_table.data(cluster, controller, cordons), advice=advice)

@@ -19,7 +19,7 @@ from kcli.changes.resources import Errors, Key, Resources, TopicIds, Value, repl
 from kcli.client.transport import request_trace
 from kcli.command_line import confirmation, options, prompts
 from kcli.command_line.confirmation import Prompt
-from kcli.errors import Failure, Refused, few_of
+from kcli.errors import BrokerError, Failure, few_of
 from kcli.printing import print_message
 from kcli.waits import Wait
 
@@ -126,7 +126,7 @@ def raise_first_error(errors: Errors[Key]) -> None:
             raise error
 
 
-def _read_again(change: Change[Key, Value]) -> tuple[Mapping[Key, Value], dict[Key, Refused]]:
+def _read_again(change: Change[Key, Value]) -> tuple[Mapping[Key, Value], dict[Key, BrokerError]]:
     """Read the resources again; return their current values, and errors for the keys whose topics were replaced.
 
     Raises Setup: the plan is out of date, and it was confirmed at a prompt or derived from the previous values.
@@ -147,7 +147,7 @@ def _read_again(change: Change[Key, Value]) -> tuple[Mapping[Key, Value], dict[K
     return current, skipped
 
 
-def _replaced_topics(resources: Resources[Key, Value], keys: Collection[Key], ids: TopicIds) -> dict[str, Refused]:
+def _replaced_topics(resources: Resources[Key, Value], keys: Collection[Key], ids: TopicIds) -> dict[str, BrokerError]:
     former_ids = {name: ids[name] for name in resources.topics(keys) if name in ids}
     return replaced_topics(former_ids, resources.read_topic_ids(former_ids)) if former_ids else {}
 
@@ -171,7 +171,7 @@ class Delivery(Generic[Key, Value]):
         self._former = former
         self._new = new
         self._outcomes = dict.fromkeys(new, UNKNOWN)
-        self._errors: dict[Key, Refused | None] = {}
+        self._errors: dict[Key, BrokerError | None] = {}
         self._failure: Failure | None = None  # a failure that applies to all keys
         self.not_shown: list[Key] = []
 

@@ -137,7 +137,7 @@ class Journal(Generic[EntryType]):
     def write(self, document: Document) -> str | None:
         """Write an entry and return its id. If it cannot be written, warn and return None; the change is still made.
 
-        Raises ChangeRefused if the guard does not allow the change, which then gets no entry.
+        Raises ChangeNotAllowed if the guard does not allow the change, which then gets no entry.
         """
         guard.approve_change()
         try:

@@ -1,7 +1,7 @@
 """The outcomes of a change, and which errors leave the outcome unknown."""
 
 from kcli.client.model.uncertain_errors import UNCERTAIN
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 
 # The cluster has applied the whole change.
 DONE = "done"
@@ -21,4 +21,4 @@ def outcome_of(recorded: str | None) -> str:
 
 def is_rejection(failure: Failure) -> bool:
     """Whether an error proves that the cluster has not applied the request."""
-    return isinstance(failure, Refused) and failure.code not in UNCERTAIN
+    return isinstance(failure, BrokerError) and failure.code not in UNCERTAIN

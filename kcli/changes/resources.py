@@ -11,12 +11,12 @@ from kcli.changes.journal import ChangeEntry, Document, Journal
 from kcli.changes.optional_reads import Unknown, if_allowed
 from kcli.client.admin import Admin
 from kcli.client.model import ZERO_ID
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli_protocol.errors import ErrorCode
 
 Key = TypeVar("Key", bound=Hashable)
 Value = TypeVar("Value")
-Errors = Mapping[Key, Refused | None]
+Errors = Mapping[Key, BrokerError | None]
 TopicIds = Mapping[str, str]
 
 
@@ -56,7 +56,7 @@ class Resources(ABC, Generic[Key, Value]):
         return f"{self.name(key)}={value}"
 
     def approve(self) -> None:
-        """Raise ChangeRefused unless these resources may be changed."""
+        """Raise ChangeNotAllowed unless these resources may be changed."""
         guard.approve_change()
 
     def topic(self, key: Key) -> str | None:
@@ -130,8 +130,8 @@ def topic_ids(admin: Admin, names: Collection[str]) -> TopicIds | None:
     def read() -> TopicIds:
         try:
             return {topic.name: topic.id for topic in admin.describe_topics(sorted(names))}
-        except Refused as refused:
-            if refused.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED or len(names) == 1:
+        except BrokerError as error:
+            if error.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED or len(names) == 1:
                 raise
         # One topic that the user may not describe hides the others.
         requested_names = set(names)
@@ -141,15 +141,15 @@ def topic_ids(admin: Admin, names: Collection[str]) -> TopicIds | None:
     return None if isinstance(ids, Unknown) else ids
 
 
-def replaced_topics(former: TopicIds, current: TopicIds | None) -> dict[str, Refused]:
+def replaced_topics(former: TopicIds, current: TopicIds | None) -> dict[str, BrokerError]:
     """Return an error for each topic that was deleted or recreated since its previous ID was read."""
     if current is None:
         return {}
     errors = {}
     for name, former_id in former.items():
         if name not in current:
-            errors[name] = Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+            errors[name] = BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
         elif former_id not in (current[name], ZERO_ID):
             message = f"Topic '{name}' was deleted and recreated in the meantime. The new topic was not changed."
-            errors[name] = Refused(ErrorCode.UNKNOWN_TOPIC_ID, message)
+            errors[name] = BrokerError(ErrorCode.UNKNOWN_TOPIC_ID, message)
     return errors

@@ -14,7 +14,7 @@ from kcli.changes.outcomes import DONE, UNKNOWN
 from kcli.changes.resources import Errors, Key, Resources, TopicIds, Value, replaced_topics
 from kcli.client.model import ZERO_ID
 from kcli.command_line.confirmation import Prompt
-from kcli.errors import Refused, few_lines, few_of
+from kcli.errors import BrokerError, few_lines, few_of
 from kcli.printing import print_message
 
 # The maximum number of lines in a list of differences.
@@ -34,7 +34,7 @@ class Undo(NamedTuple, Generic[Key, Value]):
 
     entry: ChangeEntry
     change: Change[Key, Value]
-    skipped: Mapping[Key, Refused]
+    skipped: Mapping[Key, BrokerError]
     pending: Collection[Key]
     differences: Sequence[str]
 
@@ -105,7 +105,7 @@ def difference_lines(heading: str, differences: Sequence[str]) -> list[str]:
 
 def _check_topics(
     resources: Resources[Key, Value], entry: ChangeEntry, names: list[str]
-) -> tuple[TopicIds | None, dict[str, Refused]]:
+) -> tuple[TopicIds | None, dict[str, BrokerError]]:
     """Return the current IDs of an entry's topics, and an error for each topic that was deleted or recreated."""
     ids = resources.read_topic_ids(names) if names else {}
     replaced = replaced_topics({name: entry.topic_ids.get(name, ZERO_ID) for name in names}, ids)

@@ -10,7 +10,7 @@ from kcli.client import admin as admin_client
 from kcli.client.connection import Connection
 from kcli.client.model import LocalNode, Quorum, Topic
 from kcli.cluster import availability, node_configs
-from kcli.errors import Failure, Refused, Unreachable
+from kcli.errors import BrokerError, Failure, Unreachable
 from kcli.polling import Polling
 from kcli_server.model.cluster_directory import CONTROL_CLIENT_ID
 
@@ -43,7 +43,7 @@ def connect(nodes: Sequence[LocalNode]) -> Iterator[admin_client.Admin]:
 def describe_quorum(nodes: Sequence[LocalNode]) -> Quorum | None:
     """Return the metadata quorum from the first of these nodes that responds; None if none does."""
     for node in nodes:
-        with contextlib.suppress(Unreachable, Refused), connect([node]) as admin:
+        with contextlib.suppress(Unreachable, BrokerError), connect([node]) as admin:
             return admin.describe_quorum()
     return None
 
@@ -51,7 +51,7 @@ def describe_quorum(nodes: Sequence[LocalNode]) -> Quorum | None:
 def describe_topics(nodes: Sequence[LocalNode], first: int | None = None) -> tuple[Topic, ...] | None:
     """Return all topics from the first broker that responds, or None. Node `first` is tried before the others."""
     for node in sorted((node for node in nodes if node.port is not None), key=lambda node: node.id != first):
-        with contextlib.suppress(Unreachable, Refused), connect([node]) as admin:
+        with contextlib.suppress(Unreachable, BrokerError), connect([node]) as admin:
             return admin.describe_topics()
     return None
 
@@ -74,7 +74,7 @@ def unhealthy_reason(nodes: Sequence[LocalNode], committed: int | None) -> tuple
             with connect([node]) as admin:
                 alive = {broker.id for broker in admin.describe_cluster().brokers}
                 reports.append(availability.BrokerReport(node.id, alive, admin.describe_topics()))
-        except (Unreachable, Refused) as error:
+        except (Unreachable, BrokerError) as error:
             return f"node {node.id}: {error.message}", end_offset
     return availability.reason_to_keep_all(nodes, quorum, end_offset, reports), end_offset
 

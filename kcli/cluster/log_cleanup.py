@@ -9,7 +9,7 @@ from kcli.cluster.metadata_sync import send_waiting_command, sync_metadata
 from kcli.cluster.node_commands import TIMEOUT_S
 from kcli.cluster.nodes import dir_option
 from kcli.cluster.own_client import connect_to_running
-from kcli.errors import Failure, Refused, few_of
+from kcli.errors import BrokerError, Failure, few_of
 from kcli.polling import Polling
 from kcli.text.spelling import did_you_mean
 from kcli_server.model.cluster_directory import APPLY_RETENTION, COMPACT, LED_PARTITIONS
@@ -55,7 +55,7 @@ def check_topics(cluster: LocalCluster, topics: Sequence[str], policy: str, time
                 raise Failure(f"The cluster in {cluster.path} has no topic '{topic}'.", suggestion)
         resources = [ConfigResource("topic", topic) for topic in partition_counts]
         for resource, configs in admin.describe_configs(resources, ["cleanup.policy"]).items():
-            if isinstance(configs, Refused):
+            if isinstance(configs, BrokerError):
                 raise configs
             _check_policy(resource.name, configs[0].value or "", policy)
     return partition_counts

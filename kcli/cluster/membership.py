@@ -19,7 +19,7 @@ from kcli.cluster.node_configs import NodeAddresses
 from kcli.cluster.node_directory import NodeDirectory
 from kcli.cluster.nodes import PortTaken, dir_option, read_node
 from kcli.cluster.security_configs import ADMIN, NODE, USER, client_properties, node_security, registry_properties
-from kcli.errors import Failure, Refused, Unreachable
+from kcli.errors import BrokerError, Failure, Unreachable
 from kcli.printing import print_message
 from kcli.text.units import count_of
 from kcli_protocol.properties import format_properties
@@ -218,7 +218,7 @@ def _unregister(nodes: Sequence[LocalNode], broker: int) -> bool:
         try:
             with connect([node]) as admin:
                 admin.unregister_broker(broker)
-        except (Unreachable, Refused):
+        except (Unreachable, BrokerError):
             continue
         return True
     return False

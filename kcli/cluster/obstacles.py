@@ -5,7 +5,7 @@ from collections.abc import Callable
 from typing import TypeVar
 
 from kcli.command_line.progress import ProgressLine
-from kcli.errors import Failure, Refused, Unreachable
+from kcli.errors import BrokerError, Failure, Unreachable
 from kcli.polling import Polling
 from kcli.printing import print_message
 
@@ -37,7 +37,7 @@ def wait_for(check: Callable[[], V], problem: str, timeout_s: float, advice: str
         while True:
             try:
                 return check()
-            except (Obstacle, Refused, Unreachable) as error:
+            except (Obstacle, BrokerError, Unreachable) as error:
                 if polling.has_timed_out():
                     message = f"{problem} after {timeout_s:g} s: {str(error).rstrip('.')}."
                     if blocks_loop:

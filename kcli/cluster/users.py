@@ -9,7 +9,7 @@ from kcli.cluster.cluster_health import connect
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.membership import add_registry_to_client_properties
 from kcli.cluster.nodes import dir_option, read_node, responding_nodes
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 
 ITERATIONS = 4096
 SALT_BYTES = 20
@@ -38,7 +38,7 @@ def add_user(cluster: LocalCluster, user: str, *, renew: bool, dry_run: bool = F
     credential = NewScram(security_configs.MECHANISM, ITERATIONS, salt, salted_password)
     with connect(brokers) as admin:
         existing = admin.describe_user_scram_credentials([user]).get(user)
-        if isinstance(existing, Refused):
+        if isinstance(existing, BrokerError):
             raise existing
         if existing and not renew:
             raise Failure(f"User {user} already exists.", "--renew replaces its password.")

@@ -76,7 +76,7 @@ def confirm(prompt: Prompt, subject: Subject | None = None) -> None:
     """
     if not (prompt.is_required or is_interactive()):
         return
-    _refuse_read_only(prompt.where)
+    _reject_read_only(prompt.where)
     if prompt.yes:
         show_plan(() if prompt.is_required else prompt.lines)
         return
@@ -110,7 +110,7 @@ def prompt_yes_no(question: str, *, where: str | None = None, subject: Subject |
     subject  the topics that must not change while the prompt is open; if they do, a yes raises Setup
     err      whether to prompt on standard error even if standard output is a terminal
     """
-    _refuse_read_only(where)
+    _reject_read_only(where)
     text = f"{question.removesuffix('?')} at {where or cluster_names.current()}?"
 
     def read_reply() -> bool:
@@ -126,7 +126,7 @@ def prompt_as_kafka(question: str) -> bool:
 
     Raises Failure: there is no terminal.
     """
-    _refuse_read_only(None)
+    _reject_read_only(None)
     if not sys.stdin.isatty():
         print_message(question, on_stdout=True)
         raise Failure("This requires confirmation on a terminal", "To skip the prompt, add --force.")
@@ -145,10 +145,10 @@ def prompt_as_kafka(question: str) -> bool:
     return _await_confirmation(read_reply, None, None)
 
 
-def _refuse_read_only(where: str | None) -> None:
+def _reject_read_only(where: str | None) -> None:
     """Reject a change to a read-only cluster. A prompt with `where` is not about a change to this command's cluster."""
     if where is None:
-        protection.refuse_read_only(protection.current_mark())
+        protection.reject_read_only(protection.current_mark())
 
 
 def _await_confirmation(read_reply: Callable[[], bool], subject: Subject | None, where: str | None) -> bool:

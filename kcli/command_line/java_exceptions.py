@@ -8,7 +8,7 @@ import re
 from typing import NamedTuple
 
 from kcli.client.connection.broker_wait import is_unknown_host
-from kcli.errors import Failure, NotAuthenticated, Refused, Unreachable, causes, exception_class
+from kcli.errors import BrokerError, Failure, NotAuthenticated, Unreachable, causes, exception_class
 
 ERRORS = "org.apache.kafka.common.errors."
 TIMEOUT = f"{ERRORS}TimeoutException"
@@ -111,6 +111,6 @@ def _of_call(error: BaseException, timeout_message: str) -> JavaException | None
     if isinstance(error, Unreachable):
         message = error.original_message if error.waited_ms is None else timeout_message
         return JavaException(TIMEOUT, message, is_remote=True)
-    if isinstance(error, Refused):
+    if isinstance(error, BrokerError):
         return JavaException(exception_class(error.code), error.original_message, is_remote=True)
     return None

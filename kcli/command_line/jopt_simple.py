@@ -428,7 +428,7 @@ class KafkaCommand(click.Command):
             if token == "--yes" and not isinstance(self, click.Group):
                 parsed.add("yes", "")
                 return None
-            _refuse_negated_yes(token)
+            _reject_negated_yes(token)
             # A line in Kafka's own spelling does not need the short forms.
             from kcli.command_line import short_forms
 
@@ -581,7 +581,7 @@ def take_value(option: click.Option, token: str, rest: list[str], parsed: Given)
     name = long_name(option)
     (_, equals, value) = token.partition("=")
     if option.is_flag or option.count:
-        _refuse_negated_yes(token)
+        _reject_negated_yes(token)
         parsed.add(name, "")
         negative = [spelled for spelled in option.secondary_opts if spelled.lstrip("-") == token.lstrip("-")]
         return negative[0] if negative else f"--{name}"
@@ -607,7 +607,7 @@ def take_value(option: click.Option, token: str, rest: list[str], parsed: Given)
     return f"--{name}={value}"
 
 
-def _refuse_negated_yes(token: str) -> None:
+def _reject_negated_yes(token: str) -> None:
     """Reject --yes=false and the like. A flag's value is ignored, as in Kafka's tools, so a no would become a yes."""
     if token.lower() in ("--yes=false", "--yes=no", "--yes=0", "--yes="):
         raise Usage("--yes takes no value", "Omit it to get a confirmation prompt.")

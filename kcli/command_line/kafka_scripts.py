@@ -199,7 +199,7 @@ def command_of_class(words: Sequence[str]) -> list[str]:
     return [command, *daemon, *rest]
 
 
-def refuse_unsupported_script(typed: str, name: str) -> None:
+def reject_unsupported_script(typed: str, name: str) -> None:
     """Reject `typed` if it is a script of Kafka for which kcli has no command. Raises Usage.
 
     name  the script's name without `kafka-` and `.sh`

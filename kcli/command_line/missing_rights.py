@@ -190,7 +190,7 @@ class MissingRights:
             self._missing_topics |= {
                 topic.name for topic in response.topics if topic.error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
             }
-        for code, messages in _refusals(response, ()):
+        for code, messages in _rejections(response, ()):
             for right in self._rights(api_key, RESOURCE_KINDS[code], (*messages, read_request())):
                 self.missing[right] = None
 
@@ -229,7 +229,7 @@ class MissingRights:
         return [None]
 
 
-def _refusals(message: Any, outer: tuple[Any, ...]) -> Iterator[tuple[ErrorCode, tuple[Any, ...]]]:
+def _rejections(message: Any, outer: tuple[Any, ...]) -> Iterator[tuple[ErrorCode, tuple[Any, ...]]]:
     """The authorization errors in a response, each with the parts of the response around it, the innermost first."""
     messages = (message, *outer)
     for field in fields(message):
@@ -239,4 +239,4 @@ def _refusals(message: Any, outer: tuple[Any, ...]) -> Iterator[tuple[ErrorCode,
                 yield ErrorCode(value), messages
         elif isinstance(value, list | tuple) and value and is_dataclass(value[0]):
             for part in value:
-                yield from _refusals(part, messages)
+                yield from _rejections(part, messages)

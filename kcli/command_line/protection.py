@@ -21,7 +21,7 @@ from kcli.command_line import prompts
 from kcli.command_line.conventions import NOTHING_CHANGED
 from kcli.command_line.jopt_simple import DRY_RUN, YES
 from kcli.errors import Unreachable
-from kcli.guard import ChangeRefused
+from kcli.guard import ChangeNotAllowed
 from kcli.printing import print_message
 
 if TYPE_CHECKING:
@@ -79,19 +79,19 @@ class CommandGuard:
             return self._marks[key]
 
     def approve(self, mark: "Mark | None") -> None:
-        """Raise ChangeRefused unless a cluster with this mark may be changed; prompt if it is protected."""
+        """Raise ChangeNotAllowed unless a cluster with this mark may be changed; prompt if it is protected."""
         if self._call.meta.get(DRY_RUN):
-            raise ChangeRefused("This dry run cannot continue without changing the cluster", NOTHING_CHANGED)
+            raise ChangeNotAllowed("This dry run cannot continue without changing the cluster", NOTHING_CHANGED)
         if mark is None:
             return
-        refuse_read_only(mark)
+        reject_read_only(mark)
         with self._lock:
             if mark.context not in self._answers:
                 self._answers[mark.context] = self._is_approved(mark.context) or _prompt_for_context_name(
                     str(mark.context)
                 )
             if not self._answers[mark.context]:
-                raise ChangeRefused(f"That is not the name of the context '{mark.context}'", NOTHING_CHANGED)
+                raise ChangeNotAllowed(f"That is not the name of the context '{mark.context}'", NOTHING_CHANGED)
 
     def _is_approved(self, context: str | None) -> bool:
         return bool(self._call.meta.get(YES)) or os.environ.get(APPROVED) == context
@@ -158,24 +158,24 @@ def find_mark(
     return marks.applicable_mark(marks.stored_marks(), context, addresses, find_cluster_id, registry)
 
 
-def refuse_read_only(mark: "Mark | None") -> None:
-    """Raise ChangeRefused if the mark is read-only, with instructions for allowing changes."""
+def reject_read_only(mark: "Mark | None") -> None:
+    """Raise ChangeNotAllowed if the mark is read-only, with instructions for allowing changes."""
     from kcli.client.connection.marks import READ_ONLY, VARIABLE
     from kcli.text import shell_commands
 
     if mark is None or mark.level != READ_ONLY:
         return
     if mark.context is None:
-        raise ChangeRefused(f"{VARIABLE} makes every cluster read-only. To allow changes: unset {VARIABLE}")
+        raise ChangeNotAllowed(f"{VARIABLE} makes every cluster read-only. To allow changes: unset {VARIABLE}")
     lift = shell_commands.line(("context", "set", mark.context, "--writable"))
-    raise ChangeRefused(f"The cluster of context '{mark.context}' is read-only. To allow changes: {lift}")
+    raise ChangeNotAllowed(f"The cluster of context '{mark.context}' is read-only. To allow changes: {lift}")
 
 
 def _prompt_for_context_name(context: str) -> bool:
-    """Prompt for the context's name, and return whether it matches. Raises ChangeRefused if there is no terminal."""
+    """Prompt for the context's name, and return whether it matches. Raises ChangeNotAllowed if there is no terminal."""
     protected = f"The cluster of context '{context}' is protected."
     if not prompts.can_prompt():
-        raise ChangeRefused(f"{protected} To change it without a terminal, add --yes.")
+        raise ChangeNotAllowed(f"{protected} To change it without a terminal, add --yes.")
     with prompts.on_terminal():
         print_message(protected)
         print_message("To change it, type the name of the context: ", nl=False)

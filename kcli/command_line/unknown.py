@@ -5,13 +5,13 @@ from collections.abc import Collection, Mapping
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import FailedItem
-from kcli.errors import Refused, error_message, few_of
+from kcli.errors import BrokerError, error_message, few_of
 
 # Used instead of Kafka's messages, which claim more than is known, or mention only one group.
 REASONS = {3: "does not exist", 5: "no leader", 15: "no coordinator", 69: "no such group"}
 # If Apache Kafka denies an operation on the cluster, its message describes the request as a Java object.
 JAVA_REQUEST = re.compile(r"Request Request\(.*\) (?=is not authorized|needs )")
-Failed = Mapping[FailedItem, Refused] | Mapping[TopicPartition, Refused] | Mapping[str, Refused]
+Failed = Mapping[FailedItem, BrokerError] | Mapping[TopicPartition, BrokerError] | Mapping[str, BrokerError]
 
 
 def error_lines(failed: Failed) -> tuple[str, ...]:
@@ -24,7 +24,7 @@ def error_lines(failed: Failed) -> tuple[str, ...]:
     return lines_by_reason(names_by_reason)
 
 
-def unread_configs(errors: Mapping[str, Refused]) -> tuple[str, ...]:
+def unread_configs(errors: Mapping[str, BrokerError]) -> tuple[str, ...]:
     """A line for each reason why configs are missing from a view."""
     return tuple(f"Cannot show the configs of {line}" for line in error_lines(errors))
 

@@ -19,7 +19,7 @@ from kcli.client.model.offsets import LogPosition, RecordDeletion
 from kcli.command_line import confirmation, options
 from kcli.command_line.confirmation import Prompt
 from kcli.command_line.options import Given
-from kcli.errors import Failure, Refused, Setup
+from kcli.errors import BrokerError, Failure, Setup
 from kcli.files import documents
 from kcli.report import Report
 from kcli.text import parse_timestamps as timestamps
@@ -76,8 +76,8 @@ class _LogStarts(ClusterResources[TopicPartition, int]):
 
     def send(self, values: Mapping[TopicPartition, int]) -> Errors[TopicPartition]:
         results = self.admin.delete_records(values)
-        self.offsets |= {partition: start for partition, start in results.items() if not isinstance(start, Refused)}
-        return {partition: error for partition, error in results.items() if isinstance(error, Refused)}
+        self.offsets |= {partition: start for partition, start in results.items() if not isinstance(start, BrokerError)}
+        return {partition: error for partition, error in results.items() if isinstance(error, BrokerError)}
 
     def name(self, key: TopicPartition) -> str:
         return f"the start of {key}"
@@ -157,9 +157,9 @@ def command(admin: Admin, typed: OffsetOptions, dry_run: bool, yes: bool) -> Rep
     starts = _LogStarts(admin)
     errors = carry_out(Change(starts, {}, offsets, NoEntry.IRREVERSIBLE, ids), prompt)
     results = {partition: errors[partition] or starts.offsets[partition] for partition in offsets}
-    refused = {partition: result for partition, result in results.items() if isinstance(result, Refused)}
+    rejected = {partition: result for partition, result in results.items() if isinstance(result, BrokerError)}
     data = render.deleted_data(results, (), dry_run=False)
-    return Report(render.deleted(results), data, _advice(admin, refused), bool(refused))
+    return Report(render.deleted(results), data, _advice(admin, rejected), bool(rejected))
 
 
 def _consumers(admin: Admin, deletions: Sequence[RecordDeletion]) -> list[str]:
@@ -214,16 +214,16 @@ def _offsets_at(admin: Admin, partitions: Sequence[TopicPartition], time_ms: int
     for partition in partitions:
         position = positions[partition]
         position = ends[partition] if isinstance(position, LogPosition) and position.offset < 0 else position
-        if isinstance(position, Refused):
+        if isinstance(position, BrokerError):
             raise Failure(f"The offset of {partition} is unknown: {position.message}", "Nothing was deleted.")
         offsets[partition] = position.offset
     return offsets
 
 
-def _advice(admin: Admin, failed: Mapping[TopicPartition, Refused]) -> tuple[str, ...]:
+def _advice(admin: Admin, failed: Mapping[TopicPartition, BrokerError]) -> tuple[str, ...]:
     """What to do about partitions that failed."""
     compacted = sorted(
-        {partition.topic for partition, refused in failed.items() if refused.code == ErrorCode.POLICY_VIOLATION}
+        {partition.topic for partition, error in failed.items() if error.code == ErrorCode.POLICY_VIOLATION}
     )
     return (*_suggest_topics(admin, failed), *map(render.compacted_topic_error, compacted))
 
@@ -235,15 +235,15 @@ def _compacted_topics(admin: Admin, names: Collection[str]) -> tuple[str, ...]:
     policies = {
         resource.name: next((config.value or "" for config in configs if config.name == POLICY), "delete")
         for resource, configs in results.items()
-        if not isinstance(configs, Refused)
+        if not isinstance(configs, BrokerError)
     }
     # A topic with an empty policy keeps all records until they are deleted on request.
     return tuple(name for name, policy in policies.items() if policy == "compact")
 
 
-def _suggest_topics(admin: Admin, failed: Mapping[TopicPartition, Refused]) -> tuple[str, ...]:
+def _suggest_topics(admin: Admin, failed: Mapping[TopicPartition, BrokerError]) -> tuple[str, ...]:
     """Suggestions for topics that do not exist."""
-    unknown = {topic for (topic, _), refused in failed.items() if refused.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION}
+    unknown = {topic for (topic, _), error in failed.items() if error.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION}
     existing = {topic.name for topic in admin.list_topics()} if unknown else set[str]()
     mistyped = sorted(unknown - existing)[:MAX_SUGGESTIONS]
     return tuple(filter(None, (did_you_mean(topic, sorted(existing)) for topic in mistyped)))
@@ -251,7 +251,7 @@ def _suggest_topics(admin: Admin, failed: Mapping[TopicPartition, Refused]) -> t
 
 def _preview(
     admin: Admin, offsets: dict[TopicPartition, int]
-) -> tuple[tuple[RecordDeletion, ...], dict[TopicPartition, Refused]]:
+) -> tuple[tuple[RecordDeletion, ...], dict[TopicPartition, BrokerError]]:
     """What would be deleted, and which partitions would fail."""
     starts = admin.list_offsets(dict.fromkeys(offsets, EARLIEST))
     ends = admin.list_offsets(dict.fromkeys(offsets, LATEST))
@@ -259,7 +259,7 @@ def _preview(
         partition: result
         for results in (starts, ends)
         for partition, result in results.items()
-        if isinstance(result, Refused)
+        if isinstance(result, BrokerError)
     }
     first, last = (
         {partition: position.offset for partition, position in results.items() if isinstance(position, LogPosition)}
@@ -271,9 +271,9 @@ def _preview(
         if partition in failed:
             continue
         if before > last[partition]:
-            failed[partition] = Refused(ErrorCode.OFFSET_OUT_OF_RANGE)
+            failed[partition] = BrokerError(ErrorCode.OFFSET_OUT_OF_RANGE)
         elif partition.topic in compacted:
-            failed[partition] = Refused(ErrorCode.POLICY_VIOLATION)
+            failed[partition] = BrokerError(ErrorCode.POLICY_VIOLATION)
         else:
             possible[partition] = before
     return tuple(plan.record_deletions(possible, first, last)), failed

@@ -10,7 +10,7 @@ from kcli.client.model.offsets import LogPosition
 from kcli.clock import wall_clock_ms
 from kcli.command_line import options, unknown
 from kcli.command_line.options import Given
-from kcli.errors import Failure, Refused, Setup, Usage, few_of
+from kcli.errors import BrokerError, Failure, Setup, Usage, few_of
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text import parse_timestamps as timestamps
@@ -116,7 +116,7 @@ def _get_offsets(admin: Admin, request: OffsetsRequest) -> Report:
             command=() if suggestion else ("topics", "--list"),
         )
     results = admin.list_offsets(dict.fromkeys(partitions, position.ms))
-    failed = {tp: result for tp, result in results.items() if isinstance(result, Refused)}
+    failed = {tp: result for tp, result in results.items() if isinstance(result, BrokerError)}
     without_record = [
         str(tp) for tp, result in results.items() if isinstance(result, LogPosition) and result.offset < 0
     ]
@@ -125,7 +125,7 @@ def _get_offsets(admin: Admin, request: OffsetsRequest) -> Report:
     rows = [
         (tp, result)
         for tp in plan.sort_as_text(results)
-        if not isinstance(result := results[tp], Refused) and result.offset >= 0
+        if not isinstance(result := results[tp], BrokerError) and result.offset >= 0
     ]
     failures = tuple(render.skipped_partition(tp, failed[tp]) for tp in plan.sort_as_text(failed))
     if len(failures) > MAX_LINES:

@@ -23,7 +23,7 @@ from kcli.client.producer.sender import FailedRecords
 from kcli.clock import wall_clock_ms
 from kcli.command_line import argparse4j, options, suggestions
 from kcli.command_line.options import INT, LONG, Given
-from kcli.errors import FAILED, SUCCESS, Failure, Refused, Usage
+from kcli.errors import FAILED, SUCCESS, BrokerError, Failure, Usage
 from kcli.perf import render_verifiable as render
 from kcli.perf.plan import Pace
 from kcli.printing import print_message
@@ -175,19 +175,19 @@ class _ProducerRun:
     def _send_record(self, producer: Producer, key: bytes | None, value: bytes, timestamp_ms: int | None) -> None:
         """Send a record, and print a send error if its topic is invalid or not authorized.
 
-        Raises Refused if the failed record is the last one, or if there is no --max-messages.
+        Raises BrokerError if the failed record is the last one, or if there is no --max-messages.
         """
         try:
             producer.send(self._topic, key, value, timestamp_ms=timestamp_ms)
-        except Refused as refused:
+        except BrokerError as error:
             self._write_lines(
                 render.not_sent(
                     timestamp_ms=wall_clock_ms(),
                     topic=self._topic,
                     key=key,
                     value=value,
-                    error=refused.code,
-                    message=refused.message,
+                    error=error.code,
+                    message=error.message,
                 )
             )
             if self._sent + 1 >= self._max_records:

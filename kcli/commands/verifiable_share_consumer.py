@@ -20,7 +20,7 @@ from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.clock import wall_clock_ms
 from kcli.command_line import argparse4j, options
 from kcli.command_line.options import INT
-from kcli.errors import Failure, Refused, Usage
+from kcli.errors import BrokerError, Failure, Usage
 from kcli.perf import render_verifiable as render
 from kcli.perf.verifiable import VerifiableRun
 
@@ -145,9 +145,9 @@ class _ShareRun(VerifiableRun):
         group = ConfigResource("group", self._configs.group)
         with options.open_admin(connection) as admin:
             change = ConfigChange("share.auto.offset.reset", self._offset_reset)
-            refused = admin.incremental_alter_configs({group: [change]})[group]
-        if isinstance(refused, Refused):
-            raise refused
+            rejected = admin.incremental_alter_configs({group: [change]})[group]
+        if isinstance(rejected, BrokerError):
+            raise rejected
         self.add_lines(
             render.event(wall_clock_ms(), "offset_reset_strategy_set", offsetResetStrategy=self._offset_reset)
         )

@@ -11,7 +11,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset, FailedItem
 from kcli.doctor.model import GroupProgress, Snapshot, UnreadPartition
 from kcli.doctor.plan.consumer_groups import CONSOLE_CONSUMER, OLD_MS
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.groups import lookup, unread_records
 from kcli.groups.plan.stuck import GroupOffsets
 from kcli.groups.plan.unread_records import KnownLog, count_unread
@@ -19,17 +19,17 @@ from kcli.groups.stuck import stuck_partitions
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 MAX_PARTITIONS_READ = 200  # each response has up to 64 kB
-Failed = dict[FailedItem, Refused]
+Failed = dict[FailedItem, BrokerError]
 
 
 def group_progress(admin: Admin, snapshot: Snapshot, failed: Failed) -> tuple[GroupProgress, ...]:
     names = [listing.id for listing in lookup.list_groups(admin, failed)]
     descriptions = admin.describe_groups(names) if names else {}
-    groups = {name: group for name, group in descriptions.items() if not isinstance(group, Refused)}
+    groups = {name: group for name, group in descriptions.items() if not isinstance(group, BrokerError)}
     offset_results = admin.list_group_offsets(list(groups)) if groups else {}
     for errors in (descriptions, offset_results):
-        failed.update({name: error for name, error in errors.items() if isinstance(error, Refused)})
-    committed = {name: offsets for name, offsets in offset_results.items() if not isinstance(offsets, Refused)}
+        failed.update({name: error for name, error in errors.items() if isinstance(error, BrokerError)})
+    committed = {name: offsets for name, offsets in offset_results.items() if not isinstance(offsets, BrokerError)}
     partitions = sorted({partition for offsets in committed.values() for partition in offsets})
     ends = lookup.list_offsets(admin, partitions, LATEST, failed)
     unread_partitions = _unread_partitions(admin, committed, ends, snapshot.now_ms, failed)

@@ -24,7 +24,7 @@ from kcli.doctor.plan.configs import BROKER_CONFIGS, TOPIC_CONFIGS
 from kcli.doctor.plan.partitions import REPLICATION_OF_INTERNAL_TOPICS
 from kcli.doctor.plan.unused_topics import UNUSED_MS
 from kcli.doctor.topic_use import topic_use
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli.reassignments import journal
 from kcli.reassignments.layout import query_release
 from kcli.reassignments.model import Release
@@ -48,7 +48,7 @@ NO_CONTROLLER_ERRORS = (
 QUORUM_RETRIES = 3
 QUORUM_RETRY_S = 1.0
 
-Failed = dict[FailedItem, Refused]
+Failed = dict[FailedItem, BrokerError]
 Update = Callable[[Snapshot], Snapshot]  # adds what a query has read
 Query = Callable[[Admin, Snapshot, Failed], Update]
 Key = TypeVar("Key", str, int, TopicPartition)
@@ -71,7 +71,7 @@ def topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
         moves = admin.list_partition_reassignments()
         release = query_release(admin) if moves else release
     except Failure as failure:  # this needs more permissions than describing topics, and a controller
-        failed[REASSIGNMENTS] = _as_refused(failure)
+        failed[REASSIGNMENTS] = _as_broker_error(failure)
     return lambda snapshot: snapshot._replace(
         topics=combine_descriptions(topics, lambda name: configs.get(name, ()), moves or ()),
         reassignments_known=moves is not None,
@@ -88,11 +88,11 @@ def groups(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
 def directories(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
     admin.describe_cluster()  # the threads below must not all look for the brokers
 
-    def log_directories(broker: int) -> tuple[LogDirectory, ...] | Refused:
+    def log_directories(broker: int) -> tuple[LogDirectory, ...] | BrokerError:
         try:
             return admin.describe_log_dirs(broker)
         except Failure as failure:
-            return _as_refused(failure)
+            return _as_broker_error(failure)
 
     results = parallel.run_all({broker: partial(log_directories, broker) for broker in snapshot.reachable})
     directories = _successful(results, failed)
@@ -142,7 +142,7 @@ def quorum(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
             before_ms = wall_clock_ms()
             quorum = admin.describe_quorum()
     except Failure as failure:
-        if isinstance(failure, Refused) and failure.code not in NO_CONTROLLER_ERRORS:
+        if isinstance(failure, BrokerError) and failure.code not in NO_CONTROLLER_ERRORS:
             raise
         return lambda snapshot: snapshot._replace(has_no_controller=True)  # brokers wait for a controller, then give up
     after_ms = wall_clock_ms()
@@ -196,7 +196,7 @@ def open_transactions(admin: Admin, snapshot: Snapshot, failed: Failed) -> Updat
     hanging = transactions.hanging_transactions(candidates, listed, described, now_ms)
     if hanging and hidden.may_hide_transactions(admin):
         reason = f"{hidden.HIDDEN_TRANSACTIONS}, so it is unknown whether a long transaction is hanging"
-        error = Refused(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED, reason)
+        error = BrokerError(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED, reason)
         failed |= {TopicPartition(transaction.topic, transaction.partition): error for transaction in hanging}
         hanging = ()
     blocking = transactions.blocking_transactions(records_held_back, producers, described.values(), now_ms)
@@ -225,8 +225,8 @@ def dead_letter_topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Upda
     """Query the groups with a dead-letter topic. Topics are requested by name, since lists omit unauthorized topics."""
     try:
         group_ids = admin.list_config_resources("group")
-    except Refused as refused:
-        if refused.code == ErrorCode.UNSUPPORTED_VERSION:  # such old brokers have no dead-letter topics either
+    except BrokerError as error:
+        if error.code == ErrorCode.UNSUPPORTED_VERSION:  # such old brokers have no dead-letter topics either
             return no_update
         raise
     groups = _successful(_values(admin, "group", group_ids, dead_letters.GROUP_CONFIGS), failed)
@@ -238,7 +238,7 @@ def dead_letter_topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Upda
     for group, name in topic_of.items():
         setup = DeadLetterSetup(group, name, groups[group].get(dead_letters.COPIES) == "true")
         result = topics[name]
-        if not isinstance(result, Refused):
+        if not isinstance(result, BrokerError):
             setups.append(setup._replace(topic_configs=result))
         elif result.code in (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.INVALID_TOPIC_EXCEPTION):
             setups.append(setup._replace(is_legal_name=result.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION))
@@ -251,12 +251,12 @@ def dead_letter_topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Upda
 
 def _values(
     admin: Admin, kind: str, resource_names: Sequence[str], config_names: Sequence[str]
-) -> dict[str, dict[str, str | None] | Refused]:
+) -> dict[str, dict[str, str | None] | BrokerError]:
     """The effective values of some configs, for each resource."""
     resources = [ConfigResource(kind, name) for name in resource_names]
     results = admin.describe_configs(resources, config_names) if resources else {}
     return {
-        resource.name: result if isinstance(result, Refused) else {config.name: config.value for config in result}
+        resource.name: result if isinstance(result, BrokerError) else {config.name: config.value for config in result}
         for resource, result in results.items()
     }
 
@@ -271,15 +271,15 @@ def machine(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
     return lambda snapshot: snapshot._replace(machine=machine)
 
 
-def _successful(results: Mapping[Key, Answer | Refused], failed: Failed) -> dict[Key, Answer]:
+def _successful(results: Mapping[Key, Answer | BrokerError], failed: Failed) -> dict[Key, Answer]:
     """Return the successful results, and add the errors to `failed`."""
-    failed.update({key: result for key, result in results.items() if isinstance(result, Refused)})
-    return {key: result for key, result in results.items() if not isinstance(result, Refused)}
+    failed.update({key: result for key, result in results.items() if isinstance(result, BrokerError)})
+    return {key: result for key, result in results.items() if not isinstance(result, BrokerError)}
 
 
-def _as_refused(failure: Failure) -> Refused:
-    return failure if isinstance(failure, Refused) else Refused(ErrorCode.NETWORK_EXCEPTION, failure.message)
+def _as_broker_error(failure: Failure) -> BrokerError:
+    return failure if isinstance(failure, BrokerError) else BrokerError(ErrorCode.NETWORK_EXCEPTION, failure.message)
 
 
 def _unreachable_broker_errors(snapshot: Snapshot) -> Failed:
-    return dict.fromkeys(snapshot.contact_problems, Refused(ErrorCode.NETWORK_EXCEPTION))
+    return dict.fromkeys(snapshot.contact_problems, BrokerError(ErrorCode.NETWORK_EXCEPTION))

@@ -22,7 +22,7 @@ from kcli.command_line import unknown
 from kcli.doctor import local_faults, plan, queries, reachability
 from kcli.doctor.model import NO_EARLIER_SNAPSHOTS, EarlierSnapshots, Snapshot
 from kcli.doctor.plan.layout import replica_layout
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli.reassignments.policy import standing_policy
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
@@ -171,12 +171,12 @@ def _run_query(
     return _QueryResult(update, _reasons(failures), tuple(dict.fromkeys(lacking)))
 
 
-def _reasons(failed: Mapping[FailedItem, Refused]) -> tuple[str, ...]:
+def _reasons(failed: Mapping[FailedItem, BrokerError]) -> tuple[str, ...]:
     """Return one error line per reason. A network error is only "no answer", since the connection checks explain it.
 
     Topics that were deleted in the meantime are not reported.
     """
-    no_response = Refused(ErrorCode.NETWORK_EXCEPTION, "no answer")
+    no_response = BrokerError(ErrorCode.NETWORK_EXCEPTION, "no answer")
     errors = {item: error for item, error in failed.items() if error.code != ErrorCode.UNKNOWN_TOPIC_OR_PARTITION}
     return unknown.error_lines(
         {item: no_response if error.code == no_response.code else error for item, error in errors.items()}

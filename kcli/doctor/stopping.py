@@ -18,7 +18,7 @@ from kcli.doctor import plan
 from kcli.doctor.model import Snapshot
 from kcli.doctor.queries import NO_CONTROLLER_ERRORS
 from kcli.doctor.snapshot import TIMEOUTS, take_snapshot
-from kcli.errors import Failure, Refused, Unreachable, few_of
+from kcli.errors import BrokerError, Failure, Unreachable, few_of
 from kcli.polling import Polling
 from kcli.printing import print_message
 from kcli.text import spelling
@@ -134,8 +134,8 @@ def _watch_quorum(connection: Connection, snapshot: Snapshot, stopped: Collectio
         while (silent := silent_voters(quorums) - unwatched) and polling.pause():
             try:
                 quorums.append(admin.describe_quorum())
-            except Refused as refused:
-                if refused.code not in NO_CONTROLLER_ERRORS:
+            except BrokerError as error:
+                if error.code not in NO_CONTROLLER_ERRORS:
                     raise
                 return snapshot._replace(quorum=None, has_no_controller=True), set()
     return snapshot._replace(quorum=quorums[-1]), silent

@@ -6,13 +6,13 @@ from kcli.client.admin import Admin
 from kcli.client.model import Topic, TopicPartition
 from kcli.client.model.groups import SHARE_TYPE, FailedItem
 from kcli.doctor.model import TopicUse
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.groups import lookup
 from kcli.groups.plan.groups import only_consumer_groups
 from kcli.topics.plan.internal_topics import is_internal
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
-Failed = dict[FailedItem, Refused]
+Failed = dict[FailedItem, BrokerError]
 
 
 def topic_use(admin: Admin, topics: Sequence[Topic], since_ms: int, failed: Failed) -> tuple[TopicUse, ...]:
@@ -55,12 +55,12 @@ def _read_topics(admin: Admin, failed: Failed) -> set[str]:
         *(admin.list_share_group_offsets(shares) if shares else {}).items(),
         *(admin.list_group_offsets(others) if others else {}).items(),
     ):
-        if isinstance(offsets, Refused):
+        if isinstance(offsets, BrokerError):
             failed[group] = offsets
         else:
             topics.update(topic for topic, _ in offsets)
     for group, description in (admin.describe_groups(consumers) if consumers else {}).items():
-        if isinstance(description, Refused):
+        if isinstance(description, BrokerError):
             failed[group] = description
         else:
             topics.update(topic for member in description.members for topic, _ in member.assignment)

@@ -12,7 +12,7 @@ from kcli.changes.resources import ClusterResources, Errors, TopicIds, Value
 from kcli.client.admin import Admin
 from kcli.client.model import ZERO_ID, TopicPartition
 from kcli.client.model.groups import CommittedOffset
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.groups.render import resets as render
 from kcli_protocol.errors import ErrorCode
 
@@ -41,15 +41,15 @@ def flattened(groups: Mapping[str, Mapping[TopicPartition, Item]]) -> dict[Group
 
 def errors_of_group(
     group: str, partitions: Collection[TopicPartition], send: Callable[[], Errors[TopicPartition]]
-) -> dict[GroupPartition, Refused | None]:
+) -> dict[GroupPartition, BrokerError | None]:
     """Call `send` unless `partitions` is empty, and return the errors.
 
     A group-level error is reported for every partition.
     """
     try:
         return flattened({group: send()}) if partitions else {}
-    except Refused as refused:
-        return flattened({group: dict.fromkeys(partitions, refused)})
+    except BrokerError as error:
+        return flattened({group: dict.fromkeys(partitions, error)})
 
 
 class GroupOffsets(ClusterResources[GroupPartition, Value]):
@@ -75,16 +75,16 @@ class CommittedOffsets(GroupOffsets[CommittedOffset | None]):
 
     def read(self, keys: Collection[GroupPartition]) -> dict[GroupPartition, CommittedOffset | None]:
         results = self.admin.list_group_offsets(sorted({group for group, _ in keys}))
-        known = {group: offsets for group, offsets in results.items() if not isinstance(offsets, Refused)}
+        known = {group: offsets for group, offsets in results.items() if not isinstance(offsets, BrokerError)}
         if not known:
-            raise next(result for result in results.values() if isinstance(result, Refused))
+            raise next(result for result in results.values() if isinstance(result, BrokerError))
         return {(group, partition): known[group].get(partition) for group, partition in keys if group in known}
 
     def matches(self, key: GroupPartition, actual: CommittedOffset | None, requested: CommittedOffset | None) -> bool:
         return (actual and actual.offset) == (requested and requested.offset)
 
     def send(self, values: Mapping[GroupPartition, CommittedOffset | None]) -> Errors[GroupPartition]:
-        errors: dict[GroupPartition, Refused | None] = {}
+        errors: dict[GroupPartition, BrokerError | None] = {}
         for group, offsets in by_group(values).items():
             errors |= self._send_for_group(group, offsets)
         return errors
@@ -147,7 +147,7 @@ class GroupDeletion(ClusterResources[str, Offsets]):
 
     def read(self, keys: Collection[str]) -> Mapping[str, Offsets]:
         results = self.admin.list_group_offsets(keys)
-        self._last_read = {group: offsets for group, offsets in results.items() if not isinstance(offsets, Refused)}
+        self._last_read = {group: offsets for group, offsets in results.items() if not isinstance(offsets, BrokerError)}
         return self._last_read
 
     def send(self, values: Mapping[str, Offsets]) -> Errors[str]:
@@ -172,5 +172,5 @@ def _entry_fields(former: render.Offsets, new: render.Offsets) -> Document | Non
     return {"former": render.offset_rows(former), "new": render.offset_rows(new)} if former else None
 
 
-def _is_unknown_group(error: Refused | None) -> bool:
+def _is_unknown_group(error: BrokerError | None) -> bool:
     return error is not None and error.code == ErrorCode.GROUP_ID_NOT_FOUND

@@ -6,7 +6,7 @@ from typing import TypeVar
 
 from kcli.command_line import options
 from kcli.command_line.options import Body
-from kcli.errors import Failure, Refused, exception_class
+from kcli.errors import BrokerError, Failure, exception_class
 
 Result = TypeVar("Result")
 TIMEOUT_MS = 30_000
@@ -26,9 +26,9 @@ def group_connection(body: Callable[..., Result]) -> Body:
     def with_exception_class(**arguments: object) -> Result:
         try:
             return body(**arguments)
-        except Refused as refused:
+        except BrokerError as error:
             if options.shows_terminal_view():
                 raise
-            raise Failure(f"{exception_class(refused.code)}: {refused.message}", refused.advice) from refused
+            raise Failure(f"{exception_class(error.code)}: {error.message}", error.advice) from error
 
     return own_connection(with_exception_class)

@@ -9,7 +9,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset
 from kcli.command_line import dry_runs
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.groups import lookup
 from kcli.groups.changes import CommittedOffsets, GroupPartition, by_group, flattened
 from kcli.groups.commit_offsets import OffsetChange
@@ -32,7 +32,9 @@ class _OffsetDeletion(CommittedOffsets):
         return super().to_entry({key: offset for key, offset in former.items() if offset is not None}, new)
 
 
-def partitions_of_topics(admin: Admin, topics: Iterable[str]) -> tuple[tuple[TopicPartition, ...], dict[str, Refused]]:
+def partitions_of_topics(
+    admin: Admin, topics: Iterable[str]
+) -> tuple[tuple[TopicPartition, ...], dict[str, BrokerError]]:
     """Resolve arguments such as `orders` and `orders:0,1` to partitions.
 
     Also return an error for each nonexistent topic.
@@ -41,7 +43,7 @@ def partitions_of_topics(admin: Admin, topics: Iterable[str]) -> tuple[tuple[Top
     existing = lookup.topics_of_scopes(admin, scopes)
     names = {topic.name for topic in existing}
     missing = {
-        name: Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+        name: BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
         for name, numbers in scopes
         if numbers is None and name not in names
     }
@@ -49,7 +51,7 @@ def partitions_of_topics(admin: Admin, topics: Iterable[str]) -> tuple[tuple[Top
 
 
 def delete_offsets(
-    admin: Admin, name: str, partitions: Sequence[TopicPartition], missing: Mapping[str, Refused], *, dry_run: bool
+    admin: Admin, name: str, partitions: Sequence[TopicPartition], missing: Mapping[str, BrokerError], *, dry_run: bool
 ) -> Report:
     """Delete the committed offsets of a group. `missing` has the topics that do not exist."""
     ids = topic_ids(admin, {topic for topic, _ in partitions})
@@ -69,8 +71,8 @@ def delete_offsets(
     change = OffsetChange(_OffsetDeletion(admin), former, dict.fromkeys(former), "delete-offsets", ids)
     try:
         errors = by_group(carry_out(change, NoPrompt.NO_LOSS)).get(name, {})
-    except Refused as refused:
-        group_error = refused
+    except BrokerError as rejected:
+        group_error = rejected
     failed = {
         partition: error for partition, partition_error in errors.items() if (error := group_error or partition_error)
     }
@@ -83,10 +85,10 @@ def delete_offsets(
             if partition not in failed
         ],
         "failed": [
-            {"topic": topic, "partition": partition, "error": refused.name, "message": refused.message}
-            for (topic, partition), refused in (
+            {"topic": topic, "partition": partition, "error": rejected.name, "message": rejected.message}
+            for (topic, partition), rejected in (
                 *failed.items(),
-                *(((topic, None), refused) for topic, refused in missing.items()),
+                *(((topic, None), rejected) for topic, rejected in missing.items()),
             )
         ],
     }

@@ -14,7 +14,7 @@ from kcli.client.model.groups import CommittedOffset, FailedItem, Group, GroupLa
 from kcli.client.model.offsets import LogPosition
 from kcli.clock import wall_clock_ms
 from kcli.command_line import options
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli.groups import stuck, unread_records
 from kcli.groups.plan import groups as groups_plan
 from kcli.groups.plan import lag as plan
@@ -28,7 +28,7 @@ from kcli_protocol.special_timestamps import EARLIEST, LATEST, MAX_TIMESTAMP
 # Characters of regular expressions, which are rare in the names of groups.
 EXPRESSION = re.compile(r"[*+?|^$\\()\[\]{}]")
 UNKNOWN = "Unknown"  # Kafka's name for a state that brokers do not report
-Failed = dict[FailedItem, Refused]
+Failed = dict[FailedItem, BrokerError]
 
 
 class Polled(NamedTuple):
@@ -47,7 +47,7 @@ def poll(admin: Admin, names: Sequence[str], topic_matches: Callable[[str], bool
     groups = _describe_groups(admin, names, failed)
     committed: dict[str, Mapping[TopicPartition, CommittedOffset]] = {}
     for name, result in (admin.list_group_offsets(list(groups)) if groups else {}).items():
-        if isinstance(result, Refused):
+        if isinstance(result, BrokerError):
             failed[name] = result
         else:
             committed[name] = {
@@ -118,7 +118,7 @@ def _describe_groups(admin: Admin, names: Sequence[str], failed: Failed) -> dict
         requested = _select_groups(names, group_ids) if names else group_ids
     groups = {}
     for name, description in (admin.describe_groups(requested) if requested else {}).items():
-        if not isinstance(description, Refused):
+        if not isinstance(description, BrokerError):
             groups[name] = description
         elif description.code != ErrorCode.GROUP_ID_NOT_FOUND:
             failed[name] = description
@@ -152,7 +152,7 @@ def _positions(
 ) -> dict[TopicPartition, LogPosition]:
     positions = {}
     for partition, result in (admin.list_offsets(dict.fromkeys(partitions, place)) if partitions else {}).items():
-        if isinstance(result, Refused):
+        if isinstance(result, BrokerError):
             failed[partition] = result
         else:
             positions[partition] = result

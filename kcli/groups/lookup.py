@@ -8,13 +8,13 @@ from kcli.client.admin import Admin
 from kcli.client.model import Topic, TopicPartition
 from kcli.client.model.groups import SHARE_TYPE, STREAMS_TYPE, CommittedOffset, FailedItem, Group, GroupListing
 from kcli.client.model.offsets import LogPosition
-from kcli.errors import Failure, Refused, unsupported_groups
+from kcli.errors import BrokerError, Failure, unsupported_groups
 from kcli.groups.plan import groups as plan
 from kcli.text.spelling import did_you_mean
 from kcli_protocol.errors import ErrorCode
 
 Answer = TypeVar("Answer")
-Failed = dict[FailedItem, Refused]  # by partition or group: what could not be read or changed
+Failed = dict[FailedItem, BrokerError]  # by partition or group: what could not be read or changed
 
 
 class GroupKind(NamedTuple):
@@ -35,10 +35,10 @@ def explain_unsupported(kind: GroupKind) -> Iterator[None]:
     """Turn UNSUPPORTED_VERSION into a Setup error which says that the cluster has no groups of this kind."""
     try:
         yield
-    except Refused as refused:
-        if refused.code != ErrorCode.UNSUPPORTED_VERSION:
+    except BrokerError as error:
+        if error.code != ErrorCode.UNSUPPORTED_VERSION:
             raise
-        raise unsupported_groups(kind.name) from refused
+        raise unsupported_groups(kind.name) from error
 
 
 def list_groups(admin: Admin, failed: Failed, kind: GroupKind | None = None) -> tuple[GroupListing, ...]:
@@ -71,16 +71,19 @@ def choose_groups(
 
 
 def describe_groups(admin: Admin, groups: Sequence[str], failed: Failed) -> Mapping[str, Group]:
-    """Describe groups; those that do not exist are added to `failed`. Raises Refused: none exists."""
+    """Describe groups; those that do not exist are added to `failed`. Raises BrokerError: none exists."""
     results = admin.describe_groups(groups) if groups else {}
     return require_any(admin, {name: results[name] for name in groups}, failed)
 
 
-def require_any(admin: Admin, results: Mapping[str, Answer | Refused], failed: Failed) -> dict[str, Answer]:
-    """Return the successful results by group, and add the errors to `failed`. Raises Refused if every group failed."""
+def require_any(admin: Admin, results: Mapping[str, Answer | BrokerError], failed: Failed) -> dict[str, Answer]:
+    """Return the successful results by group, and add the errors to `failed`.
+
+    Raises BrokerError if every group failed.
+    """
     successful = _successful(results, failed)
     if results and not successful:
-        first = next(result for result in results.values() if isinstance(result, Refused))
+        first = next(result for result in results.values() if isinstance(result, BrokerError))
         if first.code == ErrorCode.GROUP_ID_NOT_FOUND:
             first.advice = suggest_group(admin, next(iter(results)))
         raise first
@@ -90,17 +93,20 @@ def require_any(admin: Admin, results: Mapping[str, Answer | Refused], failed: F
 def committed_offsets(
     admin: Admin, groups: Sequence[str], failed: Failed
 ) -> dict[str, Mapping[TopicPartition, CommittedOffset]]:
-    """Return each group's committed offsets, and add group errors to `failed`. Raises Refused if every group failed."""
+    """Return each group's committed offsets, and add group errors to `failed`.
+
+    Raises BrokerError if every group failed.
+    """
     results = admin.list_group_offsets(groups) if groups else {}
     offsets = _successful({name: results[name] for name in groups}, failed)
     if groups and not offsets:
-        raise next(result for result in results.values() if isinstance(result, Refused))
+        raise next(result for result in results.values() if isinstance(result, BrokerError))
     return offsets
 
 
-def _successful(results: Mapping[str, Answer | Refused], failed: Failed) -> dict[str, Answer]:
-    failed.update({name: result for name, result in results.items() if isinstance(result, Refused)})
-    return {name: result for name, result in results.items() if not isinstance(result, Refused)}
+def _successful(results: Mapping[str, Answer | BrokerError], failed: Failed) -> dict[str, Answer]:
+    failed.update({name: result for name, result in results.items() if isinstance(result, BrokerError)})
+    return {name: result for name, result in results.items() if not isinstance(result, BrokerError)}
 
 
 def suggest_group(admin: Admin, group: str) -> str | None:
@@ -123,8 +129,8 @@ def list_positions(
     Partition errors go to `failed`.
     """
     results = admin.list_offsets(dict.fromkeys(partitions, place)) if partitions else {}
-    failed.update({partition: result for partition, result in results.items() if isinstance(result, Refused)})
-    return {partition: result for partition, result in results.items() if not isinstance(result, Refused)}
+    failed.update({partition: result for partition, result in results.items() if isinstance(result, BrokerError)})
+    return {partition: result for partition, result in results.items() if not isinstance(result, BrokerError)}
 
 
 def list_offsets(
@@ -144,7 +150,7 @@ def existing_partitions(admin: Admin, partitions: Collection[TopicPartition], fa
     topics = admin.describe_topics(sorted({topic for topic, _ in partitions})) if partitions else ()
     existing = {TopicPartition(topic.name, partition.id) for topic in topics for partition in topic.partitions}
     missing = sorted(set(partitions) - existing)
-    failed.update({partition: Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) for partition in missing})
+    failed.update({partition: BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) for partition in missing})
     return set(partitions) & existing
 
 

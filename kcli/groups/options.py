@@ -128,7 +128,7 @@ def check_describe(given: Given, views: Collection[str] = VIEWS) -> None:
 
 def check_views(given: Given) -> None:
     """Raise Usage for a view or filter option that the given action does not accept. Kafka's tools check this first."""
-    refuse_options([name for name in (*STREAMS_VIEWS, "verbose", "type") if _is_misplaced(given, name)])
+    reject_options([name for name in (*STREAMS_VIEWS, "verbose", "type") if _is_misplaced(given, name)])
 
 
 def _is_misplaced(given: Given, name: str) -> bool:
@@ -137,7 +137,7 @@ def _is_misplaced(given: Given, name: str) -> bool:
     )
 
 
-def refuse_options(names: Collection[str]) -> None:
+def reject_options(names: Collection[str]) -> None:
     """Raise Usage for misplaced options, if there are any."""
     if names:
         raise Usage(f"Option(s) [{', '.join(names)}] are unavailable given other options on the command line")

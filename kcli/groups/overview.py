@@ -15,7 +15,7 @@ from kcli.client.model.groups import (
 )
 from kcli.client.model.streams import StreamsGroup
 from kcli.command_line import options, unknown
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.groups import lookup
 from kcli.groups.options import GroupsRequest
 from kcli.groups.render import overview as render
@@ -43,7 +43,7 @@ def describe_as_requested(admin: Admin, request: GroupsRequest, kind: lookup.Gro
 
 
 def describe(admin: Admin, types: Mapping[str, str], view: str, failed: lookup.Failed) -> Report:
-    """Describe the groups in `types`, which maps group ids to group types. Raises Refused if none of them exists.
+    """Describe the groups in `types`, which maps group ids to group types. Raises BrokerError if none of them exists.
 
     view    OFFSETS, MEMBERS or STATE: what follows the summary of each group
     failed  the errors collected so far
@@ -67,7 +67,7 @@ def types_of_groups(listed: Sequence[GroupListing], names: Sequence[str]) -> dic
     return {name: types.get(name, "") for name in sorted({*names})}
 
 
-def _describe_groups(admin: Admin, types: Mapping[str, str]) -> dict[str, Group | Refused]:
+def _describe_groups(admin: Admin, types: Mapping[str, str]) -> dict[str, Group | BrokerError]:
     share, streams = ([name for name in types if types[name] == kind] for kind in (SHARE_TYPE, STREAMS_TYPE))
     consumer = [name for name in types if types[name] not in (SHARE_TYPE, STREAMS_TYPE)]
     groups = {
@@ -75,7 +75,7 @@ def _describe_groups(admin: Admin, types: Mapping[str, str]) -> dict[str, Group 
         **(admin.describe_share_groups(share) if share else {}),
     }
     for name, group in (admin.describe_streams_groups(streams) if streams else {}).items():
-        groups[name] = group if isinstance(group, Refused) else _as_group(group)
+        groups[name] = group if isinstance(group, BrokerError) else _as_group(group)
     return {name: groups[name] for name in types}
 
 
@@ -101,14 +101,14 @@ def _partitions(admin: Admin, group: Group, failed: lookup.Failed) -> list[Parti
     """
     list_offsets = admin.list_share_group_offsets if group.type == SHARE_TYPE else admin.list_group_offsets
     group_offsets = list_offsets([group.id])[group.id]
-    if isinstance(group_offsets, Refused):
+    if isinstance(group_offsets, BrokerError):
         failed[group.id] = group_offsets
         return []
-    failed.update({partition: offset for partition, offset in group_offsets.items() if isinstance(offset, Refused)})
+    failed.update({partition: offset for partition, offset in group_offsets.items() if isinstance(offset, BrokerError)})
     offsets: dict[TopicPartition, CommittedOffset | ShareStart] = {
         partition: offset
         for partition, offset in group_offsets.items()
-        if offset is not None and not isinstance(offset, Refused)
+        if offset is not None and not isinstance(offset, BrokerError)
     }
     members: dict[TopicPartition, list[GroupMember]] = {partition: [] for partition in group_offsets}
     for member in group.members:

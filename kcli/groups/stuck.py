@@ -7,7 +7,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.offsets import Place
 from kcli.client.pipeline.decoding import FetchedBatch, split_batches
 from kcli.client.transport import request_trace
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli.groups import lookup
 from kcli.groups.plan import stuck as plan
 from kcli.groups.plan.stuck import RecordOutline, Standstill, StuckPartition
@@ -72,7 +72,7 @@ def _surroundings(
 ) -> dict[Place, plan.Surroundings]:
     stable = admin.list_offsets({place.partition: LATEST for place in places}, committed_only=True)
     stable_offsets = {
-        partition: position.offset for partition, position in stable.items() if not isinstance(position, Refused)
+        partition: position.offset for partition, position in stable.items() if not isinstance(position, BrokerError)
     }
     windows = {
         (place.partition, place.offset): range(
@@ -112,9 +112,9 @@ def _read_windows(admin: Admin, windows: Mapping[Place, range]) -> Mapping[Place
     return {**outlines, **failures}
 
 
-def _outlines(partition: TopicPartition, data: bytes | Refused, offsets: range) -> tuple[list[RecordOutline], int]:
+def _outlines(partition: TopicPartition, data: bytes | BrokerError, offsets: range) -> tuple[list[RecordOutline], int]:
     """Outline the fetched records with these offsets, and return the next offset to read. Raises Failure."""
-    if isinstance(data, Refused):
+    if isinstance(data, BrokerError):
         raise data
     outlines = list[RecordOutline]()
     end = offsets.start
@@ -154,5 +154,5 @@ def _form(data: bytes | None, headers: Headers, part: str) -> plan.Form:
 
 
 def _reason(failure: Failure) -> str:
-    is_forbidden = isinstance(failure, Refused) and failure.code == ErrorCode.TOPIC_AUTHORIZATION_FAILED
+    is_forbidden = isinstance(failure, BrokerError) and failure.code == ErrorCode.TOPIC_AUTHORIZATION_FAILED
     return "this user has no Read permission on the topic" if is_forbidden else failure.message.rstrip(".")

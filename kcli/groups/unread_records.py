@@ -9,7 +9,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.groups import FailedItem
 from kcli.client.model.offsets import Place
 from kcli.client.pipeline.decoding import FetchedBatch
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli.groups.plan.unread_records import KnownLog, LogBatch, LogPiece
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import HEADER_SIZE, MAGIC, Header, header
@@ -23,7 +23,7 @@ BEFORE_LENGTH_END, NO_TIME = 12, -1  # bytes up to the end of the length; no tim
 
 
 def read_pieces(
-    admin: Admin, positions: Mapping[TopicPartition, Sequence[int]], failed: dict[FailedItem, Refused]
+    admin: Admin, positions: Mapping[TopicPartition, Sequence[int]], failed: dict[FailedItem, BrokerError]
 ) -> dict[TopicPartition, list[LogPiece]]:
     """Read pieces of partitions that contain these ascending offsets; offsets that are close share a piece.
 
@@ -39,12 +39,12 @@ def read_pieces(
         places = [(partition, offset) for partition, offsets in requested.items() for offset in offsets]
         for (partition, offset), result in _read(admin, places):
             try:
-                if isinstance(result, Refused):
+                if isinstance(result, BrokerError):
                     raise result
                 pieces[partition].append(_piece(partition, result, offset, positions[partition]))
             except Failure as failure:
-                corrupt = Refused(ErrorCode.CORRUPT_MESSAGE, failure.message)
-                failed[partition] = failure if isinstance(failure, Refused) else corrupt
+                corrupt = BrokerError(ErrorCode.CORRUPT_MESSAGE, failure.message)
+                failed[partition] = failure if isinstance(failure, BrokerError) else corrupt
         following: dict[TopicPartition, Sequence[int]] = {}
         for partition, offsets in remaining.items():
             pieces[partition].sort(key=lambda piece: piece.start)
@@ -60,7 +60,7 @@ def read_pieces(
     return pieces
 
 
-def _read(admin: Admin, places: Sequence[Place]) -> Iterator[tuple[Place, bytes | Refused]]:
+def _read(admin: Admin, places: Sequence[Place]) -> Iterator[tuple[Place, bytes | BrokerError]]:
     for start in range(0, len(places), MAX_PIECES):
         yield from admin.read_records(places[start : start + MAX_PIECES]).items()
 

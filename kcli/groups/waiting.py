@@ -10,7 +10,7 @@ from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.obstacles import Obstacle, wait_for
 from kcli.cluster.own_client import connect_to_running
 from kcli.cluster.partition_progress import end_offsets, finished_offsets
-from kcli.errors import Failure, Refused, few_of
+from kcli.errors import BrokerError, Failure, few_of
 from kcli.groups.plan import waiting as plan
 from kcli.groups.plan.waiting import GroupState, LogEntry
 from kcli.text.units import count_of
@@ -65,9 +65,9 @@ def _describe(admin: Admin, group: str) -> GroupState:
     for describe in admin.describe_groups, admin.describe_share_groups, admin.describe_streams_groups:
         try:
             description = describe([group])[group]
-        except Refused as refusal:
-            description = refusal
-        if not isinstance(description, Refused):
+        except BrokerError as error:
+            description = error
+        if not isinstance(description, BrokerError):
             return plan.state_of(description)
         if description.code not in (ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION):
             raise description
@@ -104,7 +104,7 @@ class _Consumption:
     def check(self) -> dict[TopicPartition, int]:
         """Return the end offsets once the group has consumed everything.
 
-        Until then, raises Obstacle, Refused or Unreachable.
+        Until then, raises Obstacle, BrokerError or Unreachable.
         """
         state = _describe(self._admin, self._group)
         positions = self._positions(state)
@@ -204,11 +204,11 @@ def _entry(fetched: FetchedBatch) -> LogEntry:
     return LogEntry(fetched.count if len(fetched.data) == header.size else header.count, producer_id)
 
 
-def _unwrap(results: Mapping[K, V | Refused]) -> dict[K, V]:
+def _unwrap(results: Mapping[K, V | BrokerError]) -> dict[K, V]:
     """Return the results of an admin call, or raise the first error among them."""
     values = {}
     for key, result in results.items():
-        if isinstance(result, Refused):
+        if isinstance(result, BrokerError):
             raise result
         values[key] = result
     return values

@@ -7,7 +7,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CONSUMER_PROTOCOL, DEAD, EMPTY, SHARE_TYPE, STREAMS_TYPE, Group, GroupMember
 from kcli.client.model.streams import StreamsGroup, StreamsMember
 from kcli.clock import wall_clock_ms
-from kcli.errors import Refused, few_of
+from kcli.errors import BrokerError, few_of
 from kcli.manifests.plan.access import Use
 
 # A topic with a record at most this old counts as having producers.
@@ -25,14 +25,14 @@ def group_uses(admin: Admin) -> list[Use]:
     streams = [group.id for group in active if group.type == STREAMS_TYPE]
     others = [group for group in active if group.type not in (SHARE_TYPE, STREAMS_TYPE)]
     consumers = [group.id for group in others if group.protocol in (CONSUMER_PROTOCOL, "")]
-    groups: list[Group | StreamsGroup | Refused] = []
+    groups: list[Group | StreamsGroup | BrokerError] = []
     groups += admin.describe_groups(consumers).values() if consumers else ()
     groups += admin.describe_share_groups(shares).values() if shares else ()
     groups += admin.describe_streams_groups(streams).values() if streams else ()
     # Groups of other protocols, such as Kafka Connect workers, whose assignments are not topics.
     uses = [Use("READ", "GROUP", g.id, f"group {g.id}") for g in others if g.protocol not in (CONSUMER_PROTOCOL, "")]
     for group in groups:
-        if isinstance(group, Refused):
+        if isinstance(group, BrokerError):
             raise group
         if isinstance(group, Group):
             topics = {topic for member in group.members for topic, _ in member.assignment}
@@ -63,7 +63,7 @@ def producer_uses(admin: Admin, topics: Collection[str]) -> list[Use]:
     )
     written = set[str]()
     for (topic, _), position in positions.items():
-        if isinstance(position, Refused):
+        if isinstance(position, BrokerError):
             raise position
         if position.offset >= 0:
             written.add(topic)

@@ -12,7 +12,7 @@ from kcli.client.connection import Connection, sasl
 from kcli.client.model import ConfigResource
 from kcli.cluster.security_configs import NODE
 from kcli.command_line import confirmation, suggestions
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli.manifests import files, journal, kinds, preview, render
 from kcli.manifests.cluster_state import read_state
 from kcli.manifests.execution import Execution, Result
@@ -92,7 +92,7 @@ def _broker_identity(admin: Admin, plan: Plan) -> Authentication:
         return Authentication(None)
     broker = ConfigResource("broker", str(admin.describe_cluster().brokers[0].id))
     configs = admin.describe_configs([broker], [BROKERS_MECHANISM])[broker]
-    mechanism = None if isinstance(configs, Refused) else next((config.value for config in configs), None)
+    mechanism = None if isinstance(configs, BrokerError) else next((config.value for config in configs), None)
     return Authentication(names.USER_TYPE + NODE, mechanism)
 
 
@@ -131,7 +131,7 @@ def prepare(target: Target, manifest: Manifest, paths: Sequence[str], mode: Mode
     if mode.dry_run:
         plan = plan._replace(notes=(*plan.notes, *(f"apply will need a password: {error}" for error in errors)))
     else:
-        plan = plan._replace(refusals=(*plan.refusals, *errors))
+        plan = plan._replace(rejections=(*plan.rejections, *errors))
     task = Task(journal.APPLY, journal.goal_of(manifest), [*map(os.path.abspath, paths)])
     return Job(task, plan, credentials, manifest.resources)
 
@@ -141,8 +141,8 @@ def carry_out(target: Target, job: Job, mode: Mode) -> Report:
     plan = job.plan
     text = render.plan_text(job.plan, target.description)
     data = render.plan_data(job.task.what, target.cluster_id, plan)
-    if plan.refusals:
-        return Report(text, data | render.result_data("refused"), render.refused(plan))
+    if plan.rejections:
+        return Report(text, data | render.result_data("refused"), render.rejected(plan))
     if mode.dry_run:
         return Report(text + render.DRY_RUN * bool(plan.changes), data | render.result_data("dry-run"))
     if plan.changes:

@@ -6,7 +6,7 @@ from kcli.brokers.offered import is_not_offered
 from kcli.client.admin import Admin
 from kcli.client.model.acls import CLUSTER, ResourcePattern
 from kcli.command_line.unknown import short_reason
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.manifests.configs_catalog import catalog
 from kcli.manifests.kinds import KINDS
 from kcli.manifests.kinds.kind import Query
@@ -34,16 +34,16 @@ def read_state_and_omissions(admin: Admin, named: Collection[Resource], scope: S
             continue
         try:
             resources = kind.read_cluster(admin, Query(names, scope, catalog(), omitted))
-        except Refused as refused:
+        except BrokerError as error:
             # A cluster that does not support a kind has no resources of it.
-            if not names and refused.code in UNSUPPORTED:
+            if not names and error.code in UNSUPPORTED:
                 continue
-            if not names and is_not_offered(admin, refused):
+            if not names and is_not_offered(admin, error):
                 omitted.append(f"the {section}, which this cluster does not report")
                 continue
-            advice = NO_AUTHORIZER if refused.code == ErrorCode.SECURITY_DISABLED else refused.advice
-            message = f"Cannot read the {section}: {short_reason(refused.message)}."
-            raise Refused(refused.code, message, advice) from refused
+            advice = NO_AUTHORIZER if error.code == ErrorCode.SECURITY_DISABLED else error.advice
+            message = f"Cannot read the {section}: {short_reason(error.message)}."
+            raise BrokerError(error.code, message, advice) from error
         state.update((Resource(section, name), fields) for name, fields in resources.items() if fields)
     return state, omitted
 
@@ -51,6 +51,6 @@ def read_state_and_omissions(admin: Admin, named: Collection[Resource], scope: S
 def has_authorizer(admin: Admin) -> bool:
     try:
         admin.describe_acls(ResourcePattern("CLUSTER", CLUSTER, LITERAL))
-    except Refused as refused:
-        return refused.code not in UNSUPPORTED
+    except BrokerError as error:
+        return error.code not in UNSUPPORTED
     return True

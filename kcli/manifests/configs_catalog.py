@@ -18,11 +18,11 @@ def catalog() -> Catalog:
     types = {
         section: {name: config.type.name.lower() for name, config in table.items()} for section, table in TABLES.items()
     }
-    return Catalog(types, _refusal, LEVELS)
+    return Catalog(types, _rejection, LEVELS)
 
 
 @cache
-def _refusal(section: str, name: str, value: str) -> str | None:
+def _rejection(section: str, name: str, value: str) -> str | None:
     try:
         definition.parse(TABLES[section][name], value)
     except Rejected as error:

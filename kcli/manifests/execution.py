@@ -19,7 +19,7 @@ from kcli.manifests import files, journal, render, replicas
 from kcli.manifests.cluster_state import read_state
 from kcli.manifests.journal import Recorder
 from kcli.manifests.kinds import KINDS, title
-from kcli.manifests.kinds.kind import Batch, Credentials, Refusals
+from kcli.manifests.kinds.kind import Batch, Credentials, Rejections
 from kcli.manifests.model import ID, Change, Edits, Manifest, Plan, Resource, State, Step
 from kcli.manifests.plan import diff, undo
 from kcli.printing import print_message
@@ -56,7 +56,7 @@ class _BatchValues(ClusterResources[Field, str | None]):
         self._stop_requests = stop_requests
         self._expected = diff.outcome(batch.changes, {})
         self.state = state
-        self.refusals: Refusals = []
+        self.rejections: Rejections = []
         self.new = {key: change.new[key[1]] for change in batch.changes for key in _keys(change)}
         # A new password looks like the previous one, so no read can confirm it.
         self.former = {} if batch.changes[0].step == Step.SET_PASSWORDS else self._values(self.new)
@@ -79,8 +79,8 @@ class _BatchValues(ClusterResources[Field, str | None]):
         return values
 
     def send(self, values: Mapping[Field, str | None]) -> Errors[Field]:
-        self.refusals = KINDS[self._batch.changes[0].resource.section].send(self.admin, self._batch)
-        return {key: error for part, error in self.refusals for key in _keys(part)}
+        self.rejections = KINDS[self._batch.changes[0].resource.section].send(self.admin, self._batch)
+        return {key: error for part, error in self.rejections for key in _keys(part)}
 
     def name(self, key: Field) -> str:
         return f"{key[1]} of {title(key[0])}"
@@ -168,8 +168,10 @@ class Execution:
             self._recorder.confirm(_parts(batch.changes, delivery.possibly_made), values.state)
         errors = delivery.results()
         self._unreported.update(resource for resource, _ in delivery.not_shown)
-        if refusals := [(part, error) for part, error in values.refusals if any(errors[key] for key in _keys(part))]:
-            raise _failure("The cluster rejected these changes:", render.refusals(refusals))
+        if rejections := [
+            (part, error) for part, error in values.rejections if any(errors[key] for key in _keys(part))
+        ]:
+            raise _failure("The cluster rejected these changes:", render.rejections(rejections))
 
     def _no_longer_empty(self, changes: Sequence[Change]) -> list[str]:
         """Return a conflict for each topic to delete that may have records now, although it was empty when the user
@@ -212,11 +214,11 @@ def fill_empty_cluster(admin: Admin, manifest: Manifest) -> None:
     """Create a manifest's resources in a cluster that has no data to lose, without a journal. Raises Failure."""
     plan = diff.make_plan(manifest, read_state(admin, manifest.resources), set_passwords=True)
     credentials, errors = files.credentials(manifest, plan.changes)
-    if problems := [*plan.refusals, *errors]:
+    if problems := [*plan.rejections, *errors]:
         raise _failure("The manifest cannot be applied:", problems)
     for batch in _batches(plan.changes):
-        if refusals := KINDS[batch[0].resource.section].send(admin, Batch(batch, credentials)):
-            raise _failure("The cluster rejected part of the manifest:", render.refusals(refusals))
+        if rejections := KINDS[batch[0].resource.section].send(admin, Batch(batch, credentials)):
+            raise _failure("The cluster rejected part of the manifest:", render.rejections(rejections))
 
 
 def _failure(heading: str, lines: Sequence[str]) -> Failure:

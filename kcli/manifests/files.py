@@ -38,13 +38,13 @@ def read(paths: Sequence[str]) -> Manifest:
     return reading.read_manifest(sources, os.environ, catalog())._replace(gaps=tuple(gaps))
 
 
-def load(paths: Sequence[str], refused_from: Severity = Severity.BROKEN_RULE) -> Manifest:
+def load(paths: Sequence[str], rejected_from: Severity = Severity.BROKEN_RULE) -> Manifest:
     """Read a manifest, and print its minor problems as warnings.
 
     Raises Setup for problems of the given severity or worse.
     """
     manifest = read(paths)
-    if serious := [problem for problem in manifest.problems if problem.severity >= refused_from]:
+    if serious := [problem for problem in manifest.problems if problem.severity >= rejected_from]:
         raise Setup("\n".join(render.problems(serious)))
     for line in render.problems(manifest.problems, as_warnings=True):
         print_message(line)

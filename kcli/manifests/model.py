@@ -80,12 +80,12 @@ class Catalog(NamedTuple):
     """The configs and releases that Apache Kafka defines, for validating manifests.
 
     types     for topics, groups and brokers the type of each config, in lower case: long, list, password
-    refusal   why a section's config cannot have a value, or None if it can
+    rejection  why a section's config cannot have a value, or None if it can
     releases  the level of metadata.version for each release name, such as 4.1-IV1
     """
 
     types: Mapping[str, Mapping[str, str]]
-    refusal: Callable[[str, str, str], str | None]
+    rejection: Callable[[str, str, str], str | None]
     releases: Mapping[str, int]
 
 
@@ -197,7 +197,7 @@ class Plan(NamedTuple):
     seen      the state that the plan was made from
     extras    deletions that --prune would add
     unowned   deletions that --prune would not make: of resources that the files list, but outside `manages`
-    refusals  why the plan cannot be carried out
+    rejections  why the plan cannot be carried out
     notes     what the plan leaves unchanged, and why
     warnings  which clients may stop working
     inherited the values in effect for configs that a change sets for the first time
@@ -208,7 +208,7 @@ class Plan(NamedTuple):
     changes: tuple[Change, ...]
     extras: tuple[Change, ...] = ()
     unowned: tuple[Change, ...] = ()
-    refusals: tuple[str, ...] = ()
+    rejections: tuple[str, ...] = ()
     notes: tuple[str, ...] = ()
     warnings: tuple[str, ...] = ()
     costs: Mapping[tuple[Step, Resource], Cost] = {}

@@ -14,11 +14,11 @@ from kcli.changes.effects.plan import Losses
 from kcli.changes.effects.record_counts import count_records
 from kcli.changes.effects.retention import ConfigChanges
 from kcli.client.admin import Admin
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli.manifests import activity, render, replicas
 from kcli.manifests.configs_catalog import catalog
 from kcli.manifests.kinds import KINDS, config_resource, title
-from kcli.manifests.kinds.kind import Batch, Refusals
+from kcli.manifests.kinds.kind import Batch, Rejections
 from kcli.manifests.kinds.topics import moves_in_progress
 from kcli.manifests.model import ACLS, REPLICAS, TOPICS, Change, Cost, Plan, Resource, State, Step
 from kcli.manifests.notation import values
@@ -56,14 +56,14 @@ def with_validation(admin: Admin, plan: Plan) -> tuple[Plan, bool]:
     """Validate the plan on the cluster; return it with the rejections, and whether an outdated read may explain
     them.
     """
-    if plan.refusals:
+    if plan.rejections:
         return plan, False
-    refusals = Refusals()
+    rejections = Rejections()
     for (section, step), changes in groupby(plan.changes, key=lambda change: (change.resource.section, change.step)):
         if step in KINDS[section].validated_steps:
-            refusals += KINDS[section].send(admin, Batch([*changes], {}, validate_only=True))
-    lines = tuple(render.refusals(refusals))
-    return plan._replace(refusals=lines), any(refused.code in OUTDATED for _, refused in refusals)
+            rejections += KINDS[section].send(admin, Batch([*changes], {}, validate_only=True))
+    lines = tuple(render.rejections(rejections))
+    return plan._replace(rejections=lines), any(error.code in OUTDATED for _, error in rejections)
 
 
 class _Preview:
@@ -71,7 +71,7 @@ class _Preview:
         self._admin = admin
         self._plan = plan
         self._warnings = list(plan.warnings)
-        self._refusals = list(plan.refusals)
+        self._rejections = list(plan.rejections)
 
     def complete(self, principal: str | None) -> Plan:
         inherited = self._inherited()
@@ -82,14 +82,14 @@ class _Preview:
             all_costs[change.key] = costs.of_losses(of_change, names_topics=change.step == Step.BROKER_CONFIGS)
         self._warnings += [*self._access_warnings(), *access.own_losses(principal, self._plan.changes)]
         self._warnings += access.unseen_losses(self._plan.seen, self._plan.changes)
-        self._refuse_partitions_of_moving_topics()
-        self._refuse_harm_to_internal_topics()
+        self._reject_partitions_of_moving_topics()
+        self._reject_harm_to_internal_topics()
         return self._plan._replace(
             costs=all_costs,
             inherited=inherited,
             losses=losses,
             warnings=tuple(self._warnings),
-            refusals=tuple(self._refusals),
+            rejections=tuple(self._rejections),
         )
 
     def _changes(self, *steps: Step) -> list[Change]:
@@ -104,7 +104,7 @@ class _Preview:
         state = dict[Resource, dict[str, str]]()
         for config_key, configs in responses.items():
             resource = resources[config_key]
-            for name, value, *_ in () if isinstance(configs, Refused) else configs:
+            for name, value, *_ in () if isinstance(configs, BrokerError) else configs:
                 # A value of another type than in Apache Kafka is not shown.
                 with suppress(ValueError):
                     if value is not None:
@@ -119,7 +119,7 @@ class _Preview:
         try:
             current, moves = replicas.plan_moves(self._admin, changes)
         except Failure as failure:
-            self._refusals.append(". ".join(failure.lines))
+            self._rejections.append(". ".join(failure.lines))
             return {}
         configs_after = diff.outcome(self._changes(Step.TOPIC_CONFIGS), inherited)
         min_isr = {
@@ -132,7 +132,7 @@ class _Preview:
         by_topic = costs.of_moves(current.layout, moves)
         return {change.key: by_topic[change.resource.name] for change in changes if change.resource.name in by_topic}
 
-    def _refuse_partitions_of_moving_topics(self) -> None:
+    def _reject_partitions_of_moving_topics(self) -> None:
         """Reject adding partitions during a reassignment: they would get the first partition's inflated replica
         count.
         """
@@ -140,12 +140,12 @@ class _Preview:
         # Topics whose replicas the plan changes wait for their moves.
         growing -= {change.resource for change in self._changes(*replicas.STEPS)}
         moving = {Resource(TOPICS, topic) for topic, _ in moves_in_progress(self._admin)} if growing else set()
-        self._refusals += [
+        self._rejections += [
             f"Cannot add partitions to {title(resource)} until its reassignment has finished."
             for resource in sorted(growing & moving)
         ]
 
-    def _refuse_harm_to_internal_topics(self) -> None:
+    def _reject_harm_to_internal_topics(self) -> None:
         """Reject adding partitions to an internal topic, or disabling its compaction.
 
         `defaults` apply to an internal topic that the files list, and --yes would accept that unseen.
@@ -156,7 +156,7 @@ class _Preview:
             if change.step == Step.ADD_PARTITIONS or internal_topics.ends_compaction(change.new)
         )
         advice = "Use kcli topics to add partitions to it, or kcli configs to disable its compaction."
-        self._refusals += [f"{warning} {advice}" for warning in internal_topics.warnings(harmed)]
+        self._rejections += [f"{warning} {advice}" for warning in internal_topics.warnings(harmed)]
 
     def _disruption_costs(self) -> Costs:
         changes = self._changes(*DISRUPTIVE_STEPS)

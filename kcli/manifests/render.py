@@ -3,7 +3,7 @@
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
-from kcli.errors import Refused, few_lines, few_of
+from kcli.errors import BrokerError, few_lines, few_of
 from kcli.manifests.kinds import KINDS, shown, title
 from kcli.manifests.kinds.configs import ConfigsKind
 from kcli.manifests.model import ACLS, ID, USERS, Change, Cost, Plan, Problem, Severity, Step, Values
@@ -160,20 +160,20 @@ def losses(plan: Plan) -> list[str]:
     return [f"This deletes {topics}{total}:", *few_lines(lines, MAX_LOSSES)]
 
 
-def refusals(rejected_changes: Iterable[tuple[Change, Refused]]) -> list[str]:
+def rejections(rejected_changes: Iterable[tuple[Change, BrokerError]]) -> list[str]:
     """Return a line for each distinct rejection message, with the resources that it applies to."""
     by_reason = dict[str, dict[str, None]]()
-    for change, refusal in rejected_changes:
-        by_reason.setdefault(refusal.message, {})[title(change.resource)] = None
+    for change, rejection in rejected_changes:
+        by_reason.setdefault(rejection.message, {})[title(change.resource)] = None
     return [f"{few_of(titles)}: {printable(reason)}" for reason, titles in by_reason.items()]
 
 
-def unappliable(refusal: str) -> str:
-    return f"apply would fail: {refusal}"
+def unappliable(rejection: str) -> str:
+    return f"apply would fail: {rejection}"
 
 
-def refused(plan: Plan) -> tuple[str, ...]:
-    lines = few_lines(plan.refusals, MAX_PROBLEMS)
+def rejected(plan: Plan) -> tuple[str, ...]:
+    lines = few_lines(plan.rejections, MAX_PROBLEMS)
     return ("The plan cannot be applied, and nothing was changed:", *(f"  {line}" for line in lines))
 
 
@@ -213,7 +213,7 @@ def plan_data(command: str, cluster_id: str | None, plan: Plan) -> dict[str, obj
             for change in changes
         ],
         "warnings": [*plan.warnings],
-        "refusals": [*plan.refusals],
+        "refusals": [*plan.rejections],
         "notes": [*plan.notes],
     }
 

@@ -38,12 +38,12 @@ def files_of(path: str) -> list[str]:
     if not os.path.isdir(path):
         return [path]
 
-    def refuse(error: OSError) -> None:
+    def reject(error: OSError) -> None:
         raise Setup(f"Unable to read directory {error.filename}", f"{error.strerror}.")
 
     files = list[str]()
     visited = set[str]()
-    for directory, subfolders, names in os.walk(path, onerror=refuse, followlinks=True):
+    for directory, subfolders, names in os.walk(path, onerror=reject, followlinks=True):
         if os.path.realpath(directory) in visited:
             subfolders.clear()
             continue

@@ -58,12 +58,12 @@ class Access(NamedTuple):
             raise ChangesNotAllowed("This browser is not authorized to make changes", advice)
         return Editor(user.name if user and user.name else _local_user(), request.client.host if request.client else "")
 
-    def refusal(self, request: Request) -> ChangesNotAllowed | None:
+    def rejection(self, request: Request) -> ChangesNotAllowed | None:
         """Why the sender of a request may not change anything; None if an editor has sent it."""
         try:
             self.editor(request)
-        except ChangesNotAllowed as refusal:
-            return refusal
+        except ChangesNotAllowed as error:
+            return error
         return None
 
 
@@ -132,7 +132,7 @@ class _Routes:
                     for name, endpoints in self._clusters.items()
                 ],
                 "user": user and user._asdict(),
-                "readOnly": failure_row(shown.commands.refusal() or self._access.refusal(request)),
+                "readOnly": failure_row(shown.commands.rejection() or self._access.rejection(request)),
                 "mark": mark and {"level": mark.level, "context": mark.context},
                 "canSignIn": self._access.allows_changes and user is not None and user.role == VIEWER,
             }
@@ -158,7 +158,7 @@ class _Routes:
                 return _json(await run_in_threadpool(released.change_endpoints()[name], request.query_params, editor))
             return _json(await run_in_threadpool(change, _form(request, body), editor))
         if name == "running":
-            return _json(released.running(is_editor=self._access.refusal(request) is None))
+            return _json(released.running(is_editor=self._access.rejection(request) is None))
         if name == "records" and _wants_single_document(request):
             return _json(await run_in_threadpool(released.records, request.query_params))
         if read := read_endpoints(endpoints, released).get(name):

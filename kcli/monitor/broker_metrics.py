@@ -9,7 +9,7 @@ from kcli.brokers.plan import jmx
 from kcli.client.admin import Admin, metrics_listener
 from kcli.client.model import Broker, ConfigResource
 from kcli.client.transport import parallel
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli.monitor import traffic
 from kcli.monitor.traffic import TrafficCounters
 
@@ -54,12 +54,12 @@ class BrokerMetricsReader:
         ports = {}
         for resource, configs in results.items():
             broker = resources[resource]
-            if not isinstance(configs, Refused):
+            if not isinstance(configs, BrokerError):
                 with suppress(Failure):  # it has no metrics listener
                     ports[broker.id] = jmx.metrics_address(
                         broker, {config.name: config.value for config in configs}
                     ).port
-        return ports, not any(isinstance(configs, Refused) for configs in results.values())
+        return ports, not any(isinstance(configs, BrokerError) for configs in results.values())
 
 
 def _read_counters(host: str, port: int) -> TrafficCounters | None:

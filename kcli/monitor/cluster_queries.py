@@ -13,7 +13,7 @@ from kcli.client.model import ConfigEntry, ConfigResource, TopicPartition
 from kcli.client.model.acls import EVERY, OPERATIONS, ResourcePattern
 from kcli.client.model.features import Feature, Features
 from kcli.client.model.quotas import CLIENT, IP, USER
-from kcli.errors import Failure, Refused, Usage
+from kcli.errors import BrokerError, Failure, Usage
 from kcli.groups import unread_records
 from kcli.groups.render.lag import partitions_data
 from kcli.monitor import config_rows, poller, rates, security_rows
@@ -50,7 +50,7 @@ class NotFound(Failure):
 class ClusterQueries:
     """Queries the cluster on demand for the monitor's web page.
 
-    Most results have `rows` (or `refused`, the brokers' error message) and `line`, the equivalent kcli command.
+    Most results have `rows` (or `rejected`, the brokers' error message) and `line`, the equivalent kcli command.
     """
 
     def __init__(self, poll_loop: PollLoop, cluster: MonitoredCluster) -> None:
@@ -71,7 +71,7 @@ class ClusterQueries:
 
         def read(admin: Admin) -> list[Row]:
             resource = ConfigResource(kind, name)
-            configs = _unless_refused(admin.describe_configs([resource], synonyms=True)[resource])
+            configs = _unless_rejected(admin.describe_configs([resource], synonyms=True)[resource])
             return config_rows.configs(kind, configs, server_files.config_manuals(kind))
 
         return self._table(read, "configs", "--describe", entity_option, name, "--all")
@@ -90,10 +90,14 @@ class ClusterQueries:
             ]
             results = admin.describe_producers(led) if led else {}
             producers = {
-                partition.partition: result for partition, result in results.items() if not isinstance(result, Refused)
+                partition.partition: result
+                for partition, result in results.items()
+                if not isinstance(result, BrokerError)
             }
-            if refusals := [result for result in results.values() if isinstance(result, Refused) and not producers]:
-                raise refusals[0]
+            if rejections := [
+                result for result in results.values() if isinstance(result, BrokerError) and not producers
+            ]:
+                raise rejections[0]
             return producer_rows(producers, admin.list_transactions({}) if any(producers.values()) else ())
 
         return self._table(read, "transactions", "describe-producers", "--topic", name, "--partition", "0")
@@ -139,8 +143,8 @@ class ClusterQueries:
         return {"rows": [row for lag in lags for row in partitions_data(lag)]}
 
     def dead_letters(self, fields: Fields) -> Events:
-        refusal = Failure(f"{MAX_LETTER_READS} dead letter topics are being read", "Wait for one of them.")
-        return limited(dead_letter_events(self._cluster, fields), self._letter_reads, refusal)
+        rejection = Failure(f"{MAX_LETTER_READS} dead letter topics are being read", "Wait for one of them.")
+        return limited(dead_letter_events(self._cluster, fields), self._letter_reads, rejection)
 
     def require_topic(self, name: str) -> None:
         """Check that the cluster has this topic now; it may be newer than the last poll. Raises NotFound."""
@@ -154,12 +158,12 @@ class ClusterQueries:
         search = RecordSearch(
             self._cluster, selection, leaderless, single=bool(fields.get("single")), make_row=make_row
         )
-        refusal = Failure(f"{MAX_SEARCHES} searches are running", "Stop one, or wait for it.")
-        return limited(search.events(fields.get("cursor", "")), self._searches, refusal)
+        rejection = Failure(f"{MAX_SEARCHES} searches are running", "Stop one, or wait for it.")
+        return limited(search.events(fields.get("cursor", "")), self._searches, rejection)
 
     def sql(self, fields: Fields) -> Events:
-        refusal = Failure(f"{MAX_SQL_QUERIES} queries are running", "Stop one, or wait for it.")
-        return limited(query_events(self._cluster, fields), self._sql_queries, refusal)
+        rejection = Failure(f"{MAX_SQL_QUERIES} queries are running", "Stop one, or wait for it.")
+        return limited(query_events(self._cluster, fields), self._sql_queries, rejection)
 
     def broker_differences(self, fields: Fields) -> Row:
         """The versions of the brokers, and the configs that differ between them."""
@@ -169,7 +173,7 @@ class ClusterQueries:
             results = admin.describe_configs(resources) if alive else {}
             versions = {str(broker): _release(admin.describe_features(broker)) for broker in alive}
         configs = {
-            int(resource.name): configs for resource, configs in results.items() if not isinstance(configs, Refused)
+            int(resource.name): configs for resource, configs in results.items() if not isinstance(configs, BrokerError)
         }
         return {
             "versions": versions,
@@ -232,12 +236,12 @@ class ClusterQueries:
         try:
             with self._admin() as admin:
                 return {"rows": read(admin), "refused": None, "line": self._line(*words)}
-        except Refused as refused:
-            return {"rows": None, "refused": refused.message, "line": self._line(*words)}
+        except BrokerError as error:
+            return {"rows": None, "refused": error.message, "line": self._line(*words)}
 
 
-def _unless_refused(configs: tuple[ConfigEntry, ...] | Refused) -> tuple[ConfigEntry, ...]:
-    if isinstance(configs, Refused):
+def _unless_rejected(configs: tuple[ConfigEntry, ...] | BrokerError) -> tuple[ConfigEntry, ...]:
+    if isinstance(configs, BrokerError):
         raise configs
     return configs
 

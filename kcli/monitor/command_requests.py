@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 from kcli.client.connection.marks import Mark
 from kcli.command_line import protection
 from kcli.errors import Failure, Usage
-from kcli.guard import ChangeRefused
+from kcli.guard import ChangeNotAllowed
 from kcli.monitor.audit_log import STARTED, AuditedCommand, AuditLog
 from kcli.monitor.cluster_queries import ClusterQueries
 from kcli.monitor.command_runner import ASKING, Change, CommandRunner
@@ -70,20 +70,20 @@ class CommandRequests:
         cluster_id = state.poll.cluster.id if state else None
         return protection.find_mark(connection.context, connection.bootstrap, lambda: cluster_id)
 
-    def refusal(self) -> ChangesNotAllowed | None:
+    def rejection(self) -> ChangesNotAllowed | None:
         """Return the error to raise for any change if the cluster is read-only, otherwise None."""
         try:
-            protection.refuse_read_only(self.mark())
-        except ChangeRefused as refusal:
-            return ChangesNotAllowed(refusal.message)
+            protection.reject_read_only(self.mark())
+        except ChangeNotAllowed as error:
+            return ChangesNotAllowed(error.message)
         return None
 
     def start(self, command: FormCommand, editor: Editor, fields: Fields) -> Change:
         """Start a command. Raises ChangesNotAllowed if the cluster is read-only, or protected and `fields` lack the
         context name.
         """
-        if refusal := self.refusal():
-            raise refusal
+        if rejection := self.rejection():
+            raise rejection
         if mark := self.mark():
             if fields.get(CONTEXT_NAME, "").strip() != mark.context:
                 message = f"The cluster of context '{mark.context}' is protected"

@@ -17,10 +17,10 @@ from kcli.monitor.json_output import Row, failure_row
 Events = Generator[Row, None, None]
 
 
-def limited(events: Events, slots: threading.Semaphore, refusal: Failure) -> Events:
+def limited(events: Events, slots: threading.Semaphore, rejection: Failure) -> Events:
     """Yield `events` while holding one of the semaphore's slots. Raise the given Failure if no slot is free."""
     if not slots.acquire(blocking=False):
-        raise refusal
+        raise rejection
     try:
         yield from events
     finally:

@@ -36,7 +36,7 @@ def is_loopback(host: str) -> bool:
         return host == "localhost"
 
 
-def refusal(path: str, headers: Mapping[str, str], hosts: Collection[str] | None) -> str | None:
+def rejection(path: str, headers: Mapping[str, str], hosts: Collection[str] | None) -> str | None:
     """Return the reason for rejecting an HTTP request, or None if it is allowed.
 
     hosts  the allowed host names; None: all, because a request with the right password is meant for this monitor
@@ -64,13 +64,13 @@ class Guard:
                 MutableHeaders(scope=message).update(SECURITY_HEADERS)
             await send(message)
 
-        refused = await self._refuse(scope)
-        await (refused or self._app)(scope, receive, send_with_security_headers)
+        rejected = await self._reject(scope)
+        await (rejected or self._app)(scope, receive, send_with_security_headers)
 
-    async def _refuse(self, scope: Scope) -> Response | None:
+    async def _reject(self, scope: Scope) -> Response | None:
         """Return the error response for a request that is not allowed, or None if it is allowed."""
         headers = Headers(scope=scope)
-        reason = refusal(scope["path"], headers, self._hosts)
+        reason = rejection(scope["path"], headers, self._hosts)
         if reason:
             return PlainTextResponse(f"{reason}\n", 403)
         if self._passwords is None:

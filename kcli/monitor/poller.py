@@ -13,7 +13,7 @@ from kcli.client.model import ConfigEntry, ConfigResource, Quorum, Reassignment,
 from kcli.client.model.groups import FailedItem, Group
 from kcli.client.model.moves import LogDirectory
 from kcli.clock import wall_clock_ms
-from kcli.errors import Refused, Unreachable
+from kcli.errors import BrokerError, Unreachable
 from kcli.groups import unread_records
 from kcli.groups.plan import groups as groups_plan
 from kcli.groups.plan.unread_records import LogPiece
@@ -28,7 +28,7 @@ MAX_PARTITIONS_READ = 100  # partitions whose records a poll reads, for the grou
 REQUEST_TIMEOUT_MS = 5_000  # brokers that are down must not delay a poll, which also reports the other brokers
 SHORT_TIMEOUT_MS = 2_000  # for the quorum, and for the disks of each broker
 Answer = TypeVar("Answer")
-Failed = dict[FailedItem, Refused]
+Failed = dict[FailedItem, BrokerError]
 NOTHING_READ: tuple[tuple[int, ...], list[LogPiece]] = ((), [])
 
 
@@ -45,7 +45,10 @@ class Poller:
         self._pieces: dict[TopicPartition, tuple[tuple[int, ...], list[LogPiece]]] = {}
 
     def poll(self) -> Poll:
-        """Read the state of the cluster. Raises Unreachable or Refused if the cluster as a whole does not respond."""
+        """Read the state of the cluster.
+
+        Raises Unreachable or BrokerError if the cluster as a whole does not respond.
+        """
         with self._admin.within(REQUEST_TIMEOUT_MS):
             return self._poll(self._admin, {})
 
@@ -172,15 +175,15 @@ def _groups(admin: Admin, failed: Failed) -> Mapping[str, Group]:
     existing = {
         name: result
         for name, result in results.items()
-        if not (isinstance(result, Refused) and result.code == ErrorCode.GROUP_ID_NOT_FOUND)
+        if not (isinstance(result, BrokerError) and result.code == ErrorCode.GROUP_ID_NOT_FOUND)
     }
     return _successful(existing, failed)
 
 
-def _successful(results: Mapping[str, Answer | Refused], failed: Failed) -> dict[str, Answer]:
+def _successful(results: Mapping[str, Answer | BrokerError], failed: Failed) -> dict[str, Answer]:
     """Return the successful results, and add the errors to `failed`."""
-    failed.update({name: result for name, result in results.items() if isinstance(result, Refused)})
-    return {name: result for name, result in results.items() if not isinstance(result, Refused)}
+    failed.update({name: result for name, result in results.items() if isinstance(result, BrokerError)})
+    return {name: result for name, result in results.items() if not isinstance(result, BrokerError)}
 
 
 def _offsets(
@@ -188,7 +191,7 @@ def _offsets(
 ) -> dict[TopicPartition, int]:
     offsets = {}
     for partition, result in admin.list_offsets(dict.fromkeys(partitions, place)).items():
-        if not isinstance(result, Refused):
+        if not isinstance(result, BrokerError):
             offsets[partition] = result.offset
         # An unknown partition was deleted after it was listed.
         elif result.code != ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
@@ -200,7 +203,7 @@ def _configs(admin: Admin, topics: Iterable[Topic]) -> dict[str, tuple[ConfigEnt
     """Return the configs of each topic; empty for topics whose configs the user may not describe."""
     resources = [ConfigResource("topic", topic.name) for topic in topics]
     results = admin.describe_configs(resources, defaults=(MIN_ISR,)) if resources else {}
-    return {resource.name: () if isinstance(result, Refused) else result for resource, result in results.items()}
+    return {resource.name: () if isinstance(result, BrokerError) else result for resource, result in results.items()}
 
 
 def _disks(
@@ -219,9 +222,9 @@ def _disks(
         try:
             with admin.within(SHORT_TIMEOUT_MS):
                 directories = admin.describe_log_dirs(broker)
-        except (Unreachable, Refused) as error:
-            no_response = Refused(ErrorCode.NETWORK_EXCEPTION, error.message)
-            errors[broker] = error if isinstance(error, Refused) else no_response
+        except (Unreachable, BrokerError) as error:
+            no_response = BrokerError(ErrorCode.NETWORK_EXCEPTION, error.message)
+            errors[broker] = error if isinstance(error, BrokerError) else no_response
             continue
         disks[broker] = tuple(map(_disk, directories))
         for replica in (replica for directory in directories for replica in directory.replicas):
@@ -250,7 +253,7 @@ def _moves(admin: Admin) -> tuple[Reassignment, ...] | None:
     try:
         with admin.within(SHORT_TIMEOUT_MS):
             return tuple(admin.list_partition_reassignments())
-    except (Refused, Unreachable):
+    except (BrokerError, Unreachable):
         return None
 
 
@@ -259,7 +262,7 @@ def _quorum(admin: Admin) -> tuple[Quorum | None, bool]:
     try:
         with admin.within(SHORT_TIMEOUT_MS):
             return admin.describe_quorum(), False
-    except Refused:
+    except BrokerError:
         return None, False
     except Unreachable:
         return None, True

@@ -17,7 +17,7 @@ from kcli.client.model.acls import (
 )
 from kcli.client.model.quotas import CLIENT, IP, USER, Entity, Scram
 from kcli.client.model.tokens import DelegationToken
-from kcli.errors import Refused, few_of
+from kcli.errors import BrokerError, few_of
 from kcli.monitor.json_output import Row
 from kcli.monitor.sentences import marked, parts
 from kcli_protocol.acls import EVERYBODY
@@ -48,12 +48,12 @@ CAVEATS = {
 }
 
 
-def users(credentials: Mapping[str, Sequence[Scram] | Refused]) -> list[Row]:
+def users(credentials: Mapping[str, Sequence[Scram] | BrokerError]) -> list[Row]:
     """Return a row for each SCRAM credential."""
     return [
         {"user": user, "mechanism": scram.mechanism, "iterations": scram.iterations}
         for user, scrams in sorted(credentials.items())
-        if not isinstance(scrams, Refused)
+        if not isinstance(scrams, BrokerError)
         for scram in scrams
     ]
 

@@ -6,7 +6,7 @@ from typing import NamedTuple
 from kcli.client.model import Cluster, ConfigEntry, Partition, Quorum, Reassignment, Topic, TopicPartition
 from kcli.client.model.groups import CommittedOffset, FailedItem, Group, GroupLag
 from kcli.doctor.model import Finding
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.monitor.traffic import TrafficCounters, TrafficRates
 from kcli_protocol.errors import ErrorCode
 
@@ -60,7 +60,7 @@ class Poll(NamedTuple):
     copied: Mapping[tuple[TopicPartition, int], int]
     configs: Mapping[str, tuple[ConfigEntry, ...]]
     traffic: Mapping[int, TrafficCounters]
-    failed: Mapping[FailedItem, Refused]
+    failed: Mapping[FailedItem, BrokerError]
 
     @property
     def alive(self) -> tuple[int, ...]:

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from kcli.client.connection import Connection
 from kcli.client.model import NewTopic
 from kcli.command_line import options, suggestions
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.perf.producer_run import OWN_TOPIC
 from kcli.printing import print_message
 from kcli_protocol.errors import ErrorCode
@@ -25,5 +25,5 @@ def create_if_missing(connection: Connection, topic: NewTopic, before_creation: 
             return
         before_creation()
         (result,) = admin.create_topics([topic])
-        if isinstance(result, Refused) and result.code != ErrorCode.TOPIC_ALREADY_EXISTS:
+        if isinstance(result, BrokerError) and result.code != ErrorCode.TOPIC_ALREADY_EXISTS:
             raise result

@@ -10,7 +10,7 @@ from kcli.client.connection import Connection
 from kcli.client.model import Broker, ConfigResource, NewTopic
 from kcli.client.model.moves import LogDirectory
 from kcli.command_line import options
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli.perf import disk_use
 from kcli.perf.disk_use import Room, TopicStorage, Writing
 from kcli.printing import print_message
@@ -67,13 +67,13 @@ def topic_storage(admin: Admin, names: Sequence[str]) -> list[TopicStorage]:
     storage = []
     for topic, resource in zip(existing, resources, strict=True):
         configs = config_values[resource]
-        values = {} if isinstance(configs, Refused) else {config.name: config.value for config in configs}
+        values = {} if isinstance(configs, BrokerError) else {config.name: config.value for config in configs}
         storage.append(TopicStorage.of(len(topic.partitions), len(topic.partitions[0].replicas), values))
     if missing := sorted({*names} - {topic.name for topic in existing}):
         storage += [
             TopicStorage.of(created.partitions, created.replication_factor, created.configs)
             for created in admin.create_topics([NewTopic(name) for name in missing], validate_only=True)
-            if not isinstance(created, Refused) and created.partitions > 0
+            if not isinstance(created, BrokerError) and created.partitions > 0
         ]
     return storage
 
@@ -82,7 +82,7 @@ def broker_number(admin: Admin, broker: Broker, name: str, default: int) -> int:
     """A numeric config of a broker; Kafka's default if this user may not read it."""
     resource = ConfigResource("broker", str(broker.id))
     configs = admin.describe_configs([resource], [name])[resource]
-    values = [] if isinstance(configs, Refused) else [config.value for config in configs if config.name == name]
+    values = [] if isinstance(configs, BrokerError) else [config.value for config in configs if config.name == name]
     return int(values[0]) if values and values[0] else default
 
 

@@ -20,7 +20,7 @@ from kcli.client.producer.sender import FailedRecords
 from kcli.client.producer.txn.periodic_transactions import PeriodicTransactions
 from kcli.clock import wall_clock_ms
 from kcli.command_line.kafka_scripts import is_script_call
-from kcli.errors import Failure, Refused, error_message, exception_class
+from kcli.errors import BrokerError, Failure, error_message, exception_class
 from kcli.perf.model import Latencies, RunStats, SentRecords, StatsWindow
 from kcli.perf.payloads import Payloads
 from kcli.perf.plan import Pace
@@ -383,7 +383,7 @@ def wait_for_topics(network: Network, topics: Sequence[str], *, create: bool = F
         ]
         if errors and waited_ms > NEW_TOPIC_MS:
             name, error = errors[0]
-            raise Refused(error, f"Topic {name}: {error_message(error)}")
+            raise BrokerError(error, f"Topic {name}: {error_message(error)}")
         if waited_ms > network.configs.request_timeout_ms:
             raise Failure("The brokers report no leader for the topic", "Are they running? Try 'kcli cluster status'.")
         network.refresh_metadata()

@@ -10,7 +10,7 @@ from kcli.brokers.plan.features import METADATA_VERSION
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigChange, ConfigResource, TopicPartition
 from kcli.client.model.moves import ALL_LOG_DIRS, CORDONED_LOG_DIRS, Cordons
-from kcli.errors import Failure, Refused, Unreachable, few_of
+from kcli.errors import BrokerError, Failure, Unreachable, few_of
 from kcli.polling import Polling
 from kcli.printing import print_message
 from kcli.reassignments import queries
@@ -49,8 +49,8 @@ def place_arguments(places: Cordons) -> list[str]:
 def _has_cordons(admin: Admin) -> bool:
     try:
         levels = {feature.name: feature.level for feature in admin.describe_features().features}
-    except Refused as refused:
-        if refused.code not in NOT_OFFERED:
+    except BrokerError as error:
+        if error.code not in NOT_OFFERED:
             raise
         return False
     return levels.get(METADATA_VERSION, 0) >= FIRST_LEVEL_WITH_CORDONS
@@ -114,7 +114,7 @@ def add_cordons(admin: Admin, changes: Iterable[CordonChange]) -> Cordons:
     for change in changes:
         try:
             _set_cordons(admin, change)
-        except (Refused, Unreachable) as failure:
+        except (BrokerError, Unreachable) as failure:
             state = "may not be" if queries.is_transient(failure) else "is not"
             print_message(
                 f"Warning: broker {change.broker} {state} cordoned and may receive new partitions: {failure.message}"
@@ -136,7 +136,7 @@ def restore_cordons(admin: Admin, changes: Iterable[CordonChange]) -> list[str]:
     for change in changes:
         try:
             _lift(admin, change)
-        except (Refused, Unreachable) as failure:
+        except (BrokerError, Unreachable) as failure:
             failures.append(f"The cordon of {change.name} may still be set: {failure.message}")
         else:
             print_message(f"Removed the cordon of {change.name}.")
@@ -169,15 +169,15 @@ def _is_still_cordoned(admin: Admin, change: CordonChange) -> bool:
 
 def reassign_after_lift(
     admin: Admin, targets: Mapping[TopicPartition, Sequence[int]]
-) -> dict[TopicPartition, Refused | None]:
+) -> dict[TopicPartition, BrokerError | None]:
     """Submit reassignments, and repeat those that the controller rejects because it still knows a lifted cordon."""
     responses = dict(admin.alter_partition_reassignments(targets))
     polling = Polling(LIFT_TIMEOUT_S, LIFT_POLL_S)
     while not polling.has_timed_out():
         early = {
             partition: targets[partition]
-            for partition, refusal in responses.items()
-            if refusal and "cordoned" in refusal.message
+            for partition, rejection in responses.items()
+            if rejection and "cordoned" in rejection.message
         }
         if not early:
             break
@@ -191,7 +191,7 @@ def _set_cordons(admin: Admin, change: CordonChange) -> None:
     changes = {ConfigResource("broker", str(change.broker)): [config]}
     try:
         queries.change_configs(admin, changes)
-    except (Refused, Unreachable) as failure:
+    except (BrokerError, Unreachable) as failure:
         if not queries.is_transient(failure):
             raise
         queries.change_configs(admin, changes)  # the request is idempotent, so it can be repeated

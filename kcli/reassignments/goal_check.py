@@ -5,7 +5,7 @@ from collections.abc import Collection, Mapping
 from kcli.client.admin import Admin
 from kcli.client.model import Partition, TopicPartition
 from kcli.client.model.moves import ALL_LOG_DIRS
-from kcli.errors import Refused, few_of
+from kcli.errors import BrokerError, few_of
 from kcli.printing import print_message
 from kcli.reassignments import render_runs
 from kcli.reassignments.observer import Observer
@@ -41,7 +41,7 @@ class GoalCheck:
         goal: Goal,
         decision: Decision,
         elected: Collection[TopicPartition],
-        rejected_elections: Mapping[TopicPartition, Refused],
+        rejected_elections: Mapping[TopicPartition, BrokerError],
         now_ms: int,
     ) -> list[TopicPartition]:
         """Check the cluster once, and return the partitions that need an election before the next step.
@@ -108,8 +108,8 @@ class GoalCheck:
         for topic in topics:
             try:
                 self._admin.describe_topics([topic])
-            except Refused as refusal:
-                if refusal.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
+            except BrokerError as error:
+                if error.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
                     raise
                 hidden.append(topic)
         return hidden

@@ -46,7 +46,7 @@ def new_entry(
 def save(entry: RecordedReassignment) -> str | None:
     """Write or update an entry and return its id, or None if it cannot be written; the reassignment still continues.
 
-    Raises ChangeRefused: the guard allows no change.
+    Raises ChangeNotAllowed: the guard allows no change.
     """
     document: Document = {
         "cluster_id": entry.cluster_id,
@@ -82,7 +82,7 @@ def record_claims(entry: str, claims: Claims) -> None:
 
 
 def record_end(entry: str, broker: int) -> None:
-    """Record that the demotion or the drain of a broker is over. Raises ChangeRefused."""
+    """Record that the demotion or the drain of a broker is over. Raises ChangeNotAllowed."""
     guard.approve_change()
     JOURNAL.complete(entry, ended=sorted({*JOURNAL.read(entry).ended, broker}))
 

@@ -91,7 +91,7 @@ def running_entries(cluster_id: str | None) -> list[RecordedReassignment]:
 
 
 def request_stop(entry_ids: Collection[str]) -> None:
-    """Request that the runs of these entries end. Their moves in progress continue. Raises ChangeRefused."""
+    """Request that the runs of these entries end. Their moves in progress continue. Raises ChangeNotAllowed."""
     for entry_id in entry_ids:
         guard.approve_change()
         JOURNAL.complete(entry_id, stop_requested=True)

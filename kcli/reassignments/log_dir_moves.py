@@ -4,7 +4,7 @@ from collections.abc import Mapping
 
 from kcli.client.admin import Admin
 from kcli.client.model.moves import ANY, ReplicaKey
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli.polling import Polling
 from kcli.printing import print_result
 from kcli.reassignments import cordons, queries, render
@@ -28,7 +28,7 @@ def log_dir_moves_in_progress(admin: Admin) -> dict[ReplicaKey, str]:
     try:
         with admin.within(QUERY_TIMEOUT_MS):
             log_dirs = queries.describe_log_dirs(admin, brokers)
-    except Refused:
+    except BrokerError:
         return {}
     statuses = log_dir_statuses(dict.fromkeys(future_replica_sizes(log_dirs), ANY), log_dirs)
     return {status.replica: status.current for status in statuses if status.current is not None}
@@ -45,13 +45,13 @@ def move_log_dirs(admin: Admin, moves: Mapping[ReplicaKey, str], timeout_ms: int
         started = {}
         for broker in sorted({replica.broker for replica in pending}):
             of_broker = {replica.key: path for replica, path in pending.items() if replica.broker == broker}
-            for (topic, partition), refused in admin.alter_replica_log_dirs(broker, of_broker).items():
+            for (topic, partition), rejected in admin.alter_replica_log_dirs(broker, of_broker).items():
                 replica_key = ReplicaKey(topic, partition, broker)
-                if refused is None:
+                if rejected is None:
                     started[replica_key] = pending[replica_key]
-                elif refused.code != ErrorCode.REPLICA_NOT_AVAILABLE:
+                elif rejected.code != ErrorCode.REPLICA_NOT_AVAILABLE:
                     print_result(render.log_dir_moves_started(started) if is_shown else "", nl=False, text_only=True)
-                    raise Failure(f"Failed to alter dir for {replica_key}", refused.message)
+                    raise Failure(f"Failed to alter dir for {replica_key}", rejected.message)
         print_result(render.log_dir_moves_started(started) if is_shown else "", nl=False, text_only=True)
         pending = {replica: path for replica, path in pending.items() if replica not in started}
         if not pending:

@@ -7,7 +7,7 @@ from typing import ParamSpec, TypeVar
 from kcli.client.model.moves import PlanProgress
 from kcli.clock import wall_clock_ms
 from kcli.command_line.progress import ProgressLine
-from kcli.errors import Failure, Refused, exception_class
+from kcli.errors import BrokerError, Failure, exception_class
 from kcli.printing import is_text_output, line_width, print_message
 from kcli.reassignments import render_runs
 from kcli.text.format_timestamps import format_utc
@@ -36,7 +36,7 @@ def with_kafka_errors(function: Callable[Parameters, Result]) -> Callable[Parame
             return function(*args, **values)
         except Failure as failure:
             if failure.framed:
-                name = f"{exception_class(failure.code)}: " if isinstance(failure, Refused) else ""
+                name = f"{exception_class(failure.code)}: " if isinstance(failure, BrokerError) else ""
                 failure.message = f"Error: {name}{failure.message}"
                 failure.stdout = is_text_output()
                 failure.framed = False

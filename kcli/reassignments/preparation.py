@@ -131,7 +131,7 @@ def _checked_goal(
     resumed: RecordedReassignment | None,
 ) -> Goal:
     if not (plan.former or resumed) and not cluster.partitions and plan.targets:
-        # This raises Refused, with a suggestion for a mistyped topic name.
+        # This raises BrokerError, with a suggestion for a mistyped topic name.
         queries.current_replicas(plan, queries.describe_topics(admin, (target.topic for target in plan.targets)))
     goal = first_look.goal_of(plan, cluster, force=options.force, is_begun=bool(resumed or task.undone))
     if not {broker for target in plan.targets for broker in target.replicas} <= goal.alive_at_start:

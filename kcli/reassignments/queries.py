@@ -7,7 +7,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import Cluster, ConfigChange, ConfigResource, Reassignment, Topic, TopicPartition
 from kcli.client.model.moves import CopyProgress, LogDirectory, ReassignmentPlan
 from kcli.client.model.uncertain_errors import UNCERTAIN
-from kcli.errors import AuthenticationUnavailable, Failure, Refused, Unreachable, few_of
+from kcli.errors import AuthenticationUnavailable, BrokerError, Failure, Unreachable, few_of
 from kcli.reassignments.model import Replicas
 from kcli.reassignments.plan.partition_status import LogDirs, copy_progress, replicas_by_partition
 from kcli.text import spelling
@@ -27,19 +27,19 @@ TRANSIENT_ERRORS = UNCERTAIN | {
 
 def is_transient(failure: Failure) -> bool:
     """Whether a request may succeed if it is repeated. A change that has failed like this may have been made."""
-    if isinstance(failure, Refused):
+    if isinstance(failure, BrokerError):
         return failure.code in TRANSIENT_ERRORS
     return isinstance(failure, Unreachable | AuthenticationUnavailable)
 
 
 def describe_topics(admin: Admin, names: Iterable[str]) -> tuple[Topic, ...]:
-    """Describe these topics. Raises Refused if one does not exist."""
+    """Describe these topics. Raises BrokerError if one does not exist."""
     names = sorted({*names})
     topics = admin.describe_topics(names) if names else ()
     missing = sorted({*names} - {topic.name for topic in topics})
     if missing:
         suggestion = spelling.did_you_mean(missing[0], (topic.name for topic in admin.list_topics()))
-        raise Refused(
+        raise BrokerError(
             ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
             f"Topic {missing[0]} not found.",
             suggestion or "To list the topics:",
@@ -49,12 +49,12 @@ def describe_topics(admin: Admin, names: Iterable[str]) -> tuple[Topic, ...]:
 
 
 def current_replicas(plan: ReassignmentPlan, topics: Iterable[Topic]) -> dict[TopicPartition, Replicas]:
-    """The replicas of the partitions in a plan. Raises Refused: a partition does not exist."""
+    """The replicas of the partitions in a plan. Raises BrokerError: a partition does not exist."""
     replicas = replicas_by_partition(topics)
     missing = [partition for partition in sorted({target.key for target in plan.targets}) if partition not in replicas]
     if missing:
         names = few_of([str(partition) for partition in missing], most=MAX_NAMED)
-        raise Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"Unable to find partition: {names}")
+        raise BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"Unable to find partition: {names}")
     return replicas
 
 
@@ -64,8 +64,8 @@ def describe_log_dirs(admin: Admin, brokers: Iterable[int]) -> LogDirs:
     for broker in sorted({*brokers}):
         try:
             log_dirs[broker] = admin.describe_log_dirs(broker)
-        except (Refused, Unreachable) as failure:
-            if isinstance(failure, Refused) and not is_not_offered(admin, failure):
+        except (BrokerError, Unreachable) as failure:
+            if isinstance(failure, BrokerError) and not is_not_offered(admin, failure):
                 raise
             log_dirs[broker] = None
     return log_dirs
@@ -82,9 +82,9 @@ def change_configs(
 ) -> None:
     """Make these changes, and raise the first rejection whose code is not `ignored`."""
     if changes:
-        for refused in admin.incremental_alter_configs(changes).values():
-            if refused is not None and refused.code != ignored:
-                raise refused
+        for rejected in admin.incremental_alter_configs(changes).values():
+            if rejected is not None and rejected.code != ignored:
+                raise rejected
 
 
 def min_in_sync_replicas(admin: Admin, topics: Collection[str]) -> dict[str, int]:

@@ -14,7 +14,7 @@ from kcli.client.model.moves import (
     ReplicaKey,
     TargetReplicas,
 )
-from kcli.errors import Refused, few_of
+from kcli.errors import BrokerError, few_of
 from kcli.reassignments.model import Replicas
 from kcli.reassignments.plan.documents import cordons_document
 from kcli.text.java import number_order, set_order
@@ -32,7 +32,7 @@ KEEP_VERIFYING = (
 NO_MOVES = "None of the specified partition moves are active."  # Kafka prints no line end after it
 MAX_LINES = 20  # of a message with a line for each partition
 MAX_SHOWN = 5  # partitions of an entry of the journal
-Refusals = Mapping[TopicPartition, Refused]
+Rejections = Mapping[TopicPartition, BrokerError]
 
 
 def document(targets: Iterable[TargetReplicas]) -> dict[str, object]:
@@ -107,8 +107,8 @@ def started(partitions: Collection[TopicPartition]) -> str:
     return f"Successfully started partition reassignment{_s(partitions)} for {names(partitions)}\n"
 
 
-def not_started(refused: Refusals) -> str:
-    return f"Error reassigning partition(s):\n{_refusals(refused)}"
+def not_started(rejected: Rejections) -> str:
+    return f"Error reassigning partition(s):\n{_rejections(rejected)}"
 
 
 def partly_started(partitions: Collection[TopicPartition], *, throttled: bool, rollback_command: str) -> str:
@@ -132,12 +132,12 @@ def cancelled(partitions: Collection[TopicPartition]) -> str:
     return f"Successfully cancelled partition reassignment{_s(partitions)} for: {names(partitions)}\n"
 
 
-def not_cancelled(refused: Refusals) -> str:
-    return f"Error cancelling partition reassignment{_s(refused)} for:\n{_refusals(refused)}"
+def not_cancelled(rejected: Rejections) -> str:
+    return f"Error cancelling partition reassignment{_s(rejected)} for:\n{_rejections(rejected)}"
 
 
-def _refusals(refused: Refusals) -> str:
-    return "\n".join(f"{partition}: {refused[partition].message}" for partition in sorted(refused))
+def _rejections(rejected: Rejections) -> str:
+    return "\n".join(f"{partition}: {rejected[partition].message}" for partition in sorted(rejected))
 
 
 def log_dir_moves_started(moves: Mapping[ReplicaKey, str]) -> str:
@@ -304,8 +304,8 @@ def partition_data(tp: TopicPartition, **fields: object) -> dict[str, object]:
     return {"topic": tp.topic, "partition": tp.partition, **fields}
 
 
-def refusals_data(refused: Refusals) -> list[dict[str, object]]:
-    return [partition_data(tp, error=refused[tp].name, message=refused[tp].message) for tp in sorted(refused)]
+def rejections_data(rejected: Rejections) -> list[dict[str, object]]:
+    return [partition_data(tp, error=rejected[tp].name, message=rejected[tp].message) for tp in sorted(rejected)]
 
 
 def log_dir_moves_data(moves: Mapping[ReplicaKey, str]) -> list[dict[str, object]]:

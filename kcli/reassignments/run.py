@@ -12,7 +12,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ReplicaKey
 from kcli.command_line import suggestions
-from kcli.errors import ClusterChanged, Failure, Refused
+from kcli.errors import BrokerError, ClusterChanged, Failure
 from kcli.printing import print_message
 from kcli.reassignments import cordons, queries, render_runs, throttles
 from kcli.reassignments.copy_watch import CopyWatch
@@ -74,9 +74,9 @@ class Run:
         self.state = first.state
         self.has_changed_replicas = False
         self.cancelled = set[TopicPartition]()
-        self.refused_cancellations = dict[TopicPartition, Refused]()
+        self.rejected_cancellations = dict[TopicPartition, BrokerError]()
         self.elected = set[TopicPartition]()
-        self.rejected_elections = dict[TopicPartition, Refused]()
+        self.rejected_elections = dict[TopicPartition, BrokerError]()
         self.cleared = throttles.ClearedThrottles()
 
     def complete(self, stop_requests: StopRequests, interval_ms: int) -> None:
@@ -226,19 +226,19 @@ class Run:
         self.cancelled.update(cancelled)
         if cancelled and self._watch:
             print_message(f"Cancelled the reassignments in progress: {render_runs.names(cancelled)}.")
-        refusals = _final_refusals(responses, ErrorCode.NO_REASSIGNMENT_IN_PROGRESS)
-        self.refused_cancellations |= refusals
+        rejections = _final_rejections(responses, ErrorCode.NO_REASSIGNMENT_IN_PROGRESS)
+        self.rejected_cancellations |= rejections
         reasons = {
-            partition: f"The reassignment cannot be cancelled: {refusal.message}"
-            for partition, refusal in refusals.items()
+            partition: f"The reassignment cannot be cancelled: {rejection.message}"
+            for partition, rejection in rejections.items()
         }
         self.state = self.state.after_rejection(reasons)
         _raise_transient(responses)
 
     def _change_throttles(self, changes: ConfigChanges, former: Throttle) -> None:
         """Apply throttle config changes. Raises Failure if any fails: no replica may begin to move unthrottled."""
-        refusals = throttles.change_throttles(self._admin, changes)
-        rejected = {key: refusal for key, refusal in refusals.items() if not queries.is_transient(refusal)}
+        rejections = throttles.change_throttles(self._admin, changes)
+        rejected = {key: rejection for key, rejection in rejections.items() if not queries.is_transient(rejection)}
         if rejected:
             throttle = self.state.throttle
             claims = {key: claim for key, claim in throttle.claims.items() if key not in rejected}
@@ -246,8 +246,8 @@ class Run:
             self.state = self.state._replace(throttle=throttle._replace(claims=claims))
             self._record_claims()
             raise throttles.rejected_throttle(self._admin, next(iter(rejected.values())))
-        for refusal in refusals.values():
-            raise refusal
+        for rejection in rejections.values():
+            raise rejection
 
     def _start(self, starts: Sequence[Start], cluster: Observation) -> None:
         if not starts:
@@ -271,40 +271,40 @@ class Run:
         rejection = None
         try:
             responses |= self._reassign(targets)
-        except Refused as refusal:
-            responses |= dict.fromkeys(targets, refusal)
-            rejection = refusal
+        except BrokerError as error:
+            responses |= dict.fromkeys(targets, error)
+            rejection = error
         accepted = {
             partition: sent[partition]._replace(is_confirmed=True) for partition in sent if responses[partition] is None
         }
-        reasons = {partition: refusal.message for partition, refusal in _final_refusals(responses).items()}
+        reasons = {partition: rejection.message for partition, rejection in _final_rejections(responses).items()}
         self.state = self.state.after_sending(accepted).after_rejection(reasons)
         self.has_changed_replicas = had_changed_replicas or is_relocating or len(reasons) < len(starts)
         if rejection:
             raise rejection
         _raise_transient(responses)
 
-    def _request_directories(self, starts: Sequence[Start]) -> dict[TopicPartition, Refused | None]:
+    def _request_directories(self, starts: Sequence[Start]) -> dict[TopicPartition, BrokerError | None]:
         """Send AlterReplicaLogDirs requests. A broker that does not host the replica yet remembers the directory."""
         paths = defaultdict[int, dict[TopicPartition, str]](dict)
         copies = {start.copy.key: start.copy for start in starts}
         for start in starts:
             for broker, path in start.directories.items():
                 paths[broker][start.copy.key] = path
-        responses: dict[TopicPartition, Refused | None] = dict.fromkeys(copies)
+        responses: dict[TopicPartition, BrokerError | None] = dict.fromkeys(copies)
         for broker in sorted(paths):
             try:
                 results = self._admin.alter_replica_log_dirs(broker, paths[broker])
-            except Refused as refusal:
-                results = dict.fromkeys(paths[broker], refusal)
+            except BrokerError as error:
+                results = dict.fromkeys(paths[broker], error)
             for partition, result in results.items():
                 is_new = broker in copies[partition].destinations
                 if result and not (is_new and result.code == ErrorCode.REPLICA_NOT_AVAILABLE):
                     message = f"Broker {broker} rejected log directory {paths[broker][partition]}: {result.message}"
-                    responses[partition] = Refused(result.code, message)
+                    responses[partition] = BrokerError(result.code, message)
         return responses
 
-    def _reassign(self, targets: Mapping[TopicPartition, Sequence[int]]) -> Mapping[TopicPartition, Refused | None]:
+    def _reassign(self, targets: Mapping[TopicPartition, Sequence[int]]) -> Mapping[TopicPartition, BrokerError | None]:
         if self._lifts_cordon and targets:
             return cordons.reassign_after_lift(self._admin, targets)
         return self._admin.alter_partition_reassignments(targets) if targets else {}
@@ -315,15 +315,17 @@ class Run:
             return
         try:
             responses = self._admin.elect_leaders("PREFERRED", partitions)
-        except Refused as refusal:
-            responses = dict.fromkeys(partitions, refusal)
-        refusals = _final_refusals(responses, ErrorCode.ELECTION_NOT_NEEDED)
+        except BrokerError as rejection:
+            responses = dict.fromkeys(partitions, rejection)
+        rejections = _final_rejections(responses, ErrorCode.ELECTION_NOT_NEEDED)
         settled = [
-            partition for partition, refusal in responses.items() if not (refusal and queries.is_transient(refusal))
+            partition
+            for partition, rejection in responses.items()
+            if not (rejection and queries.is_transient(rejection))
         ]
-        self.elected.update(partition for partition in settled if partition not in refusals)
+        self.elected.update(partition for partition in settled if partition not in rejections)
         self.state = self.state._replace(elections_tried=self.state.elections_tried.union(settled))
-        self.rejected_elections |= refusals
+        self.rejected_elections |= rejections
         _raise_transient(responses)
 
     def _release_throttles(self) -> None:
@@ -342,21 +344,21 @@ def _throttle_command(rate: str) -> str:
     return suggestions.suggest_command("reassign", "throttle", rate)
 
 
-def _final_refusals(
-    responses: Mapping[TopicPartition, Refused | None], harmless: ErrorCode | None = None
-) -> dict[TopicPartition, Refused]:
+def _final_rejections(
+    responses: Mapping[TopicPartition, BrokerError | None], harmless: ErrorCode | None = None
+) -> dict[TopicPartition, BrokerError]:
     """Return the non-retriable errors by partition, ignoring the error code `harmless`."""
     return {
-        partition: refusal
-        for partition, refusal in responses.items()
-        if refusal and refusal.code != harmless and not queries.is_transient(refusal)
+        partition: rejection
+        for partition, rejection in responses.items()
+        if rejection and rejection.code != harmless and not queries.is_transient(rejection)
     }
 
 
-def _raise_transient(responses: Mapping[TopicPartition, Refused | None]) -> None:
-    for refusal in responses.values():
-        if refusal and queries.is_transient(refusal):
-            raise refusal
+def _raise_transient(responses: Mapping[TopicPartition, BrokerError | None]) -> None:
+    for rejection in responses.values():
+        if rejection and queries.is_transient(rejection):
+            raise rejection
 
 
 def monotonic_ms() -> int:

@@ -10,7 +10,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import ConfigChange, ConfigEntry, ConfigResource, TopicPartition
 from kcli.client.model.moves import ConfigKey, LeftoverThrottles, ReassignmentPlan, RecordedReassignment
 from kcli.command_line import dry_runs, suggestions
-from kcli.errors import Failure, Refused, Unreachable, few_lines
+from kcli.errors import BrokerError, Failure, Unreachable, few_lines
 from kcli.printing import print_message, print_result
 from kcli.reassignments import journal, live_entry, render
 from kcli.reassignments.log_dir_moves import log_dir_moves_in_progress
@@ -31,19 +31,19 @@ def read_throttles(admin: Admin, brokers: Collection[int], topics: Collection[st
     """Return the throttles that the user may read, and the brokers that did not respond. A deleted topic has none."""
     configs = _describe(admin, brokers, topics)
     unresponsive = set[int]()
-    for resource, refusal in configs.items():
-        if isinstance(refusal, Refused) and refusal.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
+    for resource, rejection in configs.items():
+        if isinstance(rejection, BrokerError) and rejection.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
             configs[resource] = ()
-        elif isinstance(refusal, Refused) and is_transient(refusal):
+        elif isinstance(rejection, BrokerError) and is_transient(rejection):
             if resource.kind == "topic":
-                raise refusal
+                raise rejection
             unresponsive.add(int(resource.name))
     return throttles.throttle_configs(configs), unresponsive
 
 
 def _describe(
     admin: Admin, brokers: Collection[int], topics: Collection[str]
-) -> dict[ConfigResource, tuple[ConfigEntry, ...] | Refused]:
+) -> dict[ConfigResource, tuple[ConfigEntry, ...] | BrokerError]:
     resources = [ConfigResource("broker", str(broker)) for broker in sorted(brokers)]
     resources += [ConfigResource("topic", topic) for topic in sorted(topics)]
     if not resources:
@@ -51,8 +51,8 @@ def _describe(
     try:
         with admin.within(QUERY_TIMEOUT_MS):
             return dict(admin.describe_configs(resources, [*throttles.BROKER_CONFIGS, *throttles.TOPIC_CONFIGS]))
-    except Refused as refusal:
-        return dict.fromkeys(resources, refusal)
+    except BrokerError as error:
+        return dict.fromkeys(resources, error)
 
 
 def check_readable(admin: Admin, keys: Collection[ConfigKey], alive: Collection[int]) -> None:
@@ -63,13 +63,13 @@ def check_readable(admin: Admin, keys: Collection[ConfigKey], alive: Collection[
     brokers, topics = throttle_claims.places(keys)
     live_brokers = {*brokers} & {*alive}
     for configs in _describe(admin, live_brokers, topics).values():
-        if isinstance(configs, Refused):
+        if isinstance(configs, BrokerError):
             raise configs if is_transient(configs) else rejected_throttle(admin, configs)
     if live_brokers or topics:
-        raise Refused(ErrorCode.REQUEST_TIMED_OUT, "The current throttles could not be read.")
+        raise BrokerError(ErrorCode.REQUEST_TIMED_OUT, "The current throttles could not be read.")
 
 
-def change_throttles(admin: Admin, changes: ConfigChanges) -> dict[ConfigKey, Refused]:
+def change_throttles(admin: Admin, changes: ConfigChanges) -> dict[ConfigKey, BrokerError]:
     """Apply throttle config changes, and return the errors by config key.
 
     A failed change does not stop the others. Errors for deleted topics are ignored.
@@ -79,8 +79,8 @@ def change_throttles(admin: Admin, changes: ConfigChanges) -> dict[ConfigKey, Re
         by_resource[ConfigResource(key.kind, key.name)].append(change)
     try:
         responses = admin.incremental_alter_configs(by_resource) if changes else {}
-    except Refused as refusal:
-        responses = dict.fromkeys(by_resource, refusal)
+    except BrokerError as error:
+        responses = dict.fromkeys(by_resource, error)
     return {
         key: response
         for key in changes
@@ -89,12 +89,12 @@ def change_throttles(admin: Admin, changes: ConfigChanges) -> dict[ConfigKey, Re
     }
 
 
-def rejected_throttle(admin: Admin, refusal: Refused) -> Failure:
-    if refusal.code in (*NOT_OFFERED, ErrorCode.INVALID_CONFIG) or is_not_offered(admin, refusal):
+def rejected_throttle(admin: Admin, rejection: BrokerError) -> Failure:
+    if rejection.code in (*NOT_OFFERED, ErrorCode.INVALID_CONFIG) or is_not_offered(admin, rejection):
         return Failure(
-            f"This cluster does not support throttles: {refusal.message}", "Repeat the command without --throttle."
+            f"This cluster does not support throttles: {rejection.message}", "Repeat the command without --throttle."
         )
-    return refusal
+    return rejection
 
 
 def set_throttles(admin: Admin, values: Mapping[ConfigKey, str], alive: Collection[int]) -> frozenset[int]:
@@ -104,9 +104,9 @@ def set_throttles(admin: Admin, values: Mapping[ConfigKey, str], alive: Collecti
     """
     brokers = {*throttle_claims.places(values).brokers}
     reachable = {key: value for key, value in values.items() if key.kind == "topic" or int(key.name) in alive}
-    refusals = change_throttles(admin, {key: ConfigChange(key.config, value) for key, value in reachable.items()})
-    for refusal in refusals.values():
-        raise refusal if is_transient(refusal) else rejected_throttle(admin, refusal)
+    rejections = change_throttles(admin, {key: ConfigChange(key.config, value) for key, value in reachable.items()})
+    for rejection in rejections.values():
+        raise rejection if is_transient(rejection) else rejected_throttle(admin, rejection)
     for broker in sorted(brokers - {*alive}):
         print_message(f"Broker {broker} is not alive, so no throttle is set on it.")
     return frozenset(brokers & {*alive})
@@ -169,7 +169,8 @@ class ClearedThrottles(NamedTuple):
 def clear_throttles(
     admin: Admin, plan: ReassignmentPlan, *, controllers: bool = False, replicas: Collection[int] = ()
 ) -> ClearedThrottles:
-    """Clear the throttles of all brokers and of the plan's topics, and print that, like Kafka's tool. Raises Refused.
+    """Clear the throttles of all brokers and of the plan's topics, and print that, like Kafka's tool. Raises
+    BrokerError.
 
     controllers  whether `admin` is connected to controllers. Controllers list no brokers, but can alter the configs of
                  any broker, even a dead one. So the plan's brokers and `replicas` (the moves' sources) are cleared
@@ -214,9 +215,9 @@ def release(
     )
     # A service that has rejected a throttle also rejects its deletion. Then nothing is left to clear.
     failures: dict[ConfigKey, Failure] = {
-        key: refusal
-        for key, refusal in change_throttles(admin, changes).items()
-        if configs.get(key) is not None or is_transient(refusal)
+        key: rejection
+        for key, rejection in change_throttles(admin, changes).items()
+        if configs.get(key) is not None or is_transient(rejection)
     }
     for key in claims.keys() - configs.keys():
         is_broker = key.kind == "broker"
@@ -265,16 +266,16 @@ def _clear(admin: Admin, brokers: Collection[int], topics: Collection[str]) -> C
     """Clear all throttles of these brokers and topics. A failure for one resource does not stop the others."""
     of_brokers, of_topics = throttles.clear_throttles(brokers, topics)
     responses = admin.incremental_alter_configs({**of_brokers, **of_topics}) if brokers or topics else {}
-    refused = {resource: refusal for resource, refusal in responses.items() if refusal is not None}
+    rejected = {resource: rejection for resource, rejection in responses.items() if rejection is not None}
     places = LeftoverThrottles(
-        tuple(int(resource.name) for resource in of_brokers if resource not in refused),
-        tuple(resource.name for resource in of_topics if resource not in refused),
+        tuple(int(resource.name) for resource in of_brokers if resource not in rejected),
+        tuple(resource.name for resource in of_topics if resource not in rejected),
     )
     # A service that does not support throttles also rejects their deletion.
     remaining = [
-        render.uncleared_throttle(f"{resource.kind} {resource.name}", refusal.message, _unthrottle_command())
-        for resource, refusal in refused.items()
-        if refusal.code not in (*NOT_OFFERED, ErrorCode.INVALID_CONFIG)
+        render.uncleared_throttle(f"{resource.kind} {resource.name}", rejection.message, _unthrottle_command())
+        for resource, rejection in rejected.items()
+        if rejection.code not in (*NOT_OFFERED, ErrorCode.INVALID_CONFIG)
     ]
     return ClearedThrottles(places, tuple(remaining))
 
@@ -285,7 +286,7 @@ def _unthrottle_command(*options: str) -> str:
     return suggestions.suggest_command("reassign", "unthrottle", *options)
 
 
-def _all_throttles(admin: Admin) -> dict[ConfigResource, tuple[ConfigEntry, ...] | Refused]:
+def _all_throttles(admin: Admin) -> dict[ConfigResource, tuple[ConfigEntry, ...] | BrokerError]:
     brokers = [ConfigResource("broker", str(broker.id)) for broker in admin.describe_cluster().brokers]
     topics = [ConfigResource("topic", topic.name) for topic in admin.list_topics()]
     of_topics = admin.describe_configs(topics, throttles.TOPIC_CONFIGS) if topics else {}
@@ -342,9 +343,10 @@ def unthrottle_cluster(admin: Admin, *, force: bool, dry_run: bool = False) -> R
         if broker.fenced:
             print_message(render.throttle_of_dead_broker(broker.id, _unthrottle_command()))
     unread = [
-        f"The throttle of {resource.kind} {resource.name} is unknown: {refusal.message}"
-        for resource, refusal in configs.items()
-        if isinstance(refusal, Refused) and refusal.code not in (*NOT_OFFERED, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+        f"The throttle of {resource.kind} {resource.name} is unknown: {rejection.message}"
+        for resource, rejection in configs.items()
+        if isinstance(rejection, BrokerError)
+        and rejection.code not in (*NOT_OFFERED, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
     ]
     return _unthrottle_report(cleared._replace(remaining=(*cleared.remaining, *few_lines(unread, render.MAX_LINES))))
 

@@ -3,7 +3,7 @@
 from contextlib import suppress
 
 from kcli.client.pipeline.decoding import FetchedBatch, has_leading_zero
-from kcli.records.registry import RegistryRefused, RegistryUnreachable, SchemaSource, subjects
+from kcli.records.registry import RegistryError, RegistryUnreachable, SchemaSource, subjects
 from kcli.records.registry.client import RegistryClient
 from kcli.records.registry.directory import SchemaDirectory, SchemaId
 from kcli.records.serialization.framing import HEADER_ENDING
@@ -26,7 +26,7 @@ def versions_of(source: SchemaSource, schema_id: SchemaId, context: str, topic_s
     if isinstance(source, SchemaDirectory):
         versions = source.versions_of(schema_id, context)
     elif isinstance(source, RegistryClient):
-        with suppress(RegistryRefused, RegistryUnreachable):
+        with suppress(RegistryError, RegistryUnreachable):
             places = [(context, schema_id)] if isinstance(schema_id, int) else source.ids_of_guid(schema_id)
             for context_of_id, number in places:
                 versions += source.subjects_of_id(number, subjects.qualified(context_of_id, topic_subject))

@@ -181,8 +181,8 @@ class _Replayer:
         except _Damage as damage:
             if not (live and damage.torn):
                 self.troubles.append(f"{path}: position {damage.at}: {damage}")
-        except Rejected as refused:
-            self.troubles.append(f"{path}: position {at}: {refused.message}")
+        except Rejected as rejection:
+            self.troubles.append(f"{path}: position {at}: {rejection.message}")
         else:
             if any(isinstance(record, control.SnapshotHeader) for record in controls) and not isinstance(
                 controls[-1], control.SnapshotFooter
@@ -236,7 +236,7 @@ def _batches(file: BinaryIO) -> Iterator[tuple[int, batch.Header, bytes]]:
         data = start + file.read(head.size - batch.HEADER_SIZE)
         try:
             batch.verify(data)
-        except Rejected as refused:
-            raise _Damage(at, "the record batch is corrupt") from refused
+        except Rejected as error:
+            raise _Damage(at, "the record batch is corrupt") from error
         yield at, head, data
         at += head.size

@@ -11,7 +11,7 @@ from kcli.changes.outcomes import REJECTED, UNKNOWN, is_rejection
 from kcli.changes.resources import ClusterResources, Errors, Resources, Value
 from kcli.client.admin import Admin
 from kcli.client.model import ZERO_ID, ConfigResource, CreatedTopic, NewTopic, Topic
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 
 JOURNAL = journal_of_changes("topics")
@@ -72,15 +72,15 @@ class TopicCreation(_Topics[bool]):
 
     def send(self, values: Mapping[str, bool]) -> Errors[str]:
         self._is_sent = True
-        errors: dict[str, Refused | None] = {}
+        errors: dict[str, BrokerError | None] = {}
         for name, result in zip(
             values, self.admin.create_topics([self._requested[name] for name in values]), strict=True
         ):
-            if isinstance(result, Refused):
+            if isinstance(result, BrokerError):
                 errors[name] = result
             elif name in self._existing and result.id == self._existing[name].id != ZERO_ID:
                 # The response was lost, and the client has mistaken the existing topic for the new topic.
-                errors[name] = Refused(ErrorCode.TOPIC_ALREADY_EXISTS, f"Topic '{name}' already exists.")
+                errors[name] = BrokerError(ErrorCode.TOPIC_ALREADY_EXISTS, f"Topic '{name}' already exists.")
             else:
                 self.created[name] = result
         return errors
@@ -209,7 +209,7 @@ class StreamsTopics:
     def require_still_empty(self) -> None:
         self.preview.require_still_empty(self._admin)
 
-    def delete(self, names: Collection[str], main_change: Resources[Any, Any]) -> dict[str, Refused]:
+    def delete(self, names: Collection[str], main_change: Resources[Any, Any]) -> dict[str, BrokerError]:
         """Delete topics, and return the errors. The deletion gets a journal entry only if `main_change` has none.
 
         Until the topics are deleted, the main change is unfinished, so that a repeated command continues its entry.
@@ -225,7 +225,7 @@ class StreamsTopics:
             journal.complete(entry.id, outcome=REJECTED if errors else entry.outcome)
         return errors
 
-    def _delete(self, names: Collection[str], action: str | NoEntry) -> dict[str, Refused]:
+    def _delete(self, names: Collection[str], action: str | NoEntry) -> dict[str, BrokerError]:
         topics = [topic for topic in self._existing if topic.name in names]
         errors = dict(carry_out(TopicDeletion(self._admin, topics).plan(action), NoPrompt.CONFIRMED))
         # Only the broker can say why the remaining topics could not be described.
@@ -252,7 +252,7 @@ def _read_overrides(admin: Admin, topics: Sequence[Topic]) -> dict[str, dict[str
             config.name: config.value for config in configs if config.source == OWN_CONFIG and config.value is not None
         }
         for resource, configs in responses.items()
-        if not isinstance(configs, Refused)
+        if not isinstance(configs, BrokerError)
     }
 
 

@@ -33,7 +33,7 @@ BARE = {"[]string": ("name", "group_id", "key", "transactional_id"), "[]int32": 
 FORGOTTEN = "forgotten_topics_data"
 
 
-def refusal(key: int, version: int, request: Any, code: ErrorCode, message: str | None) -> Any | None:
+def rejection(key: int, version: int, request: Any, code: ErrorCode, message: str | None) -> Any | None:
     """Build the response to `request` with this error. Return None if this version has no error code field."""
     module = import_module(f"kcli_protocol.messages.{ALL[key][0]}")
     schema: Rows = module.SCHEMA

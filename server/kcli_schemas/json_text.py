@@ -13,7 +13,7 @@ def parse(text: str, parse_number: Callable[[str], object] | None = None) -> obj
     """Parse the JSON of a schema. `parse_number` makes the value of a number from its text. Raises InvalidSchema."""
     try:
         return json.loads(
-            text.removeprefix("\ufeff"), parse_int=parse_number, parse_float=parse_number, parse_constant=_refuse
+            text.removeprefix("\ufeff"), parse_int=parse_number, parse_float=parse_number, parse_constant=_reject
         )
     except ValueError as error:
         raise InvalidSchema(f"It is not JSON: {error}") from error
@@ -34,5 +34,5 @@ def without_comments(text: str) -> str:
     return _STRING_OR_COMMENT.sub(lambda match: match[1] or re.sub(r"[^\n]", " ", match[0]), text)
 
 
-def _refuse(constant: str) -> None:
+def _reject(constant: str) -> None:
     raise ValueError(f"{constant} is not a valid JSON number")

@@ -9,7 +9,7 @@ Source: RFC 4752; Krb5LoginModule and sasl.kerberos.* of Kafka's clients.
 from collections.abc import Mapping
 from typing import Any
 
-from kcli_security.scram import Conversation, LoginRefused
+from kcli_security.scram import AuthenticationFailed, Conversation
 from kcli_security.security_error import SecurityError
 
 MECHANISM = "GSSAPI"
@@ -105,7 +105,10 @@ class Server:
         self._has_offered = False
 
     def respond(self, message: bytes) -> tuple[bytes, str | None]:
-        """Return the response to a client's message, and its principal once authenticated. Raises LoginRefused."""
+        """Return the response to a client's message, and its principal once authenticated.
+
+        Raises AuthenticationFailed.
+        """
         try:
             if not self._context.complete:
                 response = self._context.step(message)
@@ -116,12 +119,12 @@ class Server:
                 return self._context.wrap(AUTHENTICATION_ONLY, False).message, None
             chosen = self._context.unwrap(message).message
         except self._gssapi.exceptions.GSSError as error:
-            raise LoginRefused(f"Kerberos: {_message(error)}") from error
+            raise AuthenticationFailed(f"Kerberos: {_message(error)}") from error
         principal = str(self._context.initiator_name)
         if chosen[:1] != AUTHENTICATION_ONLY[:1]:
-            raise LoginRefused(f"{principal} requires Kerberos encryption")
+            raise AuthenticationFailed(f"{principal} requires Kerberos encryption")
         if chosen[4:].decode(errors="replace") not in ("", principal):
-            raise LoginRefused(f"{principal} requested the authorization id of another user")
+            raise AuthenticationFailed(f"{principal} requested the authorization id of another user")
         return b"", principal
 
 

@@ -7,7 +7,7 @@ import re
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from kcli_security.scram import Conversation, LoginRefused
+from kcli_security.scram import AuthenticationFailed, Conversation
 from kcli_security.security_error import SecurityError
 
 MECHANISM = "OAUTHBEARER"
@@ -40,13 +40,13 @@ def client(token: str, extensions: Mapping[str, str]) -> Conversation:
             "It may contain only letters, digits, -_~+/. and trailing =. Check it for spaces and quotes.",
         )
     parts = [f"auth=Bearer {token}", *(f"{name}={value}" for name, value in extensions.items())]
-    refused = yield b"n,," + END + b"".join(part.encode() + END for part in parts) + END
-    if refused:
+    rejected = yield b"n,," + END + b"".join(part.encode() + END for part in parts) + END
+    if rejected:
         yield END  # the response to this has the error
 
 
 def parse_credentials(message: bytes) -> BearerCredentials:
-    """Parse the first message of a client. Raises LoginRefused."""
+    """Parse the first message of a client. Raises AuthenticationFailed."""
     header, *pairs = message.decode("utf-8", "replace").split("\x01", MAX_EXTENSIONS + 4)
     identity_match = _HEADER.fullmatch(header)
     values = dict(pair.partition("=")[::2] for pair in pairs[:-2])
@@ -54,8 +54,8 @@ def parse_credentials(message: bytes) -> BearerCredentials:
         _NAME.fullmatch(name) and _VALUE.fullmatch(values[name]) for name in values
     )
     if identity_match is None or not is_valid:
-        raise LoginRefused("its first message is not a valid OAUTHBEARER message")
+        raise AuthenticationFailed("its first message is not a valid OAUTHBEARER message")
     auth = _AUTH.fullmatch(values.get("auth", ""))
     if auth is None:
-        raise LoginRefused("its first message has no bearer token")
+        raise AuthenticationFailed("its first message has no bearer token")
     return BearerCredentials(auth[1], (identity_match[1] or "").replace("=2C", ",").replace("=3D", "="))

@@ -35,7 +35,7 @@ class Credential(NamedTuple):
 OTHER_IDENTITY = "Authentication failed: Client requested an authorization id that is different from username"
 
 
-class LoginRefused(Exception):
+class AuthenticationFailed(Exception):
     """SASL authentication failed because a message is invalid or the password is wrong.
 
     The exception's message is for the log, and `answer` is the error message for the client. If `answer` is None, the
@@ -116,7 +116,7 @@ class Challenge:
     _signed: str
 
     def verify(self, message: bytes) -> bytes:
-        """Check the client's second message, and return the final response. Raises LoginRefused."""
+        """Check the client's second message, and return the final response. Raises AuthenticationFailed."""
         without_proof, _, proof = _text(message).rpartition(",p=")
         parts = _attributes(without_proof)
         signed = f"{self._signed},{without_proof}".encode()
@@ -127,15 +127,15 @@ class Challenge:
             claimed = b""
         client_key = _xor(claimed, signature) if len(claimed) == len(signature) else b""
         if not hmac.compare_digest(hashlib.new(self._algorithm, client_key).digest(), self.credential.stored_key):
-            raise LoginRefused(f"wrong username or password for {self.user!r}")
+            raise AuthenticationFailed(f"wrong username or password for {self.user!r}")
         if parts.get("r") == self._client_nonce + self._nonce:
-            raise LoginRefused(
+            raise AuthenticationFailed(
                 f"the password of {self.user!r} is correct, but the client repeats its nonce, as librdkafka before "
                 "2.6.1 does: upgrade the client"
             )
         header = base64.b64encode(self._header.encode()).decode()
         if parts.get("c") != header or parts.get("r") != self._nonce:
-            raise LoginRefused(
+            raise AuthenticationFailed(
                 f"the password of {self.user!r} is correct, but the final message belongs to another authentication "
                 "exchange"
             )
@@ -143,7 +143,7 @@ class Challenge:
 
 
 def challenge(algorithm: str, message: bytes, find: Callable[[str, bool], Credential], nonce: str) -> Challenge:
-    """Parse a client's first SCRAM message, and return the server's challenge. Raises LoginRefused.
+    """Parse a client's first SCRAM message, and return the server's challenge. Raises AuthenticationFailed.
 
     find  returns the credential of a user, or (True) of a delegation token. For unknown names it returns one that no
           password matches, so that clients cannot find out which names exist
@@ -151,9 +151,9 @@ def challenge(algorithm: str, message: bytes, find: Callable[[str, bool], Creden
     flag, authzid, first = [*_text(message).split(",", 2), "", ""][:3]
     parts = _attributes(first)
     if flag != "n" or not parts.get("n") or not parts.get("r") or "m" in parts:
-        raise LoginRefused("its first message is not SCRAM without channel binding")
+        raise AuthenticationFailed("its first message is not SCRAM without channel binding")
     if authzid not in ("", f"a={parts['n']}"):
-        raise LoginRefused("its authorization id differs from its username", OTHER_IDENTITY)
+        raise AuthenticationFailed("its authorization id differs from its username", OTHER_IDENTITY)
     user = parts["n"].replace("=2C", ",").replace("=3D", "=")
     token = parts.get("tokenauth") == "true"
     credential = find(user, token)
@@ -190,4 +190,4 @@ def _text(message: bytes) -> str:
     try:
         return message.decode()
     except UnicodeDecodeError:
-        raise LoginRefused("its message is not UTF-8") from None
+        raise AuthenticationFailed("its message is not UTF-8") from None

@@ -16,7 +16,7 @@ from struct import Struct
 from kcli_protocol import api as wire
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.codec import Malformed
-from kcli_protocol.error_response import refusal
+from kcli_protocol.error_response import rejection
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.frames import decode_request_header
 from kcli_protocol.messages.sasl_authenticate import SaslAuthenticateRequest, SaslAuthenticateResponse
@@ -67,13 +67,13 @@ def service(
     principal = access.rules.principal(name)
     if principal is None:
         peer.hang_up(f"no rule of ssl.principal.mapping.rules matches {name}")
-        return _refuse_all
+        return _reject_all
     client.principal = f"User:{principal}"
     session.forget()
     return session
 
 
-def _refuse_all(_: memoryview) -> None:
+def _reject_all(_: memoryview) -> None:
     raise Disconnect
 
 
@@ -171,7 +171,7 @@ class LogIn:
             return self._receive(request.auth_bytes, encode_reply)
         if self._current is None and isinstance(request, SaslHandshakeRequest):
             return self._start(request.mechanism, version, encode)
-        response = refusal(key, version, request, ErrorCode.ILLEGAL_SASL_STATE, None)
+        response = rejection(key, version, request, ErrorCode.ILLEGAL_SASL_STATE, None)
         return self._fail(f"api key {key} during authentication", [] if response is None else encode(response))
 
     def _start(self, mechanism: str, version: int, encode: Callable[[object], Bytes]) -> ServiceResult:
@@ -195,8 +195,8 @@ class LogIn:
             return self._fail(f"{self.client.principal} re-authenticates with a different mechanism, {name}", [])
         try:
             reply = mechanism.respond(message)
-        except scram.LoginRefused as e:
-            return self._refuse(str(e), e.answer or mechanism.refusal, encode)
+        except scram.AuthenticationFailed as e:
+            return self._reject(str(e), e.answer or mechanism.rejection, encode)
         if isinstance(reply, (bytes, AuthenticatedUser)):
             return self._reply(reply, encode)
         return self._receive_later(reply, encode)
@@ -204,8 +204,8 @@ class LogIn:
     async def _receive_later(self, awaitable: Awaitable[Reply], encode: EncodeResponse) -> Bytes | None:
         try:
             reply = await awaitable
-        except scram.LoginRefused as e:
-            return await self._refuse(str(e), e.answer or self._mechanism[1].refusal, encode)
+        except scram.AuthenticationFailed as e:
+            return await self._reject(str(e), e.answer or self._mechanism[1].rejection, encode)
         response = self._reply(reply, encode)
         return response if isinstance(response, list) else await response
 
@@ -216,10 +216,10 @@ class LogIn:
         if self._logged_in_as is not None and self._logged_in_as[1] != reply.name:
             former = self._logged_in_as[1]
             message = f"Cannot change principals during re-authentication from User.{former}: User.{reply.name}"
-            return self._refuse(message, message, encode)
+            return self._reject(message, message, encode)
         return encode(reply.last_answer, None, self._complete_authentication(name, reply))
 
-    def _refuse(self, reason: str, message: str, encode: EncodeResponse) -> Awaitable[Bytes]:
+    def _reject(self, reason: str, message: str, encode: EncodeResponse) -> Awaitable[Bytes]:
         """Fail the authentication, with a reason for the log and a message for the client."""
         if self._logged_in_as is not None:
             message = message.replace(FIRST_TIME, REPEATED)

@@ -230,11 +230,11 @@ def _values(path: str, user_values: Mapping[str, _UserValue]) -> dict[str, Value
             continue
         try:
             values[name] = default_of(config) if user_value is None else parse(config, user_value.value)
-        except Rejected as refused:
+        except Rejected as error:
             assert user_value is not None, name
             if not user_value.is_alias:
                 hint = ". Write values without quotes" if user_value.is_quoted else ""
-                errors.append((position[name], f"{user_value.where}: {refused.message}{hint}"))
+                errors.append((position[name], f"{user_value.where}: {error.message}{hint}"))
     for name, user_value in user_values.items():
         if name == "config.providers" and user_value.value.strip():
             errors.append(

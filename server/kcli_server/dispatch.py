@@ -22,7 +22,7 @@ from kcli_protocol import api as wire
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.codec import Malformed
-from kcli_protocol.error_response import refusal, response_of
+from kcli_protocol.error_response import rejection, response_of
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.frames import SIZE_BYTES, decode_request_header, decode_response_header, response_head
 from kcli_protocol.long_messages import Portions
@@ -292,7 +292,7 @@ class Call(AfterWrite[Settled]):
             long = self._in_parts(response)
             return self._encode(response) if long is None else self._later(long)
         except Exception as e:
-            return self._refusal(e)
+            return self._rejection(e)
 
     def _in_parts(self, response: Any) -> Portions | None:
         """Split a response that takes long to encode into portions, or return None.
@@ -390,7 +390,7 @@ class Call(AfterWrite[Settled]):
                 return ensure_future(self._later(response))
             return self._encode(response)
         except Exception as e:
-            return self._refusal(e)
+            return self._rejection(e)
 
     async def _later(self, response: Awaitable[Any] | Portions) -> Bytes:
         self.waits_ms = self.broker.clock.now_ms()
@@ -416,7 +416,7 @@ class Call(AfterWrite[Settled]):
         except Exception as e:
             if self.route.forwarded and isinstance(e, Rejected) and e.code == ErrorCode.NOT_CONTROLLER:
                 return await self._forward_to_new_controller()
-            return self._refusal(e)
+            return self._rejection(e)
 
     async def _forward_to_new_controller(self) -> Bytes:
         """Forward the request after this node lost the controller role, although it may already have been applied."""
@@ -425,9 +425,9 @@ class Call(AfterWrite[Settled]):
             response = await forward(self.context, self.route.api.key, self.request, repeated=True)
             return self._encode(response)
         except Exception as e:
-            return self._refusal(e)
+            return self._rejection(e)
 
-    def _refusal(self, error: Exception) -> Bytes:
+    def _rejection(self, error: Exception) -> Bytes:
         """Build the response to a request that failed as a whole. Raises Disconnect if the API has no error field."""
         if isinstance(error, Disconnect):
             raise error
@@ -439,7 +439,7 @@ class Call(AfterWrite[Settled]):
             log.error("%s from %s failed", name, self.context.client_host, exc_info=error)
             error = Rejected(ErrorCode.UNKNOWN_SERVER_ERROR)
             finish = None
-        response = refusal(key, self.route.version, self.request, error.code, error.message)
+        response = rejection(key, self.route.version, self.request, error.code, error.message)
         if response is None:
             raise Disconnect(f"{name}: {error}")
         if not getattr(response, "error_code", 0):

@@ -46,8 +46,8 @@ class ScramCredentials:
         random_key = hashlib.new(scram.MECHANISMS[mechanism], self._broker.rng.uuid().bytes).digest()
         return scram.Credential(seed[: len(example.salt)], random_key, random_key, example.iterations)
 
-    async def refuse_empty_password(self, mechanism: str, credential: scram.Credential) -> None:
-        """Raise LoginRefused if the password is empty, as when a variable was not set: any client could then
+    async def reject_empty_password(self, mechanism: str, credential: scram.Credential) -> None:
+        """Raise AuthenticationFailed if the password is empty, as when a variable was not set: any client could then
         authenticate.
 
         Brokers see only salted passwords, so the check takes as long as salting a password. That is why it is done when
@@ -55,18 +55,18 @@ class ScramCredentials:
         """
         is_empty = partial(_has_empty_password, scram.MECHANISMS[mechanism], credential)
         if await run_in_thread(self._broker.logs.workers, QUEUE, is_empty):
-            raise scram.LoginRefused("its password is empty: set a new one for the user")
+            raise scram.AuthenticationFailed("its password is empty: set a new one for the user")
 
     def logged_in_user(self, name: str, token: bool) -> AuthenticatedUser:
         """Return the user for an authenticated SCRAM name.
 
-        Raises LoginRefused if its token was removed or has expired.
+        Raises AuthenticationFailed if its token was removed or has expired.
         """
         if not token:
             return AuthenticatedUser(name)
         record = self._broker.image.tokens.get(name)
         if record is None or record.expiration_timestamp <= self._broker.clock.timestamp_ms():
-            raise scram.LoginRefused(f"the delegation token {name} has expired")
+            raise scram.AuthenticationFailed(f"the delegation token {name} has expired")
         return AuthenticatedUser(record.owner.partition(":")[2], expires_ms=record.expiration_timestamp, by_token=True)
 
 

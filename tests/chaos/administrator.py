@@ -22,7 +22,7 @@ PREFIX = "made-"
 MAX_TOPICS = 5
 TIMEOUT_S = 15
 # Errors that a broker returns only if the request had no effect.
-REFUSALS = {"INVALID_REPLICATION_FACTOR", "POLICY_VIOLATION"}
+REJECTIONS = {"INVALID_REPLICATION_FACTOR", "POLICY_VIOLATION"}
 Kind = Literal["invoke", "ok", "fail", "info"]
 Operation = Literal["create", "delete"]
 
@@ -96,7 +96,7 @@ class Administrator:
                 future.result(TIMEOUT_S)
         except (confluent_kafka.KafkaException, TimeoutError) as e:
             name = e.args[0].name() if isinstance(e, confluent_kafka.KafkaException) else "no answer"
-            self._note("fail" if name in REFUSALS else "info", operation, topic, name)
+            self._note("fail" if name in REJECTIONS else "info", operation, topic, name)
             return False
         self._note("ok", operation, topic)
         return True

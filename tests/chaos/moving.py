@@ -67,7 +67,7 @@ class Moving(Campaign):
         Without a response, some may have begun.
         """
         with suppress(Failure), admin_of(self.cluster) as admin:
-            return sum(refused is None for refused in admin.alter_partition_reassignments(targets).values())
+            return sum(rejected is None for rejected in admin.alter_partition_reassignments(targets).values())
         return 0
 
     def _in_sync(self, seconds: float, when: str) -> None:

@@ -76,15 +76,15 @@ def test_deleting_acls_revokes_access_of_running_clients(node: Node, secured: Se
     consumer.subscribe([topic])
     assert [message.value() for message in consumer.consume(50, WAIT_S)] == [b"x"] * 50
     forbid(node, topic)
-    refused = KafkaError.TOPIC_AUTHORIZATION_FAILED
-    until(lambda: sent(producer, topic) == refused, WAIT_S, "the producer to be refused")
+    rejected = KafkaError.TOPIC_AUTHORIZATION_FAILED
+    until(lambda: sent(producer, topic) == rejected, WAIT_S, "the producer to be refused")
     admin = confluent_kafka.Producer(secured.librdkafka("admin"))
     assert sent(admin, topic) is None
 
     def is_visible() -> bool:
         message = consumer.poll(0.2)
         error = None if message is None else message.error()
-        return error is not None and error.code() == refused
+        return error is not None and error.code() == rejected
 
     until(is_visible, WAIT_S, "the consumer to be refused")
     consumer.close()
@@ -102,14 +102,14 @@ def test_deleting_an_acl_applies_to_an_incremental_fetch_session(node: Node, sec
             assert [record.value for record in islice(consumer, 1)] == [value]
         forbid(node, topic)
 
-        def refused() -> bool:
+        def rejected() -> bool:
             try:
                 consumer.poll(200)
             except TopicAuthorizationFailedError:
                 return True
             return False
 
-        until(refused, WAIT_S, "the consumer to be refused")
+        until(rejected, WAIT_S, "the consumer to be refused")
 
 
 def test_user_without_acls_sees_no_topics_and_cannot_produce(node: Node, secured: Secured) -> None:

@@ -101,9 +101,9 @@ def test_kcli_authenticates_with_a_token_from_the_authorization_server(
     listed = kcli("topics", "--list", "--bootstrap-server", at(node, "SIGNED"), *auth_options)
     assert topic in listed.stdout.decode().split(), listed.stderr
     wrong = ["--command-config", str(configs(tmp_path, server.url, "wrong"))]
-    refused = kcli("topics", "--list", "--bootstrap-server", at(node, "SIGNED"), *wrong)
-    assert refused.returncode == 1
-    assert b"rejected the request: invalid_client: wrong secret" in refused.stderr
+    rejected = kcli("topics", "--list", "--bootstrap-server", at(node, "SIGNED"), *wrong)
+    assert rejected.returncode == 1
+    assert b"rejected the request: invalid_client: wrong secret" in rejected.stderr
 
 
 def test_a_performance_test_with_kafka_python_authenticates_with_a_token(
@@ -120,9 +120,9 @@ def test_unsigned_token_is_rejected_by_a_validating_listener(node: Node) -> None
     properties.append(f'sasl.jaas.config={MODULE} unsecuredLoginStringClaim_sub="ann";')
     words = [word for line in properties for word in ("--command-property", line)]
     assert kcli("topics", "--list", "--bootstrap-server", at(node, "UNSIGNED"), *words).returncode == 0
-    refused = kcli("topics", "--list", "--bootstrap-server", at(node, "SIGNED"), *words)
-    assert refused.returncode == 1
-    assert b'{"status":"invalid_token"}' in refused.stderr
+    rejected = kcli("topics", "--list", "--bootstrap-server", at(node, "SIGNED"), *words)
+    assert rejected.returncode == 1
+    assert b'{"status":"invalid_token"}' in rejected.stderr
 
 
 def test_kafkas_topics_tool_authenticates_with_oauthbearer(

@@ -84,7 +84,7 @@ def interrupted_copy(broker, copy, kcli) -> tuple[str, str]:
     with closing(
         kafka.KafkaProducer(bootstrap_servers=broker.bootstrap, linger_ms=10_000, batch_size=1 << 20)
     ) as sender:
-        for _ in range(copier.MAX_REFUSED + 1):
+        for _ in range(copier.MAX_REJECTED + 1):
             sender.send(source, b"later", partition=0)
         sender.flush()
     failed = copy(f"{source} --to-topic {target}", exit_code=1)

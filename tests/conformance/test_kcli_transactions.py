@@ -12,7 +12,7 @@ from kcli.client.pipeline.encoding import RecordChunk
 from kcli.client.pipeline.network import Network
 from kcli.client.producer.sender import FailedRecords
 from kcli.client.producer.txn.transactional_producer import TransactionalProducer
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from tests.support.broker import kcli
 from tests.support.clients import create_topic
 from tests.support.librdkafka_transactions import CALL_S, PROPERTIES, consumer
@@ -84,7 +84,7 @@ def test_zombie_producer_is_fenced_and_its_transaction_aborted(broker: Node) -> 
         with producer(broker, "z") as successor:
             successor.begin()
             successor.send_chunk(topic, RecordChunk([b"of the heir"]))
-            with pytest.raises(Refused) as fenced:
+            with pytest.raises(BrokerError) as fenced:
                 zombie.commit()
             assert fenced.value.code == FENCED
             successor.commit()

@@ -73,9 +73,9 @@ def test_kerberos_principal_without_a_matching_name_rule_is_rejected(
     address: str, realm: kerberos.Realm, tmp_path: Path
 ) -> None:
     words = ["--bootstrap-server", address, "--command-config", str(client_config(realm, tmp_path, "bad/host/more"))]
-    refused = kcli("topics", "--list", *words)
-    assert refused.returncode == 1
-    assert b"Traceback" not in refused.stderr
+    rejected = kcli("topics", "--list", *words)
+    assert rejected.returncode == 1
+    assert b"Traceback" not in rejected.stderr
 
 
 def test_kcli_authenticates_with_a_ticket_cache_from_kinit(address: str, realm: kerberos.Realm, tmp_path: Path) -> None:
@@ -92,10 +92,10 @@ def test_missing_kerberos_ticket_gives_a_short_error(address: str, tmp_path: Pat
     words = ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=GSSAPI", "sasl.kerberos.service.name=kafka"]
     words.append(f'sasl.jaas.config=Krb5LoginModule required useTicketCache=true ticketCache="{tmp_path / "none"}";')
     typed = [word for line in words for word in ("--command-property", line)]
-    refused = kcli("topics", "--list", "--bootstrap-server", address, *typed)
-    assert refused.returncode == 1
-    assert b"Kerberos: " in refused.stderr
-    assert len(refused.stderr.splitlines()) == 2
+    rejected = kcli("topics", "--list", "--bootstrap-server", address, *typed)
+    assert rejected.returncode == 1
+    assert b"Kerberos: " in rejected.stderr
+    assert len(rejected.stderr.splitlines()) == 2
 
 
 def test_kafkas_topic_command_authenticates_with_kerberos(address: str, realm: kerberos.Realm, tmp_path: Path) -> None:

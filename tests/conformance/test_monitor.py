@@ -212,9 +212,9 @@ def test_api_resets_offsets_with_post_requests_that_have_no_body(monitor: str, a
     post("run?order=reset&group=scripted&to=end")
     until(lambda: running()["asks"], WAIT_S, "the question")
     assert "orders-0: 0 -> 1" in running()["output"]
-    with pytest.raises(HTTPError, match="409") as refusal:
+    with pytest.raises(HTTPError, match="409") as rejection:
         post("run?order=undo")
-    refusal.value.close()
+    rejection.value.close()
     post("answer?yes=true")
     until(lambda: running()["exitCode"] == 0, WAIT_S, "the end")
     assert admin.list_group_offsets(["scripted"])["scripted"]["orders", 0].offset == 1

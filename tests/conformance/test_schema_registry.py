@@ -74,9 +74,9 @@ def test_avro_schema_with_a_reference_round_trips(new_client):
     assert data == b"\0" + (customer_id + 1).to_bytes(4) + b"\x06Ann"
     assert AvroDeserializer(new_client())(data, value_of("avro")) == {"customer": {"name": "Ann"}}
     assert new_client().get_referenced_by("customer", 1) == [customer_id + 1]
-    with pytest.raises(SchemaRegistryError) as refusal:
+    with pytest.raises(SchemaRegistryError) as rejection:
         client.delete_subject("customer")
-    assert (refusal.value.http_status_code, refusal.value.error_code) == (422, 42206)
+    assert (rejection.value.http_status_code, rejection.value.error_code) == (422, 42206)
 
 
 def test_schema_guid_in_record_headers_round_trips(new_client):
@@ -118,9 +118,9 @@ def test_subject_versions_follow_compatibility_checks_and_deletions(new_client):
     first_id = client.register_schema("numbers", avro("int"))
     assert client.test_compatibility("numbers", avro({"type": "double"}))
     assert not client.test_compatibility_all_versions("numbers", avro("string"))
-    with pytest.raises(SchemaRegistryError) as refusal:
+    with pytest.raises(SchemaRegistryError) as rejection:
         client.register_schema("numbers", avro("string"))
-    assert (refusal.value.http_status_code, refusal.value.error_code) == (409, 40901)
+    assert (rejection.value.http_status_code, rejection.value.error_code) == (409, 40901)
     client.set_compatibility("numbers", "NONE")
     assert client.get_compatibility("numbers") == "NONE"
     assert client.register_schema_full_response("numbers", avro("string")).version == 2
@@ -148,7 +148,7 @@ def test_latest_schema_version_can_be_looked_up_by_metadata(new_client):
 def test_readonly_subject_mode_rejects_new_schemas(new_client):
     client = new_client()
     assert (client.get_global_mode(), client.update_mode("frozen", "READONLY")) == ("READWRITE", "READONLY")
-    with pytest.raises(SchemaRegistryError) as refusal:
+    with pytest.raises(SchemaRegistryError) as rejection:
         client.register_schema("frozen", avro("int"))
-    assert refusal.value.error_code == 42205
+    assert rejection.value.error_code == 42205
     assert client.delete_mode("frozen") == "READONLY"

@@ -145,9 +145,9 @@ def test_impossible_leader_or_coordinator_move_is_rejected(cluster, topic, kcli)
     with pytest.raises(Failure, match="exactly one"):
         cluster.move_coordinator(to=1)
     cluster.pause(2)
-    refusal = kcli(f"leader {topic}-0 --to 2")[2]
+    rejection = kcli(f"leader {topic}-0 --to 2")[2]
     cluster.resume(2)
-    assert refusal.startswith("Broker 2 cannot lead: it is paused.")
+    assert rejection.startswith("Broker 2 cannot lead: it is paused.")
 
 
 def test_for_real_not_leader_fault_moves_the_leader_and_producer_follows(cluster, topic) -> None:

@@ -94,7 +94,7 @@ PROTECTION = (
     GuardBug(
         name="read-only-counts-as-protected",
         file="kcli/command_line/protection.py",
-        old="        refuse_read_only(mark)\n",
+        old="        reject_read_only(mark)\n",
         new="",
         harm="--yes changes a read-only cluster",
         tests=(f"{PROTECTION_TESTS}::test_kcli_read_only_variable_makes_every_cluster_read_only",),
@@ -260,7 +260,7 @@ KEEPING_DATA = (
     GuardBug(
         name="a-prune-deletes-its-own-password",
         file="kcli/manifests/plan/pruning.py",
-        old="    refusals += _lost_passwords(removals, own, brokers)\n",
+        old="    rejections += _lost_passwords(removals, own, brokers)\n",
         new="",
         harm="the command or the brokers are locked out",
         tests=(PRUNE_TESTS,),
@@ -268,7 +268,7 @@ KEEPING_DATA = (
     GuardBug(
         name="a-prune-revokes-its-own-acls",
         file="kcli/manifests/plan/pruning.py",
-        old="    refusals += _lost_rights(plan, own.principal)\n",
+        old="    rejections += _lost_rights(plan, own.principal)\n",
         new="",
         harm="the command or the brokers lose their permissions",
         tests=(PRUNE_TESTS,),

@@ -26,8 +26,8 @@ def test_hosts_check_reports_a_name_that_resolves_to_another_host(hosts: Network
         result = hosts.admin.run("kcli hosts check")
         assert "\n    - the name h2 resolves to h3\n" in result.stdout
         assert result.returncode == 1
-        refused = hosts.admin.run("kcli hosts up --yes")
-        assert refused.stderr.startswith("h1: the name h2 resolves to h3\nNothing has been changed.")
+        rejected = hosts.admin.run("kcli hosts up --yes")
+        assert rejected.stderr.startswith("h1: the name h2 resolves to h3\nNothing has been changed.")
     finally:
         hosts["h1"].sh("cp /tmp/names /etc/hosts")
 

@@ -84,8 +84,8 @@ def test_hosts_stop_rejects_stopping_a_second_of_three_nodes(cluster: Network) -
     assert admin.sh("kcli hosts stop h2") == "h2  stopped\n"
     try:
         assert admin.sh("kcli hosts start --dry-run") == "Would start the nodes of h2.\nNothing was changed.\n"
-        refused = admin.run("kcli hosts stop h1")
-        assert (refused.returncode, states(admin)) == (1, {"h1": "running", "h2": "stopped", "h3": "running"})
+        rejected = admin.run("kcli hosts stop h1")
+        assert (rejected.returncode, states(admin)) == (1, {"h1": "running", "h2": "stopped", "h3": "running"})
         rolling = admin.run("kcli hosts restart --rolling")
         assert rolling.stderr == "h2 is not running.\nFirst: kcli hosts start h2\n"
     finally:
@@ -124,8 +124,8 @@ def test_hosts_copy_copies_files_and_directories_to_all_hosts(cluster: Network) 
     assert cluster["h3"].run("test $(cat /opt/tree/a) = one && /opt/tree/inner/b").returncode == 5
     admin.sh("kcli hosts copy tree/a /opt/new/folder")
     assert cluster["h1"].sh("cat /opt/new/folder/a") == "one\n"
-    refused = admin.run("kcli hosts copy --host h2 tree /etc/hosts")
-    assert (refused.stderr, refused.returncode) == ("h2: /etc/hosts is a file, not a directory.\n", 1)
+    rejected = admin.run("kcli hosts copy --host h2 tree /etc/hosts")
+    assert (rejected.stderr, rejected.returncode) == ("h2: /etc/hosts is a file, not a directory.\n", 1)
 
 
 def test_hosts_logs_shows_the_log_of_a_node(cluster: Network) -> None:
@@ -174,8 +174,8 @@ def test_hosts_up_resumes_after_ctrl_c_at_any_step(tmp_path: Path) -> None:
         admin.sh("kcli hosts up --yes")
         assert states(admin) == {"h1": "running"}
         h1.sh("/var/lib/kafka/kcli server-stop; rm -r /var/lib/kafka/data; mkdir /var/lib/kafka/data")
-        refused = admin.run("kcli hosts up --yes")
-        assert "was formatted, but is now empty: is its disk mounted?" in refused.stderr
+        rejected = admin.run("kcli hosts up --yes")
+        assert "was formatted, but is now empty: is its disk mounted?" in rejected.stderr
 
 
 def test_hosts_up_manages_an_imported_cluster_without_formatting(tmp_path: Path) -> None:

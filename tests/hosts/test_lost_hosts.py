@@ -38,8 +38,8 @@ def test_a_lost_controller_is_replaced_by_a_new_host(tmp_path: Path) -> None:
         assert "h3 does not answer, and is left out" in admin.sh("kcli hosts add h4 --yes")
         drained = admin.run("kcli hosts drain h3 --yes")
         assert "single-2 cannot move: it has no leader to copy from." in drained.stderr
-        refused = admin.run("kcli hosts remove h3 --yes")
-        assert refused.stderr == (
+        rejected = admin.run("kcli hosts remove h3 --yes")
+        assert rejected.stderr == (
             "h3 is unreachable, and no other host has all records of single-2.\nBring it back or, if it is "
             "permanently lost, accept the data loss: kcli hosts remove h3 --accept-data-loss\n"
         )
@@ -73,8 +73,8 @@ def test_lost_controller_is_replaced_by_a_new_machine_with_the_same_name(tmp_pat
             wait_for_two_live_brokers(admin, first)
             admin.sh(f"kcli reassign set-rf --bootstrap-server {first} --topic orders 2 --execute --yes")
             admin.sh(f"kcli hosts drain {lost} --yes")
-            refused = admin.run(f"kcli hosts remove {lost} --yes")
-            assert "all controllers must be running the first time" in refused.stderr
+            rejected = admin.run(f"kcli hosts remove {lost} --yes")
+            assert "all controllers must be running the first time" in rejected.stderr
 
         assert "format /var/lib/kafka/data" in admin.sh("kcli hosts up --yes")
         assert states(admin) == dict.fromkeys(["h1", "h2", "h3"], "running")

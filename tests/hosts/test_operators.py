@@ -32,8 +32,8 @@ def test_concurrent_rolling_restarts_exclude_each_other(cluster: Network) -> Non
 def test_hosts_up_rejects_an_inventory_that_omits_a_directory_with_data(cluster: Network) -> None:
     admin = cluster.admin
     admin.sh("sed 's/h2: {id: 2,/h2: {id: 2, directories: [\\/disk2\\/kafka],/' cluster.yaml > moved.yaml")
-    refused = admin.run("kcli hosts up --file moved.yaml --yes")
-    assert "h2: /var/lib/kafka/data holds 6 partitions of node 2, but is not in the inventory" in refused.stderr
+    rejected = admin.run("kcli hosts up --file moved.yaml --yes")
+    assert "h2: /var/lib/kafka/data holds 6 partitions of node 2, but is not in the inventory" in rejected.stderr
     admin.sh("kcli hosts stop h2; kcli hosts run --host h2 'mkdir /disk2; mv /var/lib/kafka/data /disk2/kafka'")
     assert " format /" not in admin.sh("cp cluster.yaml first.yaml; mv moved.yaml cluster.yaml; kcli hosts up --yes")
     assert count(admin, "h1:9092", "kept") == RECORDS
@@ -90,8 +90,8 @@ def test_an_older_kcli_does_not_downgrade_the_hosts(cluster: Network) -> None:
         "sed -i 's/^\\(LATEST_METADATA_VERSION\\) = .*/\\1 = LEVELS[\"4.5-IV0\"]/' /newer/kcli_server/model/features.py"
     )
     admin.sh("PYTHONPATH=/newer kcli hosts upgrade --rolling --to 9.9.0 --finalize --yes")
-    refused = admin.run("kcli hosts up --yes")
-    assert "h1 runs version 9.9.0, and would be downgraded to " in refused.stderr
-    back = refused.stderr.split("deliberately: ")[1]
+    rejected = admin.run("kcli hosts up --yes")
+    assert "h1 runs version 9.9.0, and would be downgraded to " in rejected.stderr
+    back = rejected.stderr.split("deliberately: ")[1]
     assert "cannot be downgraded" in admin.run(f"{back.strip()} --yes").stderr
     assert set(states(admin).values()) == {"running"}

@@ -6,7 +6,7 @@ import functools
 from kcli.client.model import Broker, Cluster, ConfigEntry, Partition, Reassignment, Topic, TopicListing
 from kcli.client.model.moves import LogDirectory, StoredReplica
 from kcli.client.model.offsets import LogPosition
-from kcli.errors import Refused, Unreachable
+from kcli.errors import BrokerError, Unreachable
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 from tests.moves.cluster import MIN_ISR
@@ -112,13 +112,13 @@ class ModelAdmin:
 
     def _reassign(self, partition, target):
         if partition is None:
-            return Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+            return BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
         if target is None and not partition.is_moving:
-            return Refused(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS)
+            return BrokerError(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS)
         if target is None:
-            return None if self.cluster.cancel(partition) else Refused(ErrorCode.INVALID_REPLICA_ASSIGNMENT)
+            return None if self.cluster.cancel(partition) else BrokerError(ErrorCode.INVALID_REPLICA_ASSIGNMENT)
         if not all(map(self.cluster.open_disks, target)):
-            return Refused(ErrorCode.INVALID_REPLICA_ASSIGNMENT, "All log directories of a broker are closed.")
+            return BrokerError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, "All log directories of a broker are closed.")
         self.cluster.reassign(partition, target)
         return None
 
@@ -128,10 +128,10 @@ class ModelAdmin:
 
     def _elect(self, partition):
         if partition is None:
-            return Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+            return BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
         if partition.replicas[0] not in self.cluster.alive.intersection(partition.isr):
             assert self.cluster.stale_metadata, f"{partition.key} cannot be elected"
-            return Refused(ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE)
+            return BrokerError(ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE)
         partition.leader = partition.replicas[0]
         return None
 
@@ -163,9 +163,9 @@ class ModelAdmin:
         responses = {}
         for partition, path in moves.items():
             if path not in disks:
-                responses[partition] = Refused(ErrorCode.INVALID_REPLICA_ASSIGNMENT)
+                responses[partition] = BrokerError(ErrorCode.INVALID_REPLICA_ASSIGNMENT)
             elif not self.cluster.move_to_disk(self.cluster.partition(partition), disks[path]):
-                responses[partition] = Refused(ErrorCode.REPLICA_NOT_AVAILABLE)
+                responses[partition] = BrokerError(ErrorCode.REPLICA_NOT_AVAILABLE)
         return dict.fromkeys(moves) | responses
 
     @request
@@ -179,15 +179,15 @@ class ModelAdmin:
         if broker not in self.cluster.alive:
             raise Unreachable(f"Broker {broker} is not in the cluster, or not alive")
 
-    def _refusal(self, resource):
+    def _rejection(self, resource):
         if resource.kind == "topic":
-            return None if resource.name in self.cluster.topics else Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-        return None if int(resource.name) in self.cluster.alive else Refused(ErrorCode.NETWORK_EXCEPTION)
+            return None if resource.name in self.cluster.topics else BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+        return None if int(resource.name) in self.cluster.alive else BrokerError(ErrorCode.NETWORK_EXCEPTION)
 
     @request
     def describe_configs(self, resources, names):
         return {
-            resource: self._refusal(resource)
+            resource: self._rejection(resource)
             or tuple(
                 ConfigEntry(name, value, SOURCES[resource.kind])
                 for name, value in (DEFAULTS[resource.kind] | self.cluster.configs[resource]).items()
@@ -198,7 +198,7 @@ class ModelAdmin:
 
     @request
     def incremental_alter_configs(self, changes):
-        responses = {resource: self._refusal(resource) for resource in changes}
+        responses = {resource: self._rejection(resource) for resource in changes}
         for resource in (resource for resource in changes if responses[resource] is None):
             assert len({change.name for change in changes[resource]}) == len(changes[resource]), "a config is repeated"
             for change in changes[resource]:

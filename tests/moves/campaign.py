@@ -8,7 +8,7 @@ from collections import Counter
 from random import Random
 
 from kcli.client.model import TopicPartition
-from kcli.errors import Failure, Refused, Unreachable
+from kcli.errors import BrokerError, Failure, Unreachable
 from kcli.reassignments.apply_options import ApplyOptions
 from kcli.reassignments.observer import ROUNDS_PER_FULL_LISTING, SURVEYED_PARTITIONS_PER_ROUND
 from kcli.reassignments.plan.next_batch import NEVER, UNDER_REPLICATED
@@ -167,7 +167,10 @@ class Campaign:
         for actor in self.actors:
             requests = rng.randrange(2 * (len(self.cluster.disks) + 10))
             if rng.random() < TROUBLES["request"]:
-                actor.trouble = (requests, rng.choice([Unreachable("No answer"), Refused(ErrorCode.REQUEST_TIMED_OUT)]))
+                actor.trouble = (
+                    requests,
+                    rng.choice([Unreachable("No answer"), BrokerError(ErrorCode.REQUEST_TIMED_OUT)]),
+                )
                 self.counts["failed requests"] += 1
             elif rng.random() < TROUBLES["kill"]:
                 actor.trouble = (requests, Killed())

@@ -3,7 +3,7 @@
 import pytest
 
 from kcli.client.model import TopicPartition
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli_protocol.errors import ErrorCode
 from tests.moves.cluster import Disk
 from tests.moves.layouts import MB
@@ -99,7 +99,7 @@ def test_resumed_reassignment_keeps_the_disk_limit_of_its_first_attempt(story):
 def test_unsupported_describe_log_dirs_skips_the_disk_check_with_a_warning(story):
     def reject(name, arguments, is_done):
         if name == "describe_log_dirs":
-            raise Refused(ErrorCode.UNSUPPORTED_VERSION)
+            raise BrokerError(ErrorCode.UNSUPPORTED_VERSION)
 
     story.topic("t", (0,))
     story.ann.admin.interfere = reject

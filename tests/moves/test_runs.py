@@ -5,7 +5,7 @@ import json
 import pytest
 
 from kcli.client.model import TopicPartition
-from kcli.errors import AuthenticationUnavailable, ClusterChanged, Refused, Unreachable
+from kcli.errors import AuthenticationUnavailable, BrokerError, ClusterChanged, Unreachable
 from kcli_protocol.errors import ErrorCode
 from tests.moves.cluster import CORDONS, Disk
 from tests.moves.stories import options, plan
@@ -249,7 +249,7 @@ def test_partitions_at_min_insync_replicas_move_first(story):
     assert story.sent("alter_partition_reassignments") == [({("t", 1): (0, 1, 3)},)]
 
 
-@pytest.mark.parametrize("failure", [Unreachable("Down."), AuthenticationUnavailable("Down."), Refused(7, "Down.")])
+@pytest.mark.parametrize("failure", [Unreachable("Down."), AuthenticationUnavailable("Down."), BrokerError(7, "Down.")])
 @pytest.mark.parametrize(("seconds", "outcome"), [(50, "done"), (70, "interrupted")])
 def test_transient_cluster_failure_is_retried_for_a_minute(failure, seconds, outcome, story):
     def fail(name, arguments, is_done):
@@ -300,7 +300,7 @@ def test_leaders_are_elected_in_batches_while_other_partitions_move(story):
 def test_rejected_leader_election_fails_only_a_leader_only_plan(target, has_failed, story):
     def reject(name, arguments, is_done):
         if name == "elect_leaders":
-            raise Refused(ErrorCode.UNSUPPORTED_VERSION, "Not here.")
+            raise BrokerError(ErrorCode.UNSUPPORTED_VERSION, "Not here.")
 
     story.topic("t", (0, 1))
     story.ann.admin.interfere = reject

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.reassignments.throttles import unthrottle_cluster
 from kcli_protocol.errors import ErrorCode
 from tests.moves.cluster import FOLLOWER_RATE, FOLLOWERS, LEADER_RATE, LEADERS
@@ -137,7 +137,7 @@ def test_overlong_throttled_replica_list_becomes_a_wildcard_during_the_run(story
 def test_reassignment_does_not_start_if_the_cluster_rejects_throttles(story):
     def reject(name, arguments, is_done):
         if name == "incremental_alter_configs":
-            raise Refused(ErrorCode.POLICY_VIOLATION, "Not here.")
+            raise BrokerError(ErrorCode.POLICY_VIOLATION, "Not here.")
 
     story.topic("t", (0,))
     story.ann.admin.interfere = reject

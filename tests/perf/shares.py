@@ -79,9 +79,9 @@ class Member(asyncio.Protocol):
         _, at = frames.decode_response_header(frame, api.header_versions(ApiKey.SHARE_FETCH, VERSION)[1])
         response = api.decode_response(ApiKey.SHARE_FETCH, VERSION, frame, at)
         partitions = [partition for topic in response.responses for partition in topic.partitions]
-        refused = [partition for partition in partitions if partition.acknowledge_error_code or partition.error_code]
-        if (response.error_code or refused) and not self._done.done():
-            self._done.set_exception(RuntimeError(f"{response.error_code} {refused}"))
+        rejected = [partition for partition in partitions if partition.acknowledge_error_code or partition.error_code]
+        if (response.error_code or rejected) and not self._done.done():
+            self._done.set_exception(RuntimeError(f"{response.error_code} {rejected}"))
             return
         Member.accepted += sum(last - first + 1 for first, last in self._held)
         self._held = [

@@ -259,14 +259,14 @@ def write(
     )
     errors: list[Any] = []
 
-    def refused(error: Any, message: Any) -> None:
+    def rejected(error: Any, message: Any) -> None:
         errors.append(error)
 
     size = 0
     for key, value in records:
         while True:
             try:
-                producer.produce(topic, value, key, partition=partition, on_delivery=refused)
+                producer.produce(topic, value, key, partition=partition, on_delivery=rejected)
                 break
             except BufferError:
                 producer.poll(0.01)

@@ -51,8 +51,8 @@ def fill(bootstrap: str) -> None:
     with connect(Connection(properties.parse_addresses(bootstrap), {})) as admin:
         for number in range(TOPICS):
             offsets = {TopicPartition(f"topic-{number}", index): CommittedOffset(0) for index in range(PARTITIONS)}
-            refused = [error for error in admin.alter_group_offsets(f"group-{number}", offsets).values() if error]
-            assert not refused, refused
+            rejected = [error for error in admin.alter_group_offsets(f"group-{number}", offsets).values() if error]
+            assert not rejected, rejected
 
 
 def costs(cluster: Cluster, what: Callable[[], object]) -> str:

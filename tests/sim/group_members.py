@@ -33,7 +33,7 @@ NEWEST_BY_NAME = 9  # the last version of OffsetCommit and OffsetFetch with topi
 LOST = (ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
 
 
-class Refused(Exception):
+class BrokerError(Exception):
     def __init__(self, code: int) -> None:
         super().__init__(ErrorCode(code).name)
         self.code = ErrorCode(code)
@@ -137,8 +137,8 @@ class Member:
                 await self._work()
             except Broken:
                 self._lose_coordinator()
-            except Refused as refused:
-                self._handle_error(refused.code)
+            except BrokerError as error:
+                self._handle_error(error.code)
             await asyncio.sleep(self.rng.uniform(0.02, 0.2))
         self._lose_coordinator()
 
@@ -165,7 +165,7 @@ class Member:
         response = await self._client.call(key, request)
         code = getattr(response, "error_code", 0)
         if code and code != ErrorCode.MEMBER_ID_REQUIRED:
-            raise Refused(code)
+            raise BrokerError(code)
         return response
 
     async def _find_coordinator(self) -> None:
@@ -179,7 +179,7 @@ class Member:
             bootstrap_client.disconnect()
         coordinator = response.coordinators[0]
         if coordinator.error_code:
-            raise Refused(coordinator.error_code)
+            raise BrokerError(coordinator.error_code)
         self._client = client = self._find(coordinator.node_id)
         heartbeats = (ApiKey.HEARTBEAT, ApiKey.CONSUMER_GROUP_HEARTBEAT, ApiKey.STREAMS_GROUP_HEARTBEAT)
         for key in (ApiKey.JOIN_GROUP, ApiKey.SYNC_GROUP, ApiKey.LEAVE_GROUP, *heartbeats):
@@ -230,7 +230,7 @@ class Member:
             ApiKey.OFFSET_FETCH, OffsetFetchRequest(groups=[group_request], require_stable=True)
         )
         if response.groups[0].error_code:
-            raise Refused(response.groups[0].error_code)
+            raise BrokerError(response.groups[0].error_code)
         positions = {}
         for partition, topic in zip(partitions, response.groups[0].topics, strict=True):
             offset = topic.partitions[0].committed_offset
@@ -272,7 +272,7 @@ class Member:
         }
         for partition, offset in committed.items():
             if codes[partition.topic, partition.index]:
-                raise Refused(codes[partition.topic, partition.index])
+                raise BrokerError(codes[partition.topic, partition.index])
             self.ledger.committed(partition, generation, offset)
         self.ledger.heard()
 

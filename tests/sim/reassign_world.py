@@ -43,7 +43,7 @@ METADATA = "__cluster_metadata-0"
 SHAPES = ({"combined": 3, "brokers": 1}, {"combined": 3, "brokers": 1}, {"controllers": 1, "brokers": 4})
 MOVING = QUIET | {"leader.imbalance.check.interval.seconds": "4", "log.segment.delete.delay.ms": "1000"}
 REMOVED_S = 10  # time allowed for a removed replica to be deleted from disk
-REFUSED = (ErrorCode.NO_REASSIGNMENT_IN_PROGRESS, ErrorCode.INVALID_REPLICA_ASSIGNMENT)
+REJECTED = (ErrorCode.NO_REASSIGNMENT_IN_PROGRESS, ErrorCode.INVALID_REPLICA_ASSIGNMENT)
 
 
 @dataclass
@@ -180,7 +180,7 @@ class World(replicated_world.World):
         response = await client.call(ApiKey.ALTER_PARTITION_REASSIGNMENTS, request)
         if response.error_code == ErrorCode.NONE:
             code = response.responses[0].partitions[0].error_code
-            assert code == ErrorCode.NONE or code in REFUSED, f"{request} was told {ErrorCode(code).name}"
+            assert code == ErrorCode.NONE or code in REJECTED, f"{request} was told {ErrorCode(code).name}"
             self._trace(f"{place} to {replicas}: {ErrorCode(code).name}")
             self.report.moves += replicas is not None and code == ErrorCode.NONE
             self.report.cancels += replicas is None and code == ErrorCode.NONE

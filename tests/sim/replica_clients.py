@@ -133,7 +133,7 @@ class Writer(_Client):
         target.writes.flush()
         if code != ErrorCode.NONE:
             self.world.send(
-                target.node, self.name, lambda: self._refused(request_id, code, producer_id, current=current)
+                target.node, self.name, lambda: self._rejected(request_id, code, producer_id, current=current)
             )
         self.world.settle(target)
 
@@ -155,7 +155,7 @@ class Writer(_Client):
         self.world.acked(target)
         self.world.send(target.node, self.name, on_response)
 
-    def _refused(self, request_id: int, code: ErrorCode, producer_id: int, *, current: bool) -> None:
+    def _rejected(self, request_id: int, code: ErrorCode, producer_id: int, *, current: bool) -> None:
         if not self._accept_response(request_id) or producer_id != self._producer_id:
             return
         if code in (ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, ErrorCode.UNKNOWN_PRODUCER_ID) and current:

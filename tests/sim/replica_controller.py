@@ -44,7 +44,8 @@ class Controller:
         self._world = world
         self._incarnations = 0
         self._open: dict[NodeId, ProposeIsr] = {}  # the last proposal of each leader
-        self._refused: dict[int, ProposeIsr] = {}  # keyed by identity, because two distinct proposals can compare equal
+        # Keyed by identity, because two distinct proposals can compare equal.
+        self._rejected: dict[int, ProposeIsr] = {}
         self.commit(
             r.FeatureLevelRecord(METADATA_VERSION, LATEST_METADATA_VERSION),
             r.FeatureLevelRecord(ELR_VERSION, 1),
@@ -160,14 +161,14 @@ class Controller:
             if partition.leader is not leader or self._open[replica.node] is not proposed:
                 return
             if code == ErrorCode.INELIGIBLE_REPLICA:
-                self._refused[id(proposed)] = proposed
-                partition.proposal_refused()
+                self._rejected[id(proposed)] = proposed
+                partition.proposal_rejected()
             elif code == ErrorCode.NONE:
                 partition.isr_committed(members, epoch)
 
         def send_request() -> bool:
             is_current = partition.leader is leader and leader.partition_epoch == proposed.partition_epoch
-            if is_current and self._open[replica.node] is proposed and id(proposed) not in self._refused:
+            if is_current and self._open[replica.node] is proposed and id(proposed) not in self._rejected:
                 leader.proposal_sent()
                 world.send(replica.node, "controller", handle_request)
             return is_current

@@ -5,7 +5,7 @@ from random import Random
 
 import pytest
 
-from kcli.brokers.plan.outages import OFFLINE, REFUSES_WRITES, TopicRules, predict_outage
+from kcli.brokers.plan.outages import OFFLINE, REJECTS_WRITES, TopicRules, predict_outage
 from kcli.client.model import Partition, Topic
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
@@ -72,7 +72,7 @@ async def effect_on_producer(nodes: SimNodes, name: str) -> str | None:
     response = await client.call(ApiKey.PRODUCE, produce.ProduceRequest(None, -1, 5000, topics))
     client.disconnect()
     error_code = response.responses[0].partition_responses[0].error_code
-    return {ErrorCode.NONE: None, ErrorCode.NOT_ENOUGH_REPLICAS: REFUSES_WRITES}[error_code]
+    return {ErrorCode.NONE: None, ErrorCode.NOT_ENOUGH_REPLICAS: REJECTS_WRITES}[error_code]
 
 
 @pytest.mark.parametrize("seed", range(4))

@@ -63,9 +63,9 @@ async def test_cordon_is_in_effect_when_the_config_change_returns() -> None:
     (described,) = (await world.ask(ApiKey.DESCRIBE_LOG_DIRS, DescribeLogDirsRequest())).results
     assert described.is_cordoned
     assigned = CreatableTopic("orders", -1, -1, [CreatableReplicaAssignment(0, [0])])
-    (refusal,) = (await world.ask(ApiKey.CREATE_TOPICS, CreateTopicsRequest([assigned]))).topics
+    (rejection,) = (await world.ask(ApiKey.CREATE_TOPICS, CreateTopicsRequest([assigned]))).topics
     assert (
-        refusal.error_message
+        rejection.error_message
         == "The manual partition assignment includes broker 0, but all its log directories are cordoned."
     )
 
@@ -89,15 +89,15 @@ async def test_no_replica_is_moved_into_a_cordoned_directory() -> None:
 
 async def test_cordoned_log_dirs_can_only_be_reduced_through_a_controller() -> None:
     world = await start_with_two_directories()
-    refusal = (
+    rejection = (
         ErrorCode.INVALID_CONFIG,
         "When updating cordoned.log.dirs via controllers,  the new value must be a subset of the current "
         "configuration value.",
     )
-    assert await cordon(world, "/more", controller=True) == refusal
+    assert await cordon(world, "/more", controller=True) == rejection
     assert await cordon(world, "/data, /more") == ACCEPTED
     assert await cordon(world, "/more", controller=True) == ACCEPTED
-    assert await cordon(world, "/data,/more", controller=True) == refusal
+    assert await cordon(world, "/data,/more", controller=True) == rejection
     assert await cordon(world, "", controller=True) == ACCEPTED
     await world.node.stop()
 

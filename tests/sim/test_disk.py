@@ -46,7 +46,7 @@ def durable(disk: MemoryDisk, path: str, data: bytes) -> None:
     disk.sync_dir(path.rpartition("/")[0])
 
 
-def refused(act: Callable[[], object]) -> int | None:
+def rejected(act: Callable[[], object]) -> int | None:
     """Return the errno with which `act` fails."""
     with pytest.raises(OSError, match=r".") as failure:
         act()
@@ -97,7 +97,7 @@ def test_mistakes_get_the_errors_of_a_real_disk(act: Callable[[MemoryDisk], obje
     disk = disk_with("/d", "/e")
     write(disk, "/d/f", b"x")
     before = disk.files()
-    assert (refused(lambda: act(disk)), disk.files()) == (code, before)
+    assert (rejected(lambda: act(disk)), disk.files()) == (code, before)
 
 
 def test_directory_is_renamed_with_all_its_contents() -> None:
@@ -238,7 +238,7 @@ def test_after_a_crash_files_locks_and_sessions_are_dead() -> None:
     assert disk.open_files == 1
     disk.crash(Random(1), Temper.KEEP)
     for act in (file.size, file.sync, lambda: session.exists("/d"), lambda: file.pwritev([b"x"], 0)):
-        assert refused(act) == errno.EBADF
+        assert rejected(act) == errno.EBADF
     file.close()
     again = disk.lock("/d/.lock")
     lock.release()  # the lock from before the crash
@@ -254,12 +254,12 @@ def test_failed_write_is_partial_and_failed_sync_loses_data_permanently() -> Non
     durable(disk, "/d/f", b"")
     file = disk.open("/d/f")
     disk.fail(errno.EIO, "write", "/d/*", times=1)
-    assert refused(lambda: file.pwritev([b"abc"], 0)) == errno.EIO
+    assert rejected(lambda: file.pwritev([b"abc"], 0)) == errno.EIO
     assert b"abc".startswith(file.pread(3, 0))
     file.truncate(0)
     file.pwritev([b"abc"], 0)
     disk.fail(errno.EIO, "sync", times=1)
-    assert refused(file.sync) == errno.EIO
+    assert rejected(file.sync) == errno.EIO
     assert file.pread(3, 0) == b"abc"
     file.sync()
     assert outcomes(disk, content("/d/f")) == {b""}
@@ -270,7 +270,7 @@ def test_disk_fault_affects_only_matching_paths_until_healed() -> None:
     disk.fail(errno.EROFS, "*", "/d*")
     write(disk, "/e/f", b"x")
     for act in (lambda: disk.open("/d/f", create=True), lambda: disk.list("/d"), lambda: disk.sync_dir("/d")):
-        assert refused(act) == errno.EROFS
+        assert rejected(act) == errno.EROFS
     disk.heal()
     write(disk, "/d/f", b"x")
 
@@ -280,14 +280,14 @@ def test_write_to_a_full_volume_stores_what_fits_and_raises_enospc() -> None:
     disk.volume("/d", 10)
     write(disk, "/d/f", b"12345")
     file = disk.open("/d/g", create=True)
-    assert refused(lambda: file.pwritev([b"1234567"], 0)) == errno.ENOSPC
+    assert rejected(lambda: file.pwritev([b"1234567"], 0)) == errno.ENOSPC
     assert file.pread(9, 0) == b"12345"
     file.pwritev([b"54321"], 0)  # in place: needs no room
     assert (disk.usage("/d/f"), disk.usage("/e")[1] > 1 << 40) == ((10, 0), True)
     write(disk, "/e/f", b"x" * 100)
     disk.remove("/d/f")
     assert disk.usage("/d") == (10, 5)
-    assert refused(lambda: file.truncate(11)) == errno.ENOSPC
+    assert rejected(lambda: file.truncate(11)) == errno.ENOSPC
 
 
 def test_modification_time_changes_on_write_but_not_on_sync() -> None:

@@ -28,9 +28,9 @@ NEEDS_4_5 = (
 
 
 async def test_node_too_old_for_its_log_directory_reports_the_required_version() -> None:
-    with pytest.raises(UnusableDirectory) as refused:
+    with pytest.raises(UnusableDirectory) as rejected:
         await OneNode(metadata_version=LEVELS["4.5-IV0"]).start()
-    assert str(refused.value) == f"This node is too old for /data: its {NEEDS_4_5}"
+    assert str(rejected.value) == f"This node is too old for /data: its {NEEDS_4_5}"
 
 
 @pytest.mark.parametrize(
@@ -47,9 +47,9 @@ async def test_node_too_old_for_its_cluster_reports_the_required_version(feature
     node = await world.start()
     await node.controller.decide(lambda image: ControllerResult((FeatureLevelRecord(feature, level),), None))
     await node.stop()
-    with pytest.raises((CannotStart, Rejected)) as refused:
+    with pytest.raises((CannotStart, Rejected)) as rejected:
         await world.start()
-    assert str(refused.value).endswith(f"This node is too old for its cluster, whose {reason}")
+    assert str(rejected.value).endswith(f"This node is too old for its cluster, whose {reason}")
 
 
 def test_feature_levels_survive_restarts_and_can_be_upgraded_online() -> None:

@@ -47,9 +47,9 @@ def test_process_with_a_duplicate_broker_id_warns_once_and_times_out(
         broker = three.nodes[2]
         broker.broker.lifecycle._incarnation = broker.broker.rng.uuid()  # as the other process would
         since = asyncio.get_running_loop().time()
-        with pytest.raises(Rejected) as refused:
+        with pytest.raises(Rejected) as rejected:
             await broker.broker.lifecycle.register_broker({})
-        assert refused.value.message == f"Broker 2 could not register in time: {DUPLICATE}"
+        assert rejected.value.message == f"Broker 2 could not register in time: {DUPLICATE}"
         assert 60 <= asyncio.get_running_loop().time() - since < 62  # initial.broker.registration.timeout.ms
         assert three.registration.isr == BROKERS
 

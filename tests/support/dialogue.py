@@ -110,10 +110,10 @@ class Dialogue:
         return self._ask(member, options) or self._hears(member, options)
 
     def _asks(self, member: Member, options: Words) -> str:
-        refused = self._ask(member, options)
-        if not refused and "once" not in options:
+        rejected = self._ask(member, options)
+        if not rejected and "once" not in options:
             until(lambda: self._rebalances(options), WAIT_S, f"the group of {member.name} to rebalance")
-        return refused or WAITS
+        return rejected or WAITS
 
     def _rebalances(self, options: Words) -> bool:
         (group,) = self._anybody.ask(DescribeGroupsRequest([self._group(options)])).groups

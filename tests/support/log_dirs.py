@@ -59,8 +59,8 @@ class Node:
         self.disk.locks.clear()
 
 
-def refusal(act: Callable[[], object]) -> str:
-    with pytest.raises(UnusableDirectory) as refused:
+def rejection(act: Callable[[], object]) -> str:
+    with pytest.raises(UnusableDirectory) as rejected:
         act()
-    assert "\n" not in str(refused.value)
-    return str(refused.value)
+    assert "\n" not in str(rejected.value)
+    return str(rejected.value)

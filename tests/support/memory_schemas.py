@@ -3,7 +3,7 @@
 import json
 import uuid
 
-from kcli.records.registry import AVRO, LATEST, RegistryRefused, Schema, SchemaVersion
+from kcli.records.registry import AVRO, LATEST, RegistryError, Schema, SchemaVersion
 
 
 class MemorySchemas:
@@ -36,4 +36,4 @@ class MemorySchemas:
         for entry in reversed(self.versions):
             if matches(entry):
                 return entry
-        raise RegistryRefused(404, 40403, "Schema not found")
+        raise RegistryError(404, 40403, "Schema not found")

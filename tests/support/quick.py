@@ -13,7 +13,7 @@ SEEDS = 2
 EXAMPLES = 10
 REASON = "it starts a process"
 
-process_was_refused = threading.Event()
+process_was_rejected = threading.Event()
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -49,11 +49,11 @@ def no_processes() -> Iterator[None]:
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_call() -> Iterator[None]:
     """Skip a test that failed because an event loop swallowed the skip exception raised when it started a process."""
-    process_was_refused.clear()
+    process_was_rejected.clear()
     try:
         return (yield)
     except Exception:
-        if process_was_refused.is_set():
+        if process_was_rejected.is_set():
             pytest.skip(REASON)
         raise
 
@@ -62,7 +62,7 @@ def _skipping(start_process: Callable[..., Any]) -> Callable[..., Any]:
     def start_or_skip(*args: Any, **options: Any) -> Any:
         # An exception in another thread would not end the test.
         if threading.current_thread() is threading.main_thread():
-            process_was_refused.set()
+            process_was_rejected.set()
             pytest.skip(REASON)
         return start_process(*args, **options)
 

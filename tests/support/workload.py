@@ -22,7 +22,7 @@ FLUSH_S = 60
 PAUSE_S = 0.01
 FILLER = "."
 # Errors that a broker returns only if it did not write; after any other error the write may have happened.
-REFUSALS = {"MSG_SIZE_TOO_LARGE", "INVALID_TIMESTAMP", "TOPIC_AUTHORIZATION_FAILED", "INVALID_MSG"}
+REJECTIONS = {"MSG_SIZE_TOO_LARGE", "INVALID_TIMESTAMP", "TOPIC_AUTHORIZATION_FAILED", "INVALID_MSG"}
 LOST_PLACE = (confluent_kafka.KafkaError._AUTO_OFFSET_RESET, confluent_kafka.KafkaError.OFFSET_OUT_OF_RANGE)
 Kind = Literal["invoke", "ok", "fail", "info"]
 
@@ -133,7 +133,7 @@ class Workload:
                 self._note("ok", "send", name, partition, value=value, offset=message.offset())
                 self.last_ok_ns[partition] = monotonic_ns()
             else:
-                kind: Kind = "fail" if error.name() in REFUSALS else "info"
+                kind: Kind = "fail" if error.name() in REJECTIONS else "info"
                 self._note(kind, "send", name, partition, value=value)
 
         number, began = 0, monotonic()

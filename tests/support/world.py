@@ -61,7 +61,7 @@ from kcli.client.model import (
 from kcli.client.model.acls import ALLOW_IF_NO_ACL, SUPER_USERS
 from kcli.client.model.features import Features
 from kcli.client.model.moves import ReplicaKey
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from kcli_server.model.configs.topic import TOPIC
 from tests.support.terminal import TerminalText
@@ -119,7 +119,7 @@ class World(
         self.configs: dict[str, dict[str, str]] = {}
         self.in_files: set[tuple[str, str]] = set()  # (broker, config) of the configs that are set in server.properties
         self.defaults: dict[str, str] = {}
-        self.refusals: dict[str, int] = {}
+        self.rejections: dict[str, int] = {}
         self.has_denied = False
         self.old = False
         self.voters: list[QuorumReplica] = []
@@ -160,13 +160,13 @@ class World(
 
     def create_topics(
         self, topics: Sequence[NewTopic], *, validate_only: bool = False
-    ) -> tuple[CreatedTopic | Refused, ...]:
+    ) -> tuple[CreatedTopic | BrokerError, ...]:
         self._called("create_topics")
         return tuple(self._created(topic, validate_only) for topic in topics)
 
-    def delete_topics(self, names: Sequence[str]) -> Mapping[str, Refused | None]:
+    def delete_topics(self, names: Sequence[str]) -> Mapping[str, BrokerError | None]:
         self._called("delete_topics")
-        return {name: None if self.topics.pop(name, None) else Refused(UNKNOWN_TOPIC) for name in names}
+        return {name: None if self.topics.pop(name, None) else BrokerError(UNKNOWN_TOPIC) for name in names}
 
     def create_partitions(
         self,
@@ -174,7 +174,7 @@ class World(
         assignments: Mapping[str, Sequence[Sequence[int]]] | None = None,
         *,
         validate_only: bool = False,
-    ) -> Mapping[str, Refused | None]:
+    ) -> Mapping[str, BrokerError | None]:
         self._called("create_partitions")
         by_topic = assignments or {}
         return {name: self._grown(name, count, by_topic.get(name), validate_only) for name, count in counts.items()}
@@ -186,31 +186,33 @@ class World(
         *,
         defaults: Collection[str] | None = None,
         synonyms: bool = False,
-    ) -> Mapping[ConfigResource, tuple[ConfigEntry, ...] | Refused]:
+    ) -> Mapping[ConfigResource, tuple[ConfigEntry, ...] | BrokerError]:
         self._called("describe_configs")
-        results: dict[ConfigResource, tuple[ConfigEntry, ...] | Refused] = {}
+        results: dict[ConfigResource, tuple[ConfigEntry, ...] | BrokerError] = {}
         for resource in resources:
             if resource.kind == "broker":
                 away = resource.name and int(resource.name) in self.mute
-                results[resource] = Refused(NO_ANSWER) if away else self._of_broker(resource.name)
+                results[resource] = BrokerError(NO_ANSWER) if away else self._of_broker(resource.name)
                 continue
             configs = [
                 s for s in self._settings(resource.name) if defaults is None or not s.default or s.name in defaults
             ]
-            results[resource] = tuple(configs) if resource.name in self.topics else Refused(UNKNOWN_TOPIC)
+            results[resource] = tuple(configs) if resource.name in self.topics else BrokerError(UNKNOWN_TOPIC)
         return results
 
     def incremental_alter_configs(
         self, changes: Mapping[ConfigResource, Sequence[ConfigChange]], *, validate_only: bool = False
-    ) -> Mapping[ConfigResource, Refused | None]:
+    ) -> Mapping[ConfigResource, BrokerError | None]:
         self._called("incremental_alter_configs")
-        refused = {change: no for change in changes if (no := self._unable(change))}
+        rejected = {change: no for change in changes if (no := self._unable(change))}
         for resource, config_changes in changes.items():
             # Brokers accept the deletion of unknown configs.
             new = [change.name for change in config_changes if change.operation != "delete"]
             if resource.kind == "topic" and (odd := next((name for name in new if name not in TOPIC), None)):
-                refused.setdefault(resource, Refused(ErrorCode.INVALID_CONFIG, f"Unknown topic config name: {odd}"))
-            if resource in refused or validate_only:
+                rejected.setdefault(
+                    resource, BrokerError(ErrorCode.INVALID_CONFIG, f"Unknown topic config name: {odd}")
+                )
+            if resource in rejected or validate_only:
                 continue
             configs = self.configs.setdefault(resource.name, {})
             for change in config_changes:
@@ -221,17 +223,17 @@ class World(
                     configs[change.name] = ",".join(dict.fromkeys([*items, *change.value.split(",")]))
                 elif change.operation == "subtract":
                     configs[change.name] = ",".join(item for item in items if item not in change.value.split(","))
-        return {change: refused.get(change) for change in changes}
+        return {change: rejected.get(change) for change in changes}
 
-    def _unable(self, resource: ConfigResource) -> Refused | None:
+    def _unable(self, resource: ConfigResource) -> BrokerError | None:
         if resource.kind == "topic" and resource.name not in self.topics:
-            return Refused(UNKNOWN_TOPIC, f"The topic '{resource.name}' does not exist.")
+            return BrokerError(UNKNOWN_TOPIC, f"The topic '{resource.name}' does not exist.")
         if (
             resource.kind == "broker"
             and resource.name
             and (int(resource.name) in self.mute or int(resource.name) not in self.brokers)
         ):
-            return Refused(NO_ANSWER, f"Broker {resource.name} is not in the cluster, or not alive")
+            return BrokerError(NO_ANSWER, f"Broker {resource.name} is not in the cluster, or not alive")
         return None
 
     def pause(self, seconds: float) -> None:
@@ -255,7 +257,7 @@ class World(
     def unregister_broker(self, broker: int) -> None:
         self._called("unregister_broker")
         if broker not in self.brokers:
-            raise Refused(NOT_REGISTERED, f"Broker ID {broker} is not currently registered")
+            raise BrokerError(NOT_REGISTERED, f"Broker ID {broker} is not currently registered")
         del self.brokers[broker]
 
     def unregister_controller(self, controller: int) -> None:
@@ -284,9 +286,9 @@ class World(
 
     def _called(self, method: str) -> None:
         self.asked.append(method)
-        if method in self.refusals:
-            self.has_denied |= self.refusals[method] == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
-            raise Refused(self.refusals.pop(method))
+        if method in self.rejections:
+            self.has_denied |= self.rejections[method] == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+            raise BrokerError(self.rejections.pop(method))
 
     def _seen(self, topic: Topic) -> Topic:
         partitions = [
@@ -317,24 +319,24 @@ class World(
         resolved = [next((key, level[key], source) for level, source in levels if key in level) for key in names]
         return tuple(ConfigEntry(*fields) for fields in resolved)
 
-    def _created(self, new_topic: NewTopic, validate_only: bool) -> CreatedTopic | Refused:
+    def _created(self, new_topic: NewTopic, validate_only: bool) -> CreatedTopic | BrokerError:
         name, assignment = new_topic.name, new_topic.assignment
         alike = [existing for existing in self.topics if existing.replace(".", "_") == name.replace(".", "_")]
-        if refused := _illegal(name):
-            return refused
+        if rejected := _illegal(name):
+            return rejected
         if name in alike:
-            return Refused(EXISTS, f"Topic '{name}' already exists.")
+            return BrokerError(EXISTS, f"Topic '{name}' already exists.")
         if alike:
-            return Refused(INVALID_TOPIC, f"Topic '{name}' collides with existing topic: {alike[0]}")
+            return BrokerError(INVALID_TOPIC, f"Topic '{name}' collides with existing topic: {alike[0]}")
         unknown = [broker for replicas in assignment for broker in replicas if broker not in self.brokers]
         if unknown:
-            return Refused(
+            return BrokerError(
                 BAD_ASSIGNMENT,
                 f"The manual partition assignment includes broker {unknown[0]}, but no such broker is registered.",
             )
         factor = new_topic.replication_factor or 1
         if factor > len(self.brokers):
-            return Refused(
+            return BrokerError(
                 BAD_FACTOR,
                 f"Unable to replicate the partition {factor} time(s): The target replication factor of {factor} cannot "
                 f"be reached because only {len(self.brokers)} broker(s) are registered or some brokers have all their "
@@ -349,20 +351,20 @@ class World(
 
     def _grown(
         self, name: str, count: int, assignment: Sequence[Sequence[int]] | None, validate_only: bool
-    ) -> Refused | None:
+    ) -> BrokerError | None:
         if name not in self.topics:
-            return Refused(UNKNOWN_TOPIC)
+            return BrokerError(UNKNOWN_TOPIC)
         topic = self.topics[name]
         have = len(topic.partitions)
         if count == have:
-            return Refused(BAD_PARTITIONS, f"Topic already has {have} partition(s).")
+            return BrokerError(BAD_PARTITIONS, f"Topic already has {have} partition(s).")
         if count < have:
-            return Refused(
+            return BrokerError(
                 BAD_PARTITIONS,
                 f"The topic {name} currently has {have} partition(s); {count} would not be an increase.",
             )
         if assignment is not None and len(assignment) != count - have:
-            return Refused(
+            return BrokerError(
                 BAD_ASSIGNMENT,
                 f"Attempted to add {count - have} additional partition(s), but only {len(assignment)} assignment(s) "
                 "were specified.",
@@ -472,7 +474,7 @@ class Script(
         (self._home / name).write_text(text.replace("\\n", "\n"))
 
     def _refuse(self, code: str, method: str) -> None:
-        self.world.refusals[method] = int(code)
+        self.world.rejections[method] = int(code)
 
     def _voter(self, node: str, caught_up_ms: str) -> None:
         self.world.voters.append(QuorumReplica(int(node), ZERO_ID, 0, int(caught_up_ms), int(caught_up_ms)))
@@ -510,7 +512,7 @@ class CutOff:
         return SPOKEN
 
     def describe_quorum(self) -> Quorum:
-        raise Refused(ErrorCode.REQUEST_TIMED_OUT)
+        raise BrokerError(ErrorCode.REQUEST_TIMED_OUT)
 
 
 def output_of(args: Sequence[str], world: Any, home: Path, *, columns: int | None = None) -> str:
@@ -564,15 +566,15 @@ def _without_elr(topic: Topic) -> Topic:
     return topic._replace(partitions=tuple(p._replace(elr=None, last_known_elr=None) for p in topic.partitions))
 
 
-def _illegal(name: str) -> Refused | None:
+def _illegal(name: str) -> BrokerError | None:
     if name in (".", ".."):
-        return Refused(INVALID_TOPIC, f"Topic name is invalid: '{name}' is not allowed")
+        return BrokerError(INVALID_TOPIC, f"Topic name is invalid: '{name}' is not allowed")
     if len(name) > 249:
-        return Refused(
+        return BrokerError(
             INVALID_TOPIC, f"Topic name is invalid: the length of '{name}' is longer than the max allowed length 249"
         )
     if not LEGAL.issuperset(name):
-        return Refused(
+        return BrokerError(
             INVALID_TOPIC,
             f"Topic name is invalid: '{name}' contains one or more characters other than ASCII alphanumerics, "
             "'.', '_' and '-'",

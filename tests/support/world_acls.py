@@ -7,7 +7,7 @@ supports metadata.version 30             the highest level that the nodes suppor
 from collections.abc import Collection, Mapping
 
 from kcli.client.model.acls import EVERY, Acl, AclEntry, AclRemoval, ResourcePattern
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 
 
 class AclsWorld:
@@ -22,12 +22,12 @@ class AclsWorld:
         acls = (acl for acl in self.acls if principal in (None, acl.entry.principal))
         return tuple(sorted(acl for acl in acls if pattern is None or _pattern_matches(pattern, acl.pattern)))
 
-    def create_acls(self, acls: Collection[Acl]) -> Mapping[Acl, Refused | None]:
+    def create_acls(self, acls: Collection[Acl]) -> Mapping[Acl, BrokerError | None]:
         self._called("create_acls")
         self.acls |= {*acls}
         return dict.fromkeys(acls)
 
-    def delete_acls(self, removals: Collection[AclRemoval]) -> Mapping[AclRemoval, tuple[Acl, ...] | Refused]:
+    def delete_acls(self, removals: Collection[AclRemoval]) -> Mapping[AclRemoval, tuple[Acl, ...] | BrokerError]:
         self._called("delete_acls")
         removed = {}
         for removal in removals:

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 
 from kcli.client.model.features import Feature, Features
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 
 INVALID_UPDATE = 95
 
@@ -23,7 +23,7 @@ class FeaturesWorld:
 
     def update_features(
         self, levels: Mapping[str, int], way: str, *, validate_only: bool = False
-    ) -> Mapping[str, Refused | None]:
+    ) -> Mapping[str, BrokerError | None]:
         """Update all features, or none, as controllers do."""
         for name, level in levels.items():
             feature = self.features.get(name)
@@ -32,7 +32,7 @@ class FeaturesWorld:
                 or not feature.lowest <= level <= feature.highest
                 or (level < feature.level and way == "upgrade")
             ):
-                return dict.fromkeys(levels, Refused(INVALID_UPDATE, f"Level {level} of {name} is not to be had."))
+                return dict.fromkeys(levels, BrokerError(INVALID_UPDATE, f"Level {level} of {name} is not to be had."))
         if not validate_only:
             self.features |= {name: self.features[name]._replace(level=level) for name, level in levels.items()}
             self.features_epoch += 1

@@ -28,7 +28,7 @@ from kcli.client.model.offsets import LogPosition, Place
 from kcli.client.model.replicas import ReplicaData
 from kcli.client.model.transactions import ActiveProducer
 from kcli.client.pipeline.encoding import OpenBatch
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.special_timestamps import EARLIEST, EARLIEST_LOCAL, LATEST, MAX_TIMESTAMP
 
 OUT_OF_RANGE, UNKNOWN_TOPIC, LEADER_NOT_AVAILABLE, NO_COORDINATOR, UNKNOWN_MEMBER, UNSUPPORTED = 1, 3, 5, 15, 25, 35
@@ -44,14 +44,14 @@ class Log(NamedTuple):
     first_ms: int = 0
     step_ms: int = 0
 
-    def at(self, time: int) -> LogPosition | Refused:
+    def at(self, time: int) -> LogPosition | BrokerError:
         """Return the ListOffsets result for a timestamp."""
         if time in (EARLIEST, EARLIEST_LOCAL, LATEST):
             return LogPosition(self.end if time == LATEST else self.start)
         if time == MAX_TIMESTAMP:
             return LogPosition(self.end - 1, self.time_of(self.end - 1)) if self.end > self.start else LogPosition(-1)
         if time < 0:
-            return Refused(UNSUPPORTED)
+            return BrokerError(UNSUPPORTED)
         first = next((offset for offset in range(self.start, self.end) if self.time_of(offset) >= time), -1)
         return LogPosition(first, self.time_of(first) if first >= 0 else -1)
 
@@ -94,7 +94,7 @@ class GroupsWorld:
 
     def list_offsets(
         self, times: Mapping[TopicPartition, int], *, committed_only: bool = False
-    ) -> Mapping[TopicPartition, LogPosition | Refused]:
+    ) -> Mapping[TopicPartition, LogPosition | BrokerError]:
         self._called("list_offsets")
         positions = {
             partition: self._troubled(partition) or self.logs.get(partition, Log()).at(time)
@@ -106,66 +106,68 @@ class GroupsWorld:
                 positions[partition] = LogPosition(min(open_at))
         return positions
 
-    def delete_records(self, offsets: Mapping[TopicPartition, int]) -> Mapping[TopicPartition, int | Refused]:
+    def delete_records(self, offsets: Mapping[TopicPartition, int]) -> Mapping[TopicPartition, int | BrokerError]:
         self._called("delete_records")
         return {
             partition: self._troubled(partition) or self._cut(partition, before)
             for partition, before in offsets.items()
         }
 
-    def read_records(self, places: Collection[Place], *, whole: bool = False) -> Mapping[Place, bytes | Refused]:
+    def read_records(self, places: Collection[Place], *, whole: bool = False) -> Mapping[Place, bytes | BrokerError]:
         self._called("read_records")
         return {
             (partition, at): self._troubled(partition) or self.logs.get(partition, Log()).read(at)
             for partition, at in places
         }
 
-    def list_groups(self, missing: dict[FailedItem, Refused] | None = None) -> tuple[GroupListing, ...]:
+    def list_groups(self, missing: dict[FailedItem, BrokerError] | None = None) -> tuple[GroupListing, ...]:
         self._called("list_groups")
         self._missing(missing, "__consumer_offsets")
         return tuple(self.groups[name] for name in sorted(self.groups))
 
-    def describe_groups(self, groups: Collection[str]) -> Mapping[str, Group | Refused]:
+    def describe_groups(self, groups: Collection[str]) -> Mapping[str, Group | BrokerError]:
         self._called("describe_groups")
         return {name: self._group(name) for name in groups}
 
     def list_group_offsets(
         self, groups: Collection[str]
-    ) -> Mapping[str, Mapping[TopicPartition, CommittedOffset] | Refused]:
+    ) -> Mapping[str, Mapping[TopicPartition, CommittedOffset] | BrokerError]:
         self._called("list_group_offsets")
         return {
-            name: Refused(NO_COORDINATOR) if name in self.away else dict(self.committed.get(name, {}))
+            name: BrokerError(NO_COORDINATOR) if name in self.away else dict(self.committed.get(name, {}))
             for name in groups
         }
 
     def alter_group_offsets(
         self, group: str, offsets: Mapping[TopicPartition, CommittedOffset]
-    ) -> Mapping[TopicPartition, Refused | None]:
+    ) -> Mapping[TopicPartition, BrokerError | None]:
         self._called("alter_group_offsets")
         if self.members.get(group):
-            raise Refused(UNKNOWN_MEMBER)
+            raise BrokerError(UNKNOWN_MEMBER)
         self.groups.setdefault(group, GroupListing(group, "Classic", "", EMPTY))
         self.committed.setdefault(group, {}).update(offsets)
         return dict.fromkeys(offsets)
 
     def delete_group_offsets(
         self, group: str, partitions: Collection[TopicPartition]
-    ) -> Mapping[TopicPartition, Refused | None]:
+    ) -> Mapping[TopicPartition, BrokerError | None]:
         self._called("delete_group_offsets")
         if group not in self.groups:
-            raise Refused(NOT_FOUND)
+            raise BrokerError(NOT_FOUND)
         subscribed = {topic for member in self.members.get(group, ()) for topic, _ in member.assignment}
         for partition in partitions:
             if partition[0] not in subscribed:
                 self.committed.get(group, {}).pop(partition, None)
-        return {partition: Refused(SUBSCRIBED) if partition[0] in subscribed else None for partition in partitions}
+        return {partition: BrokerError(SUBSCRIBED) if partition[0] in subscribed else None for partition in partitions}
 
-    def delete_groups(self, groups: Collection[str]) -> Mapping[str, Refused | None]:
+    def delete_groups(self, groups: Collection[str]) -> Mapping[str, BrokerError | None]:
         self._called("delete_groups")
-        results: dict[str, Refused | None] = {}
+        results: dict[str, BrokerError | None] = {}
         for name in groups:
             absent = name not in self.groups
-            results[name] = Refused(NOT_FOUND) if absent else Refused(NON_EMPTY) if self.members.get(name) else None
+            results[name] = (
+                BrokerError(NOT_FOUND) if absent else BrokerError(NON_EMPTY) if self.members.get(name) else None
+            )
             if results[name] is None:
                 del self.groups[name]
                 self.committed.pop(name, None)
@@ -173,7 +175,7 @@ class GroupsWorld:
 
     def read_replicas(
         self, broker: int, offsets: Mapping[TopicPartition, int], *, most_bytes: int, wait_ms: int
-    ) -> Mapping[TopicPartition, ReplicaData | Refused]:
+    ) -> Mapping[TopicPartition, ReplicaData | BrokerError]:
         """Return no data: readers are always at the end of the log."""
         self._called("read_replicas")
         return {partition: ReplicaData(offset, b"") for partition, offset in offsets.items()}
@@ -183,45 +185,45 @@ class GroupsWorld:
         removed_ids = {member for member, _ in members}
         self.members[group] = [member for member in self.members[group] if member.id not in removed_ids]
 
-    def _missing(self, missing: dict[FailedItem, Refused] | None, kept_in: str) -> None:
+    def _missing(self, missing: dict[FailedItem, BrokerError] | None, kept_in: str) -> None:
         """Add to `missing` the errors of mute brokers and of leaderless partitions of the internal topic `kept_in`."""
         if missing is not None:
-            missing.update({broker: Refused(NO_ANSWER) for broker in self.mute})
+            missing.update({broker: BrokerError(NO_ANSWER) for broker in self.mute})
             partitions = self.topics[kept_in].partitions if kept_in in self.topics else ()
             missing.update(
                 {
-                    TopicPartition(kept_in, partition.id): Refused(LEADER_NOT_AVAILABLE)
+                    TopicPartition(kept_in, partition.id): BrokerError(LEADER_NOT_AVAILABLE)
                     for partition in partitions
                     if partition.leader is None
                 }
             )
 
-    def _group(self, name: str) -> Group | Refused:
+    def _group(self, name: str) -> Group | BrokerError:
         if name in self.away:
-            return Refused(NO_COORDINATOR)
+            return BrokerError(NO_COORDINATOR)
         if name not in self.groups:
-            return Refused(NOT_FOUND, f"Group {name} not found.")
+            return BrokerError(NOT_FOUND, f"Group {name} not found.")
         listed = self.groups[name]
         if listed.type == STREAMS_TYPE:
-            return Refused(NOT_FOUND, f"Group {name} is not a classic group.")
+            return BrokerError(NOT_FOUND, f"Group {name} is not a classic group.")
         epoch = EPOCH if listed.type == CONSUMER_TYPE else None
         members = tuple(self.members.get(name, ()))
         place = Broker(1, "host1", 9092)
         return Group(name, listed.type, listed.state, self.assignors.get(name, ""), members, place, epoch, epoch)
 
-    def _cut(self, partition: TopicPartition, before: int) -> int | Refused:
+    def _cut(self, partition: TopicPartition, before: int) -> int | BrokerError:
         log = self.logs.get(partition, Log())
         if before > log.end:
-            return Refused(OUT_OF_RANGE)
+            return BrokerError(OUT_OF_RANGE)
         start = max(log.start, log.end if before < 0 else before)
         self.logs[partition] = log._replace(start=start)
         return start
 
-    def _troubled(self, partition: TopicPartition) -> Refused | None:
+    def _troubled(self, partition: TopicPartition) -> BrokerError | None:
         partitions = self.topics[partition[0]].partitions if partition[0] in self.topics else ()
         if partition[1] >= len(partitions):
-            return Refused(UNKNOWN_TOPIC)
-        return Refused(LEADER_NOT_AVAILABLE) if partitions[partition[1]].leader is None else None
+            return BrokerError(UNKNOWN_TOPIC)
+        return BrokerError(LEADER_NOT_AVAILABLE) if partitions[partition[1]].leader is None else None
 
 
 class GroupsScript:

@@ -13,7 +13,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 
 from kcli.client.model import Broker, Reassignment, Topic, TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
-from kcli.errors import Refused, Unreachable
+from kcli.errors import BrokerError, Unreachable
 
 PREFERRED_NOT_AVAILABLE, ELIGIBLE_NOT_AVAILABLE, NOT_NEEDED = 80, 83, 84
 UNKNOWN_TOPIC, REPLICA_NOT_AVAILABLE, BAD_ASSIGNMENT, BAD_FACTOR, DIR_NOT_FOUND, NO_MOVE = 3, 9, 39, 38, 57, 85
@@ -47,7 +47,7 @@ class Moving:
 
     def elect_leaders(
         self, kind: str, partitions: Collection[tuple[str, int]] | None
-    ) -> Mapping[tuple[str, int], Refused | None]:
+    ) -> Mapping[tuple[str, int], BrokerError | None]:
         self._called("elect_leaders")
         everything = [
             TopicPartition(name, index) for name, topic in self.topics.items() for index in range(len(topic.partitions))
@@ -58,21 +58,21 @@ class Moving:
         }
         return {partition: no for partition, no in results.items() if partitions or no is None or no.code != NOT_NEEDED}
 
-    def _elected(self, kind: str, name: str, index: int) -> Refused | None:
+    def _elected(self, kind: str, name: str, index: int) -> BrokerError | None:
         topic = self.topics.get(name)
         if topic is None or index >= len(topic.partitions):
-            return Refused(UNKNOWN_TOPIC, f"No such {'topic' if topic is None else 'partition'} as {name}")
+            return BrokerError(UNKNOWN_TOPIC, f"No such {'topic' if topic is None else 'partition'} as {name}")
         partitions = list(topic.partitions)
         partition, preferred = partitions[index], partitions[index].replicas[0]
         if partition.leader == preferred if kind == "PREFERRED" else partition.leader is not None:
-            return Refused(NOT_NEEDED)
+            return BrokerError(NOT_NEEDED)
         able = [
             replica
             for replica in partition.replicas
             if replica in self.brokers and (kind == "UNCLEAN" or replica in partition.isr)
         ]
         if not able or (kind == "PREFERRED" and able[0] != preferred):
-            return Refused(PREFERRED_NOT_AVAILABLE if kind == "PREFERRED" else ELIGIBLE_NOT_AVAILABLE)
+            return BrokerError(PREFERRED_NOT_AVAILABLE if kind == "PREFERRED" else ELIGIBLE_NOT_AVAILABLE)
         partitions[index] = partition._replace(leader=able[0], isr=partition.isr or (able[0],))
         self.topics[name] = topic._replace(partitions=tuple(partitions))
         return None
@@ -106,7 +106,7 @@ class Moving:
 
     def alter_partition_reassignments(
         self, targets: Mapping[TopicPartition, Sequence[int] | None], *, allow_factor_change: bool = True
-    ) -> Mapping[TopicPartition, Refused | None]:
+    ) -> Mapping[TopicPartition, BrokerError | None]:
         self._called("alter_partition_reassignments")
         return {
             partition: self._altered(partition, target, allow_factor_change) for partition, target in targets.items()
@@ -114,21 +114,21 @@ class Moving:
 
     def _altered(
         self, partition: TopicPartition, target: Sequence[int] | None, allow_factor_change: bool
-    ) -> Refused | None:
+    ) -> BrokerError | None:
         topic = self.topics.get(partition[0])
         if topic is None or partition[1] >= len(topic.partitions):
-            return Refused(UNKNOWN_TOPIC)
+            return BrokerError(UNKNOWN_TOPIC)
         move = self.moves.pop(partition, None)
         if target is None:
             if move is None:
-                return Refused(NO_MOVE)
+                return BrokerError(NO_MOVE)
             self._hold(partition, tuple(broker for broker in move.replicas if broker not in move.adding))
             return None
         has = topic.partitions[partition[1]].replicas
         if move is not None:
             has = tuple(broker for broker in has if broker not in move.adding)
         if not allow_factor_change and len(target) != len(has):
-            return Refused(BAD_FACTOR, f"The replication factor is changed from {len(has)} to {len(target)}")
+            return BrokerError(BAD_FACTOR, f"The replication factor is changed from {len(has)} to {len(target)}")
         adding = tuple(broker for broker in target if broker not in has)
         removing = tuple(broker for broker in has if broker not in target)
         if adding or removing:
@@ -187,21 +187,21 @@ class Moving:
 
     def alter_replica_log_dirs(
         self, broker: int, moves: Mapping[TopicPartition, str]
-    ) -> Mapping[TopicPartition, Refused | None]:
+    ) -> Mapping[TopicPartition, BrokerError | None]:
         self._called("alter_replica_log_dirs")
         return {partition: self._placed_on_disk((*partition, broker), path) for partition, path in moves.items()}
 
-    def _placed_on_disk(self, replica_key: tuple[str, int, int], path: str) -> Refused | None:
+    def _placed_on_disk(self, replica_key: tuple[str, int, int], path: str) -> BrokerError | None:
         if path not in self._disks(replica_key[2]):
-            return Refused(DIR_NOT_FOUND)
+            return BrokerError(DIR_NOT_FOUND)
         if self._directory(replica_key[2], path).is_cordoned:
-            return Refused(BAD_ASSIGNMENT)
+            return BrokerError(BAD_ASSIGNMENT)
         if self.lag:
             self.lag -= 1
-            return Refused(REPLICA_NOT_AVAILABLE)
+            return BrokerError(REPLICA_NOT_AVAILABLE)
         if replica_key[2] not in self.topics[replica_key[0]].partitions[replica_key[1]].replicas:
             self.places[replica_key] = path  # where the broker will create it
-            return Refused(REPLICA_NOT_AVAILABLE)
+            return BrokerError(REPLICA_NOT_AVAILABLE)
         self.futures.pop(replica_key, None)
         if self.places.get(replica_key, self._disks(replica_key[2])[0]) != path:
             self.futures[replica_key] = path

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Mapping, Sequence
 
 from kcli.client.model.quotas import Entity, NewScram, Scram
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 
 RESOURCE_NOT_FOUND = 91
 
@@ -33,7 +33,7 @@ class QuotasWorld:
 
     def describe_user_scram_credentials(
         self, users: Collection[str] | None = None
-    ) -> Mapping[str, tuple[Scram, ...] | Refused]:
+    ) -> Mapping[str, tuple[Scram, ...] | BrokerError]:
         return {
             user: tuple(Scram(*credential) for credential in sorted(credentials.items()))
             for user, credentials in self.passwords.items()
@@ -43,7 +43,7 @@ class QuotasWorld:
     def alter_user_scram_credentials(self, user: str, new: Sequence[NewScram], gone: Sequence[str]) -> None:
         credentials = self.passwords.setdefault(user, {})
         if lost := [mechanism for mechanism in gone if mechanism not in credentials]:
-            raise Refused(RESOURCE_NOT_FOUND, f"Attempt to delete a user credential that does not exist: {lost[0]}")
+            raise BrokerError(RESOURCE_NOT_FOUND, f"Attempt to delete a user credential that does not exist: {lost[0]}")
         self.passwords[user] = {name: times for name, times in credentials.items() if name not in gone} | {
             credential.mechanism: credential.iterations for credential in new
         }

@@ -9,7 +9,7 @@ from collections.abc import Collection, Mapping
 
 from kcli.client.model import Broker, Topic, TopicPartition
 from kcli.client.model.groups import EMPTY, SHARE_TYPE, Group, GroupListing, GroupMember, ShareStart
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 
 UNKNOWN_TOPIC, NON_EMPTY, NOT_FOUND = 3, 68, 69
 EPOCH = 3
@@ -28,41 +28,41 @@ class SharesWorld:
     def _called(self, method: str) -> None:
         raise NotImplementedError
 
-    def describe_share_groups(self, groups: Collection[str]) -> Mapping[str, Group | Refused]:
+    def describe_share_groups(self, groups: Collection[str]) -> Mapping[str, Group | BrokerError]:
         self._called("describe_share_groups")
         return {name: self._absent(name) or self._share_group(name) for name in groups}
 
     def list_share_group_offsets(
         self, groups: Collection[str]
-    ) -> Mapping[str, Mapping[TopicPartition, ShareStart | Refused | None] | Refused]:
+    ) -> Mapping[str, Mapping[TopicPartition, ShareStart | BrokerError | None] | BrokerError]:
         self._called("list_share_group_offsets")
         return {name: self._absent(name) or dict(self.begins.get(name, {})) for name in groups}
 
     def alter_share_group_offsets(
         self, group: str, offsets: Mapping[TopicPartition, int]
-    ) -> Mapping[TopicPartition, Refused | None]:
+    ) -> Mapping[TopicPartition, BrokerError | None]:
         self._called("alter_share_group_offsets")
         if self.members.get(group):
-            raise Refused(NON_EMPTY)
+            raise BrokerError(NON_EMPTY)
         self.groups.setdefault(group, GroupListing(group, SHARE_TYPE, "share", EMPTY))
         self.begins.setdefault(group, {}).update(
             {partition: ShareStart(at, 0, None) for partition, at in offsets.items()}
         )
         return dict.fromkeys(offsets)
 
-    def delete_share_group_offsets(self, group: str, topics: Collection[str]) -> Mapping[str, Refused | None]:
+    def delete_share_group_offsets(self, group: str, topics: Collection[str]) -> Mapping[str, BrokerError | None]:
         self._called("delete_share_group_offsets")
-        refused = self._absent(group) or (Refused(NON_EMPTY) if self.members.get(group) else None)
-        if refused:
-            raise refused
+        rejected = self._absent(group) or (BrokerError(NON_EMPTY) if self.members.get(group) else None)
+        if rejected:
+            raise rejected
         starts = self.begins.get(group, {})
         self.begins[group] = {partition: start for partition, start in starts.items() if partition[0] not in topics}
-        return {name: None if name in self.topics else Refused(UNKNOWN_TOPIC) for name in topics}
+        return {name: None if name in self.topics else BrokerError(UNKNOWN_TOPIC) for name in topics}
 
-    def delete_groups(self, groups: Collection[str]) -> Mapping[str, Refused | None]:
+    def delete_groups(self, groups: Collection[str]) -> Mapping[str, BrokerError | None]:
         raise NotImplementedError
 
-    def delete_share_groups(self, groups: Collection[str]) -> Mapping[str, Refused | None]:
+    def delete_share_groups(self, groups: Collection[str]) -> Mapping[str, BrokerError | None]:
         return self.delete_groups(groups)
 
     def _share_group(self, name: str) -> Group:
@@ -70,11 +70,11 @@ class SharesWorld:
         members = tuple(self.members.get(name, ()))
         return Group(name, SHARE_TYPE, self.groups[name].state, "simple", members, place, EPOCH, EPOCH)
 
-    def _absent(self, name: str) -> Refused | None:
+    def _absent(self, name: str) -> BrokerError | None:
         if name not in self.groups:
-            return Refused(NOT_FOUND, f"Group {name} not found.")
+            return BrokerError(NOT_FOUND, f"Group {name} not found.")
         other = self.groups[name].type != SHARE_TYPE
-        return Refused(NOT_FOUND, f"Group {name} is not a share group.") if other else None
+        return BrokerError(NOT_FOUND, f"Group {name} is not a share group.") if other else None
 
 
 class SharesScript:

@@ -22,7 +22,7 @@ from kcli.client.model.streams import (
     TopologyDescription,
     TopologyNode,
 )
-from kcli.errors import Refused, too_old_for_topologies
+from kcli.errors import BrokerError, too_old_for_topologies
 
 NOT_FOUND = 69
 EPOCH = 4
@@ -45,7 +45,7 @@ class StreamsWorld:
 
     def describe_streams_groups(
         self, groups: Collection[str], *, with_description: bool = False
-    ) -> Mapping[str, StreamsGroup | Refused]:
+    ) -> Mapping[str, StreamsGroup | BrokerError]:
         self._called("describe_streams_groups")
         if with_description and not self.keeps_topologies:
             raise too_old_for_topologies()
@@ -53,7 +53,7 @@ class StreamsWorld:
         if not with_description:
             return described
         return {
-            name: group if isinstance(group, Refused) else self._with_description(group)
+            name: group if isinstance(group, BrokerError) else self._with_description(group)
             for name, group in described.items()
         }
 
@@ -68,17 +68,17 @@ class StreamsWorld:
         )
         return group._replace(description=description, description_status=AVAILABLE)
 
-    def delete_groups(self, groups: Collection[str]) -> Mapping[str, Refused | None]:
+    def delete_groups(self, groups: Collection[str]) -> Mapping[str, BrokerError | None]:
         raise NotImplementedError
 
-    def delete_streams_groups(self, groups: Collection[str]) -> Mapping[str, Refused | None]:
+    def delete_streams_groups(self, groups: Collection[str]) -> Mapping[str, BrokerError | None]:
         return self.delete_groups(groups)
 
-    def _streams_group(self, name: str) -> StreamsGroup | Refused:
+    def _streams_group(self, name: str) -> StreamsGroup | BrokerError:
         if name not in self.groups:
-            return Refused(NOT_FOUND, f"Group {name} not found.")
+            return BrokerError(NOT_FOUND, f"Group {name} not found.")
         if self.groups[name].type != STREAMS_TYPE:
-            return Refused(NOT_FOUND, f"Group {name} is not a streams group.")
+            return BrokerError(NOT_FOUND, f"Group {name} is not a streams group.")
         parts, threads = tuple(self.topologies.get(name, ())), tuple(self.threads.get(name, ()))
         place, assignor = Broker(1, "host1", 9092), "sticky" if self.keeps_topologies else None
         return StreamsGroup(name, self.groups[name].state, EPOCH, EPOCH, 0, parts, threads, place, assignor)

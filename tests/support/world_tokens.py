@@ -4,7 +4,7 @@ import base64
 from collections.abc import Collection
 
 from kcli.client.model.tokens import DelegationToken
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 
 NOT_FOUND = 62
 ME, BEGAN_MS, DAY_MS = "User:me", 1_700_000_000_000, 86_400_000
@@ -27,7 +27,7 @@ class TokensWorld:
     def renew_delegation_token(self, hmac: bytes, period_ms: int) -> int:
         key = base64.b64encode(hmac).decode()
         if key not in self.tokens:
-            raise Refused(NOT_FOUND)
+            raise BrokerError(NOT_FOUND)
         expires_ms = min(BEGAN_MS + period_ms, self.tokens[key].latest_ms)
         self.tokens[key] = self.tokens[key]._replace(expires_ms=expires_ms)
         return expires_ms

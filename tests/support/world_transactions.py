@@ -11,7 +11,7 @@ from collections.abc import Collection, Mapping
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import FailedItem
 from kcli.client.model.transactions import ActiveProducer, Transaction, TransactionListing
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 
 NOT_FOUND, BAD_REGEX = 105, 128
 TIMEOUT_MS = 60_000
@@ -29,15 +29,15 @@ class TransactionsWorld:
     def _called(self, method: str) -> None:
         raise NotImplementedError
 
-    def _troubled(self, partition: TopicPartition) -> Refused | None:
+    def _troubled(self, partition: TopicPartition) -> BrokerError | None:
         raise NotImplementedError
 
-    def _missing(self, missing: dict[FailedItem, Refused] | None, kept_in: str) -> None:
+    def _missing(self, missing: dict[FailedItem, BrokerError] | None, kept_in: str) -> None:
         raise NotImplementedError
 
     def list_transactions(
         self,
-        missing: dict[FailedItem, Refused] | None = None,
+        missing: dict[FailedItem, BrokerError] | None = None,
         *,
         longer_than_ms: int = -1,
         pattern: str | None = None,
@@ -48,20 +48,20 @@ class TransactionsWorld:
         try:
             fits = re.compile(pattern or ".*").fullmatch
         except re.error:
-            raise Refused(BAD_REGEX) from None
+            raise BrokerError(BAD_REGEX) from None
         return tuple(
             TransactionListing(transaction.id, transaction.coordinator, transaction.producer_id, transaction.state)
             for _, transaction in sorted(self.transactions.items())
             if fits(transaction.id) and (not producers or transaction.producer_id in producers)
         )
 
-    def describe_transactions(self, ids: Collection[str]) -> Mapping[str, Transaction | Refused]:
+    def describe_transactions(self, ids: Collection[str]) -> Mapping[str, Transaction | BrokerError]:
         self._called("describe_transactions")
-        return {name: self.transactions.get(name, Refused(NOT_FOUND)) for name in ids}
+        return {name: self.transactions.get(name, BrokerError(NOT_FOUND)) for name in ids}
 
     def describe_producers(
         self, partitions: Collection[TopicPartition], broker: int | None = None
-    ) -> Mapping[TopicPartition, tuple[ActiveProducer, ...] | Refused]:
+    ) -> Mapping[TopicPartition, tuple[ActiveProducer, ...] | BrokerError]:
         self._called("describe_producers")
         return {
             partition: self._troubled(partition) or tuple(sorted(self.producers.get(partition, ())))

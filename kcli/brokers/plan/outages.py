@@ -11,8 +11,8 @@ from kcli.client.model import Partition, Quorum, QuorumReplica, Topic
 # What happens to a partition. An unclean election keeps it available, without the records that its new leader lacks.
 OFFLINE = "offline"
 LOSES_RECORDS = "loses records"
-REFUSES_WRITES = "refuses acks=all"
-EFFECTS = (LOSES_RECORDS, OFFLINE, REFUSES_WRITES)
+REJECTS_WRITES = "refuses acks=all"
+EFFECTS = (LOSES_RECORDS, OFFLINE, REJECTS_WRITES)
 TOPIC_CONFIGS = MIN_ISR, UNCLEAN_ELECTION = "min.insync.replicas", "unclean.leader.election.enable"
 # Controllers fetch twice a second. After a longer silence than these limits, a voter counts as lost or unreliable.
 LOST_VOTER_MS = 30_000
@@ -135,7 +135,7 @@ def _affected(
     if len(in_sync) >= min_isr:
         return None
     if in_sync or any(broker in (partition.elr or ()) for broker in alive):
-        effect = REFUSES_WRITES
+        effect = REJECTS_WRITES
     else:
         effect = LOSES_RECORDS if alive and rules.elects_unclean else OFFLINE
     awaited = tuple(broker for broker in others if broker not in in_sync)

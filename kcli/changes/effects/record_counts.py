@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from kcli.changes.optional_reads import Unknown, if_available
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 
@@ -35,7 +35,7 @@ def _read_counts(admin: Admin, times_ms: Mapping[str, int]) -> dict[str, int]:
         start = starts[partition]
         end = ends[partition]
         position = positions[partition]
-        if isinstance(start, Refused) or isinstance(end, Refused) or isinstance(position, Refused):
+        if isinstance(start, BrokerError) or isinstance(end, BrokerError) or isinstance(position, BrokerError):
             counts.pop(partition.topic, None)
         elif partition.topic in counts:
             counts[partition.topic] += (end.offset if position.offset < 0 else position.offset) - start.offset
@@ -43,4 +43,4 @@ def _read_counts(admin: Admin, times_ms: Mapping[str, int]) -> dict[str, int]:
 
 
 def _failed(positions: Mapping[TopicPartition, object]) -> list[TopicPartition]:
-    return [partition for partition, position in positions.items() if isinstance(position, Refused)]
+    return [partition for partition, position in positions.items() if isinstance(position, BrokerError)]

@@ -10,7 +10,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import ConfigEntry, ConfigResource
 from kcli.clock import wall_clock_ms
 from kcli.command_line import confirmation, prompts
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import LATEST
 
@@ -131,10 +131,10 @@ def _describe(
     if isinstance(responses, Unknown):
         return dict.fromkeys(resources, responses)
     return {
-        resource: Unknown(entries) if isinstance(entries, Refused) else entries
+        resource: Unknown(entries) if isinstance(entries, BrokerError) else entries
         for resource, entries in responses.items()
     }
 
 
 def _is_missing(configs: Unknown) -> bool:
-    return isinstance(configs.failure, Refused) and configs.failure.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    return isinstance(configs.failure, BrokerError) and configs.failure.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION

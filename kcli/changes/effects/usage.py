@@ -8,7 +8,7 @@ from kcli.changes.optional_reads import Unknown, if_available
 from kcli.client.admin import Admin
 from kcli.client.model import Topic, TopicPartition
 from kcli.client.model.groups import SHARE_TYPE
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 # The number of partitions whose newest batches are sampled to see whether a topic has keys.
@@ -29,7 +29,7 @@ def _read_consumers(admin: Admin, topics: Collection[str]) -> list[str]:
         **(admin.list_group_offsets(others) if others else {}),
         **(admin.list_share_group_offsets(shares) if shares else {}),
     }
-    readable = {group: partitions for group, partitions in offsets.items() if not isinstance(partitions, Refused)}
+    readable = {group: partitions for group, partitions in offsets.items() if not isinstance(partitions, BrokerError)}
     consumers = sorted(group for group in readable if any(topic in topics for topic, _ in readable[group]))
     return render.consumers(consumers, is_complete=len(readable) == len(offsets) and lists_all_groups(admin))
 
@@ -50,21 +50,21 @@ def _sample_keys(admin: Admin, topics: Sequence[Topic]) -> dict[str, Effect]:
     starts = admin.list_offsets(dict.fromkeys(partitions, EARLIEST))
     # A second request would wait again for a leader that does not respond.
     ends = admin.list_offsets(
-        {partition: LATEST for partition in partitions if not isinstance(starts[partition], Refused)}
+        {partition: LATEST for partition in partitions if not isinstance(starts[partition], BrokerError)}
     )
     effects = {topic.name: list[Effect]() for topic in topics}
     fetch_positions = {topic.name: list[tuple[TopicPartition, int]]() for topic in topics}
     for partition in partitions:
         start = starts[partition]
         end = ends.get(partition, start)
-        if isinstance(start, Refused) or isinstance(end, Refused):
+        if isinstance(start, BrokerError) or isinstance(end, BrokerError):
             effects[partition.topic].append(Effect.UNKNOWN)
         elif start.offset < end.offset:
             # The last offset may be the marker of a transaction.
             fetch_positions[partition.topic].append((partition, max(start.offset, end.offset - 2)))
     sampled = [position for positions in fetch_positions.values() for position in positions[:SAMPLED_PARTITIONS]]
     for (partition, _), data in (admin.read_records(sampled, whole=True) if sampled else {}).items():
-        effects[partition.topic].append(Effect.UNKNOWN if isinstance(data, Refused) else _effect_on_keys(data))
+        effects[partition.topic].append(Effect.UNKNOWN if isinstance(data, BrokerError) else _effect_on_keys(data))
     return {topic: Effect.combined(effects[topic]) for topic in effects}
 
 

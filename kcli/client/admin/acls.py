@@ -7,7 +7,7 @@ from kcli.client.admin import response_values
 from kcli.client.admin.features import advise_on_upgrade
 from kcli.client.admin.routing import Routing
 from kcli.client.model.acls import Acl, AclEntry, AclRemoval, ResourcePattern
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.messages.create_acls import AclCreation, CreateAclsRequest
 from kcli_protocol.messages.delete_acls import DeleteAclsFilter, DeleteAclsRequest
 from kcli_protocol.messages.describe_acls import DescribeAclsRequest
@@ -30,8 +30,8 @@ def describe_acls(
     return tuple(sorted(_acl(resource, acl) for resource in response.resources for acl in resource.acls))
 
 
-def create_acls(kafka: Routing, acls: Collection[Acl]) -> Mapping[Acl, Refused | None]:
-    def send(broker: int, acls_to_create: list[Acl]) -> dict[Acl, Refused | None]:
+def create_acls(kafka: Routing, acls: Collection[Acl]) -> Mapping[Acl, BrokerError | None]:
+    def send(broker: int, acls_to_create: list[Acl]) -> dict[Acl, BrokerError | None]:
         response = kafka.change_at(broker, CreateAclsRequest(creations=list(map(_creation, acls_to_create))))
         return dict(zip(acls_to_create, map(_creation_error, response.results), strict=True))
 
@@ -42,8 +42,8 @@ def create_acls(kafka: Routing, acls: Collection[Acl]) -> Mapping[Acl, Refused |
     return kafka.at_controller(acls, send, find_results=find_results)
 
 
-def delete_acls(kafka: Routing, removals: Collection[AclRemoval]) -> Mapping[AclRemoval, tuple[Acl, ...] | Refused]:
-    def send(broker: int, removals_to_send: list[AclRemoval]) -> dict[AclRemoval, tuple[Acl, ...] | Refused]:
+def delete_acls(kafka: Routing, removals: Collection[AclRemoval]) -> Mapping[AclRemoval, tuple[Acl, ...] | BrokerError]:
+    def send(broker: int, removals_to_send: list[AclRemoval]) -> dict[AclRemoval, tuple[Acl, ...] | BrokerError]:
         filters = [DeleteAclsFilter(**_filter(removal.pattern, removal.entry)) for removal in removals_to_send]
         response = kafka.change_at(broker, DeleteAclsRequest(filters=filters))
         return {
@@ -54,14 +54,14 @@ def delete_acls(kafka: Routing, removals: Collection[AclRemoval]) -> Mapping[Acl
     return kafka.at_controller(removals, send)
 
 
-def _creation_error(result: Any) -> Refused | None:
-    refused = response_values.error_of(result)
-    if refused and refused.name == "UNSUPPORTED_VERSION":  # a range of addresses before metadata.version 4.4-IV1
-        advise_on_upgrade(refused)
-    return refused
+def _creation_error(result: Any) -> BrokerError | None:
+    rejected = response_values.error_of(result)
+    if rejected and rejected.name == "UNSUPPORTED_VERSION":  # a range of addresses before metadata.version 4.4-IV1
+        advise_on_upgrade(rejected)
+    return rejected
 
 
-def _removed_acls(result: Any) -> tuple[Acl, ...] | Refused:
+def _removed_acls(result: Any) -> tuple[Acl, ...] | BrokerError:
     """Return the ACLs that a DeleteAcls filter removed, or the first error of an ACL that was not removed."""
     errors = (response_values.error_of(acl) for acl in result.matching_acls)
     return next(filter(None, errors), tuple(_acl(acl, acl) for acl in result.matching_acls))

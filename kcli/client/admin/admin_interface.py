@@ -1,8 +1,8 @@
 """The interface through which commands use a cluster, in kcli.client.model values. Tests implement it in memory.
 
-Methods about several things return a result for each: a value, or the broker's error as a Refused (not raised). If the
-only broker that knows a result does not respond, it is Refused(NETWORK_EXCEPTION). All other failures are raised:
-Unreachable (none of the needed brokers responds), Refused (the whole call), Failure.
+Methods about several things return a result for each: a value, or the broker's error as a BrokerError (not raised). If
+the only broker that knows a result does not respond, it is Refused(NETWORK_EXCEPTION). All other failures are raised:
+Unreachable (none of the needed brokers responds), BrokerError (the whole call), Failure.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ if TYPE_CHECKING:  # importing these classes takes longer than most commands
     from kcli.client.model.telemetry import ClientTelemetry
     from kcli.client.model.tokens import DelegationToken
     from kcli.client.model.transactions import ActiveProducer, Transaction, TransactionListing
-    from kcli.errors import Refused
+    from kcli.errors import BrokerError
 
 PAGE = 2000  # partitions in one response; brokers limit it by max.request.partition.size.limit
 
@@ -74,10 +74,10 @@ class Admin(Protocol):
 
     def create_topics(
         self, topics: Sequence[NewTopic], *, validate_only: bool = False
-    ) -> tuple[CreatedTopic | Refused, ...]:
+    ) -> tuple[CreatedTopic | BrokerError, ...]:
         """Create topics; returns a result for each, in the same order."""
 
-    def delete_topics(self, names: Sequence[str]) -> Mapping[str, Refused | None]:
+    def delete_topics(self, names: Sequence[str]) -> Mapping[str, BrokerError | None]:
         """Delete topics by name."""
 
     def create_partitions(
@@ -86,7 +86,7 @@ class Admin(Protocol):
         assignments: Mapping[str, Sequence[Sequence[int]]] | None = None,
         *,
         validate_only: bool = False,
-    ) -> Mapping[str, Refused | None]:
+    ) -> Mapping[str, BrokerError | None]:
         """Add partitions up to `counts`. `assignments` has the replicas of the new partitions."""
 
     def describe_configs(
@@ -96,7 +96,7 @@ class Admin(Protocol):
         *,
         defaults: Collection[str] | None = None,
         synonyms: bool = False,
-    ) -> Mapping[ConfigResource, tuple[ConfigEntry, ...] | Refused]:
+    ) -> Mapping[ConfigResource, tuple[ConfigEntry, ...] | BrokerError]:
         """The configs of each resource, in the broker's order.
 
         names     only these configs
@@ -105,7 +105,7 @@ class Admin(Protocol):
 
     def incremental_alter_configs(
         self, changes: Mapping[ConfigResource, Sequence[ConfigChange]], *, validate_only: bool = False
-    ) -> Mapping[ConfigResource, Refused | None]:
+    ) -> Mapping[ConfigResource, BrokerError | None]:
         """Change configs."""
 
     def cluster_id(self) -> str | None:
@@ -125,17 +125,20 @@ class Admin(Protocol):
         """Whether the cluster reports that this user may not describe it or its configs. Not all clusters report it."""
 
     def unregister_broker(self, broker: int) -> None:
-        """Remove a broker's registration. Raises Refused: there is no such broker."""
+        """Remove a broker's registration. Raises BrokerError: there is no such broker."""
 
     def unregister_controller(self, controller: int) -> None:
-        """Remove a controller's registration. Raises Refused: it is unknown or active, or the cluster is too old."""
+        """Remove a controller's registration.
+
+        Raises BrokerError: it is unknown or active, or the cluster is too old.
+        """
 
     def list_partition_reassignments(self) -> tuple[Reassignment, ...]:
         """The reassignments in progress, by topic and partition."""
 
     def elect_leaders(
         self, kind: str, partitions: Collection[TopicPartition] | None
-    ) -> Mapping[TopicPartition, Refused | None]:
+    ) -> Mapping[TopicPartition, BrokerError | None]:
         """Elect PREFERRED or UNCLEAN leaders for these partitions, or for all if `partitions` is None.
 
         With None, partitions that need no election are not in the result.
@@ -143,7 +146,7 @@ class Admin(Protocol):
 
     def alter_partition_reassignments(
         self, targets: Mapping[TopicPartition, Sequence[int] | None], *, allow_factor_change: bool = True
-    ) -> Mapping[TopicPartition, Refused | None]:
+    ) -> Mapping[TopicPartition, BrokerError | None]:
         """Reassign each partition to its list of replicas. None instead of a list cancels the ongoing reassignment."""
 
     def describe_log_dirs(
@@ -157,7 +160,7 @@ class Admin(Protocol):
 
     def alter_replica_log_dirs(
         self, broker: int, moves: Mapping[TopicPartition, str]
-    ) -> Mapping[TopicPartition, Refused | None]:
+    ) -> Mapping[TopicPartition, BrokerError | None]:
         """Move a broker's replicas to the directories with these paths; for future replicas, choose the directory."""
 
     def describe_quorum(self) -> Quorum:
@@ -174,86 +177,89 @@ class Admin(Protocol):
 
     def list_offsets(
         self, times: Mapping[TopicPartition, int], *, committed_only: bool = False
-    ) -> Mapping[TopicPartition, LogPosition | Refused]:
+    ) -> Mapping[TopicPartition, LogPosition | BrokerError]:
         """The offset of each partition at a timestamp in ms, or at one of the special times of `model.offsets`.
 
         committed_only  ignore records after the last stable offset
         The offset is -1 if there is no such record.
         """
 
-    def delete_records(self, offsets: Mapping[TopicPartition, int]) -> Mapping[TopicPartition, int | Refused]:
+    def delete_records(self, offsets: Mapping[TopicPartition, int]) -> Mapping[TopicPartition, int | BrokerError]:
         """Delete the records before these offsets (-1: up to the high watermark); returns the new low watermarks."""
 
-    def read_records(self, places: Collection[Place], *, whole: bool = False) -> Mapping[Place, bytes | Refused]:
+    def read_records(self, places: Collection[Place], *, whole: bool = False) -> Mapping[Place, bytes | BrokerError]:
         """Fetch a few record batches from each of these partition offsets. The last batch may be incomplete.
 
         whole  whether the first batch must be complete, however large it is
         """
 
-    def list_groups(self, missing: dict[FailedItem, Refused] | None = None) -> tuple[GroupListing, ...]:
+    def list_groups(self, missing: dict[FailedItem, BrokerError] | None = None) -> tuple[GroupListing, ...]:
         """All groups of all coordinators, by id.
 
         missing  gets the reasons why groups may be missing: brokers that do not respond (None: that is raised), and
                  partitions of the coordinators' topic that have no leader
         """
 
-    def describe_groups(self, groups: Collection[str]) -> Mapping[str, Group | Refused]:
+    def describe_groups(self, groups: Collection[str]) -> Mapping[str, Group | BrokerError]:
         """Consumer groups with their members. Refused(GROUP_ID_NOT_FOUND): there is no such group."""
 
     def list_group_offsets(
         self, groups: Collection[str]
-    ) -> Mapping[str, Mapping[TopicPartition, CommittedOffset] | Refused]:
+    ) -> Mapping[str, Mapping[TopicPartition, CommittedOffset] | BrokerError]:
         """The committed offsets of groups; empty for groups that do not exist."""
 
     def alter_group_offsets(
         self, group: str, offsets: Mapping[TopicPartition, CommittedOffset]
-    ) -> Mapping[TopicPartition, Refused | None]:
-        """Commit offsets for a group without members, or a new one. Raises Refused: nothing is committed."""
+    ) -> Mapping[TopicPartition, BrokerError | None]:
+        """Commit offsets for a group without members, or a new one. Raises BrokerError: nothing is committed."""
 
     def delete_group_offsets(
         self, group: str, partitions: Collection[TopicPartition]
-    ) -> Mapping[TopicPartition, Refused | None]:
-        """Delete committed offsets of a group. Raises Refused: nothing is deleted."""
+    ) -> Mapping[TopicPartition, BrokerError | None]:
+        """Delete committed offsets of a group. Raises BrokerError: nothing is deleted."""
 
-    def delete_groups(self, groups: Collection[str]) -> Mapping[str, Refused | None]:
+    def delete_groups(self, groups: Collection[str]) -> Mapping[str, BrokerError | None]:
         """Delete groups without members, with their committed offsets."""
 
-    def describe_share_groups(self, groups: Collection[str]) -> Mapping[str, Group | Refused]:
-        """Share groups with their members. Raises Refused: the brokers have no such groups."""
+    def describe_share_groups(self, groups: Collection[str]) -> Mapping[str, Group | BrokerError]:
+        """Share groups with their members. Raises BrokerError: the brokers have no such groups."""
 
     def list_share_group_offsets(
         self, groups: Collection[str]
-    ) -> Mapping[str, Mapping[TopicPartition, ShareStart | Refused | None] | Refused]:
+    ) -> Mapping[str, Mapping[TopicPartition, ShareStart | BrokerError | None] | BrokerError]:
         """The start offsets of share groups; None for a partition from which nothing has been read."""
 
     def alter_share_group_offsets(
         self, group: str, offsets: Mapping[TopicPartition, int]
-    ) -> Mapping[TopicPartition, Refused | None]:
-        """Set the start offsets of a share group without members, or a new one. Raises Refused: nothing is changed."""
+    ) -> Mapping[TopicPartition, BrokerError | None]:
+        """Set the start offsets of a share group without members, or a new one.
 
-    def delete_share_group_offsets(self, group: str, topics: Collection[str]) -> Mapping[str, Refused | None]:
-        """Delete the start offsets of a share group for whole topics. Raises Refused: nothing is deleted."""
+        Raises BrokerError: nothing is changed.
+        """
 
-    def delete_share_groups(self, groups: Collection[str]) -> Mapping[str, Refused | None]:
+    def delete_share_group_offsets(self, group: str, topics: Collection[str]) -> Mapping[str, BrokerError | None]:
+        """Delete the start offsets of a share group for whole topics. Raises BrokerError: nothing is deleted."""
+
+    def delete_share_groups(self, groups: Collection[str]) -> Mapping[str, BrokerError | None]:
         """Delete share groups without members."""
 
-    def delete_streams_groups(self, groups: Collection[str]) -> Mapping[str, Refused | None]:
+    def delete_streams_groups(self, groups: Collection[str]) -> Mapping[str, BrokerError | None]:
         """Delete groups of Kafka Streams without members, with their committed offsets."""
 
     def describe_streams_groups(
         self, groups: Collection[str], *, with_description: bool = False
-    ) -> Mapping[str, StreamsGroup | Refused]:
-        """Groups of Kafka Streams. Raises Refused: the brokers have no such groups.
+    ) -> Mapping[str, StreamsGroup | BrokerError]:
+        """Groups of Kafka Streams. Raises BrokerError: the brokers have no such groups.
 
         with_description  also request the nodes of their topologies. Raises Setup: the brokers are too old for this
         """
 
     def remove_group_members(self, group: str, members: Collection[tuple[str, str | None]]) -> None:
-        """Remove members, each by its id and its instance id, from a classic group. Raises Refused."""
+        """Remove members, each by its id and its instance id, from a classic group. Raises BrokerError."""
 
     def list_transactions(
         self,
-        missing: dict[FailedItem, Refused] | None = None,
+        missing: dict[FailedItem, BrokerError] | None = None,
         *,
         longer_than_ms: int = -1,
         pattern: str | None = None,
@@ -267,21 +273,21 @@ class Admin(Protocol):
         producers       only ids with one of these producer ids; empty: all
         """
 
-    def describe_transactions(self, ids: Collection[str]) -> Mapping[str, Transaction | Refused]:
+    def describe_transactions(self, ids: Collection[str]) -> Mapping[str, Transaction | BrokerError]:
         """The details of transactional ids."""
 
     def describe_producers(
         self, partitions: Collection[TopicPartition], broker: int | None = None
-    ) -> Mapping[TopicPartition, tuple[ActiveProducer, ...] | Refused]:
+    ) -> Mapping[TopicPartition, tuple[ActiveProducer, ...] | BrokerError]:
         """The producers that partitions remember, by id; from the leaders, or from the replica on `broker`."""
 
     def abort_transaction(
         self, partition: TopicPartition, producer_id: int, producer_epoch: int, coordinator_epoch: int
     ) -> None:
-        """Write the marker that aborts a producer's transaction in one partition. Raises Refused."""
+        """Write the marker that aborts a producer's transaction in one partition. Raises BrokerError."""
 
     def fence_producers(self, transactional_id: str) -> None:
-        """Abort the transaction of a transactional id, and fence its producer. Raises Refused."""
+        """Abort the transaction of a transactional id, and fence its producer. Raises BrokerError."""
 
     def describe_client_quotas(
         self, entity_filter: Mapping[str, str | bool | None]
@@ -294,20 +300,20 @@ class Admin(Protocol):
     def alter_client_quotas(
         self, entity: Entity, changes: Mapping[str, float | None], *, validate_only: bool = False
     ) -> None:
-        """Set quotas of one entity, or remove them (None). Raises Refused."""
+        """Set quotas of one entity, or remove them (None). Raises BrokerError."""
 
     def describe_user_scram_credentials(
         self, users: Collection[str] | None = None
-    ) -> Mapping[str, tuple[Scram, ...] | Refused]:
+    ) -> Mapping[str, tuple[Scram, ...] | BrokerError]:
         """Return the SCRAM credentials of these users, omitting users without any, or of all users if `users` is
         None.
         """
 
     def alter_user_scram_credentials(self, user: str, new: Sequence[NewScram], gone: Sequence[str]) -> None:
-        """Set a user's SCRAM credentials, and delete those of the mechanisms in `gone`. Raises Refused."""
+        """Set a user's SCRAM credentials, and delete those of the mechanisms in `gone`. Raises BrokerError."""
 
     def list_config_resources(self, kind: str) -> tuple[str, ...]:
-        """List the resources of a kind that have config overrides. Raises Refused if the cluster is too old."""
+        """List the resources of a kind that have config overrides. Raises BrokerError if the cluster is too old."""
 
     def api_versions(self, broker: int) -> Mapping[int, tuple[int, int]]:
         """The oldest and newest version of each request that a node supports, by API key. Raises Unreachable."""
@@ -316,34 +322,38 @@ class Admin(Protocol):
         """The metrics that clients have recently sent to a broker; None if it does not return them."""
 
     def describe_acls(self, pattern: ResourcePattern | None = None, principal: str | None = None) -> tuple[Acl, ...]:
-        """The ACLs of these resources and of this principal; None matches all. Raises Refused: there is no authorizer.
+        """The ACLs of these resources and of this principal; None matches all. Raises BrokerError: there is no
+        authorizer.
 
         A service may report a principal in another spelling, unless the request specifies that principal.
         """
 
-    def create_acls(self, acls: Collection[Acl]) -> Mapping[Acl, Refused | None]:
+    def create_acls(self, acls: Collection[Acl]) -> Mapping[Acl, BrokerError | None]:
         """Create ACLs. Creating an ACL that already exists is not an error."""
 
-    def delete_acls(self, removals: Collection[AclRemoval]) -> Mapping[AclRemoval, tuple[Acl, ...] | Refused]:
+    def delete_acls(self, removals: Collection[AclRemoval]) -> Mapping[AclRemoval, tuple[Acl, ...] | BrokerError]:
         """Delete ACLs, and return the ACLs that each filter removed."""
 
     def create_delegation_token(
         self, owner: str | None, renewers: Collection[str], lifetime_ms: int
     ) -> DelegationToken:
-        """Create a token. owner None: this client. lifetime_ms -1: as long as the brokers allow. Raises Refused."""
+        """Create a token. owner None: this client. lifetime_ms -1: as long as the brokers allow. Raises BrokerError."""
 
     def renew_delegation_token(self, hmac: bytes, period_ms: int) -> int:
-        """Extend a token by this time from now (-1: the brokers' default); returns when it expires. Raises Refused."""
+        """Extend a token by this time from now (-1: the brokers' default); returns when it expires.
+
+        Raises BrokerError.
+        """
 
     def expire_delegation_token(self, hmac: bytes, period_ms: int) -> int:
-        """Let a token expire after this time (-1: now); returns when it expires. Raises Refused."""
+        """Let a token expire after this time (-1: now); returns when it expires. Raises BrokerError."""
 
     def describe_delegation_tokens(self, owners: Collection[str] | None = None) -> tuple[DelegationToken, ...]:
-        """The tokens that this user may see, of these owners or of all for None. Raises Refused."""
+        """The tokens that this user may see, of these owners or of all for None. Raises BrokerError."""
 
     def read_replicas(
         self, broker: int, offsets: Mapping[TopicPartition, int], *, most_bytes: int, wait_ms: int
-    ) -> Mapping[TopicPartition, ReplicaData | Refused]:
+    ) -> Mapping[TopicPartition, ReplicaData | BrokerError]:
         """Fetch from one broker's replicas at these offsets. Each partition's last batch may be incomplete.
 
         max_bytes  the limit for each partition
@@ -355,5 +365,5 @@ class Admin(Protocol):
 
     def update_features(
         self, levels: Mapping[str, int], way: str, *, validate_only: bool = False
-    ) -> Mapping[str, Refused | None]:
+    ) -> Mapping[str, BrokerError | None]:
         """Set feature levels. `way` is upgrade, downgrade, or unsafe, which may lose metadata."""

@@ -14,7 +14,7 @@ from kcli.client.admin.api_codecs import ApiCodec, codec, codec_of
 from kcli.client.connection import Address
 from kcli.client.transport import cluster_check, request_trace, sockets
 from kcli.client.transport.deadlines import Deadline, in_seconds, receive, send
-from kcli.errors import CONTROLLER_ADDRESS, Refused, Setup, Unreachable
+from kcli.errors import CONTROLLER_ADDRESS, BrokerError, Setup, Unreachable
 from kcli.waits import Wait
 from kcli_protocol import api, frames
 from kcli_protocol.api_keys import ApiKey
@@ -132,11 +132,15 @@ class BlockingConnection:
         version = self._version(api_codec)
         if version is None:
             advice = CONTROLLER_ADDRESS if api_codec.key == ApiKey.METADATA and not self.supports(name) else None
-            raise Refused(ErrorCode.UNSUPPORTED_VERSION, f"The broker at {self.named} does not support {name}", advice)
+            raise BrokerError(
+                ErrorCode.UNSUPPORTED_VERSION, f"The broker at {self.named} does not support {name}", advice
+            )
         try:
             bodies = [api_codec.encode(version, request) for request in requests]
         except (struct.error, ValueError) as error:
-            raise Refused(ErrorCode.INVALID_REQUEST, f"The values do not fit into a request {name}: {error}") from error
+            raise BrokerError(
+                ErrorCode.INVALID_REQUEST, f"The values do not fit into a request {name}: {error}"
+            ) from error
         with Wait(f"the response of {self.named} to {name}"):
             responses = self._exchange(api_codec.key, version, bodies, timeout_s, name)
         if request_trace.tracer and not request_trace.is_optional:
@@ -160,7 +164,7 @@ class BlockingConnection:
         except struct.error as error:
             raise self._not_kafka() from error
         if code:
-            raise Refused(code)
+            raise BrokerError(code)
         return versions
 
     def _not_kafka(self) -> Unreachable:
@@ -220,7 +224,7 @@ class BlockingConnection:
     def _wait_for_quota(self, limit_s: float) -> None:
         wait_s = self._throttled_until_s - self._clock()
         if wait_s > limit_s:
-            raise Refused(
+            raise BrokerError(
                 ErrorCode.THROTTLING_QUOTA_EXCEEDED,
                 f"The broker at {self.named} is throttling this client for {in_seconds(wait_s)}",
             )

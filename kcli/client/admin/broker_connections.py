@@ -120,7 +120,10 @@ class BrokerConnections:
         return response
 
     def cluster_and_topics(self, topics: Sequence[MetadataRequestTopic] | None) -> ClusterAndTopics:
-        """Return the cluster and the requested topics that exist (None: all). Raises Refused for a topic's error."""
+        """Return the cluster and the requested topics that exist (None: all).
+
+        Raises BrokerError for a topic's error.
+        """
         response = self.metadata(topics)
         return ClusterAndTopics(response_values.cluster(response), response_values.topics(response.topics))
 
@@ -219,7 +222,7 @@ class BrokerConnections:
     def _approve(self, requests: Sequence[Any]) -> None:
         """Get the guard's approval before any deadline starts, since the guard may prompt the user.
 
-        Raises ChangeRefused.
+        Raises ChangeNotAllowed.
         """
         for request in requests:
             request_kinds.approve_request(self._connection, codec_of(request).name, request)

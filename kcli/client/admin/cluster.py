@@ -8,7 +8,7 @@ from kcli.client.admin.broker_connections import ANY, BROKERS, CONTROLLERS
 from kcli.client.admin.features import advise_on_upgrade
 from kcli.client.admin.routing import Routing
 from kcli.client.model import Cluster, Quorum, QuorumNode, QuorumReplica
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import METADATA_TOPIC, uuid_of, uuid_text
 from kcli_protocol.messages.metadata import MetadataRequest
@@ -22,12 +22,12 @@ def describe_cluster(kafka: Routing, *, controllers: bool = False, fenced: bool 
         return kafka.cluster_and_topics([]).cluster
     try:
         cluster = kafka.described_cluster(CONTROLLERS if controllers else BROKERS, fenced=fenced)
-    except Refused as refused:
-        if refused.code == ErrorCode.MISMATCHED_ENDPOINT_TYPE and controllers:
-            refused.advice = "This is a broker's address. Pass it with --bootstrap-server."
-        elif refused.code == ErrorCode.MISMATCHED_ENDPOINT_TYPE:
-            refused.message = "The node does not support METADATA"  # Kafka's clients begin with that request
-            refused.advice = "This is a controller's address. Specify a broker, or use --bootstrap-controller."
+    except BrokerError as error:
+        if error.code == ErrorCode.MISMATCHED_ENDPOINT_TYPE and controllers:
+            error.advice = "This is a broker's address. Pass it with --bootstrap-server."
+        elif error.code == ErrorCode.MISMATCHED_ENDPOINT_TYPE:
+            error.message = "The node does not support METADATA"  # Kafka's clients begin with that request
+            error.advice = "This is a controller's address. Specify a broker, or use --bootstrap-controller."
         raise
     if not controllers:
         kafka.remember_cluster(cluster)
@@ -76,12 +76,12 @@ def unregister_controller(kafka: Routing, controller: int) -> None:
     def send(node: int) -> None:
         if kafka.version_at(node, "UnregisterController") < 0:
             message = "The node does not support UNREGISTER_CONTROLLER"
-            raise Refused(ErrorCode.UNSUPPORTED_VERSION, message, "Apache Kafka 4.4 or newer is needed for this.")
-        refused = response_values.error_of(kafka.change_at(node, UnregisterControllerRequest(controller)))
-        if refused and refused.code == ErrorCode.UNSUPPORTED_VERSION:
-            advise_on_upgrade(refused)
-        if refused:
-            raise refused
+            raise BrokerError(ErrorCode.UNSUPPORTED_VERSION, message, "Apache Kafka 4.4 or newer is needed for this.")
+        rejected = response_values.error_of(kafka.change_at(node, UnregisterControllerRequest(controller)))
+        if rejected and rejected.code == ErrorCode.UNSUPPORTED_VERSION:
+            advise_on_upgrade(rejected)
+        if rejected:
+            raise rejected
 
     def find_results(keys: list[int]) -> dict[int, None]:
         """Whether the controller is gone. Only controllers list controllers."""

@@ -8,7 +8,7 @@ from kcli.client.admin.broker_connections import ANY
 from kcli.client.admin.retries import ELECTION_S, Answer, RequestKeys, chunks
 from kcli.client.admin.routing import CONTROLLER_ERRORS, MAX_CHANGES, Routing
 from kcli.client.model import ConfigChange, ConfigEntry, ConfigResource, Synonym
-from kcli.errors import Refused, error_message
+from kcli.errors import BrokerError, error_message
 from kcli_protocol.errors import ErrorCode
 
 KINDS = {"topic": 2, "broker": 4, "broker-logger": 8, "client-metrics": 16, "group": 32}
@@ -35,7 +35,7 @@ def describe_configs(
     *,
     defaults: Collection[str] | None = None,
     synonyms: bool = False,
-) -> Mapping[ConfigResource, tuple[ConfigEntry, ...] | Refused]:
+) -> Mapping[ConfigResource, tuple[ConfigEntry, ...] | BrokerError]:
     from kcli_protocol.messages.describe_configs import (
         DescribeConfigsRequest,
         DescribeConfigsResource,
@@ -44,7 +44,7 @@ def describe_configs(
 
     def send(
         broker: int, resources_to_describe: list[ConfigResource]
-    ) -> dict[ConfigResource, tuple[ConfigEntry, ...] | Refused]:
+    ) -> dict[ConfigResource, tuple[ConfigEntry, ...] | BrokerError]:
         request_resources = [
             DescribeConfigsResource(KINDS[resource.kind], resource.name, names) for resource in resources_to_describe
         ]
@@ -65,18 +65,18 @@ def describe_configs(
     return _at_owners(kafka, resources, send, OF_BROKERS)
 
 
-def _describe_error(result: Any) -> Refused | None:
+def _describe_error(result: Any) -> BrokerError | None:
     """Return a resource's error, or None. Replaces the misleading broker errors of Event Hubs and MSK Serverless."""
     error = response_values.error_of(result)
     is_vague = error and error.code in NO_BROKER_CONFIGS and error.message == error_message(error.code)
     if is_vague and result.resource_type == KINDS["broker"]:
-        return Refused(ErrorCode.INVALID_REQUEST, "This cluster does not report the configs of its brokers.")
+        return BrokerError(ErrorCode.INVALID_REQUEST, "This cluster does not report the configs of its brokers.")
     return error
 
 
 def incremental_alter_configs(
     kafka: Routing, changes: Mapping[ConfigResource, Sequence[ConfigChange]], *, validate_only: bool = False
-) -> Mapping[ConfigResource, Refused | None]:
+) -> Mapping[ConfigResource, BrokerError | None]:
     from kcli_protocol.messages.incremental_alter_configs import (
         AlterableConfig,
         AlterConfigsResource,
@@ -90,7 +90,7 @@ def incremental_alter_configs(
         ]
         return AlterConfigsResource(KINDS[resource.kind], resource.name, configs)
 
-    def send(broker: int, resources_to_change: list[ConfigResource]) -> dict[ConfigResource, Refused | None]:
+    def send(broker: int, resources_to_change: list[ConfigResource]) -> dict[ConfigResource, BrokerError | None]:
         request = IncrementalAlterConfigsRequest([*map(request_resource, resources_to_change)], validate_only)
         response: IncrementalAlterConfigsResponse = kafka.change_at(broker, request)
         errors = {
@@ -109,7 +109,9 @@ def list_config_resources(kafka: Routing, kind: str) -> tuple[str, ...]:
 
     # Version 0 lists only client metrics, without a field for the type.
     if kafka.version_at(ANY, "ListConfigResources") < 1 and kind != "client-metrics":
-        raise Refused(ErrorCode.UNSUPPORTED_VERSION, f"The brokers cannot list the {kind}s that have dynamic configs.")
+        raise BrokerError(
+            ErrorCode.UNSUPPORTED_VERSION, f"The brokers cannot list the {kind}s that have dynamic configs."
+        )
     response: ListConfigResourcesResponse = kafka.request(ListConfigResourcesRequest([KINDS[kind]]))
     response_values.raise_error(response)
     return tuple(sorted(resource.resource_name for resource in response.config_resources))
@@ -121,7 +123,7 @@ def _at_owners(
     send: RequestKeys[ConfigResource, Answer],
     own_kinds: Collection[str],
     size: Callable[[ConfigResource], float] = lambda _: 1,
-) -> dict[ConfigResource, Answer | Refused]:
+) -> dict[ConfigResource, Answer | BrokerError]:
     """Send requests about resources of `own_kinds` to the node that owns them, and other requests to any node.
 
     A client that is connected to controllers cannot reach brokers: it sends requests about brokers to any controller.
@@ -133,7 +135,7 @@ def _at_owners(
         controllers = kafka.find_controllers()
         owners = {resource: node for resource, node in owners.items() if node in controllers}
 
-    def find(resources_to_find: list[ConfigResource]) -> dict[ConfigResource, int | Refused]:
+    def find(resources_to_find: list[ConfigResource]) -> dict[ConfigResource, int | BrokerError]:
         return {resource: owners.get(resource, ANY) for resource in resources_to_find}
 
     return kafka.request_each(

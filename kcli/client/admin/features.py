@@ -10,7 +10,7 @@ from kcli.client.admin import response_values
 from kcli.client.admin.broker_connections import ANY
 from kcli.client.admin.routing import Routing
 from kcli.client.model.features import Feature, Features
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 
 VALIDATED_SINCE = 1  # the version of UpdateFeatures
@@ -43,15 +43,15 @@ def describe_features(kafka: Routing, node: int | None = None) -> Features:
 
 def update_features(
     kafka: Routing, levels: Mapping[str, int], way: str, *, validate_only: bool = False
-) -> Mapping[str, Refused | None]:
+) -> Mapping[str, BrokerError | None]:
     from kcli_protocol.messages.update_features import FeatureUpdateKey, UpdateFeaturesRequest, UpdateFeaturesResponse
 
     # Version 0 can only say whether a level may be lowered.
     updates = [FeatureUpdateKey(name, level, way != "upgrade", UPGRADE_TYPES[way]) for name, level in levels.items()]
 
-    def send(broker: int) -> dict[str, Refused | None]:
+    def send(broker: int) -> dict[str, BrokerError | None]:
         if validate_only and kafka.version_at(broker, "UpdateFeatures") < VALIDATED_SINCE:
-            raise Refused(ErrorCode.UNSUPPORTED_VERSION, "The brokers do not support a dry run")
+            raise BrokerError(ErrorCode.UNSUPPORTED_VERSION, "The brokers do not support a dry run")
         request = UpdateFeaturesRequest(kafka.request_ms, updates, validate_only)
         response: UpdateFeaturesResponse = kafka.change_at(broker, request)
         response_values.raise_error(response)
@@ -60,11 +60,11 @@ def update_features(
 
     try:
         return kafka.request_at_controller(send)
-    except Refused as refused:
-        return dict.fromkeys(levels, refused)
+    except BrokerError as error:
+        return dict.fromkeys(levels, error)
 
 
-def advise_on_upgrade(refused: Refused) -> None:
+def advise_on_upgrade(rejected: BrokerError) -> None:
     """Add advice for a Kafka 4.4 node that rejects a new feature because the cluster's metadata.version is older."""
-    refused.advice = "The cluster's metadata.version is older than its nodes. To raise it, which cannot be undone:"
-    refused.command = ("features", "upgrade", "--release-version", "4.4")
+    rejected.advice = "The cluster's metadata.version is older than its nodes. To raise it, which cannot be undone:"
+    rejected.command = ("features", "upgrade", "--release-version", "4.4")

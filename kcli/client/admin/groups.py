@@ -22,7 +22,7 @@ from kcli.client.model.groups import (
     GroupListing,
     GroupMember,
 )
-from kcli.errors import Refused, Unreachable
+from kcli.errors import BrokerError, Unreachable
 from kcli_protocol.errors import ErrorCode, Rejected
 
 UNKNOWN = "Unknown"
@@ -34,13 +34,13 @@ TYPED_SINCE = 5  # the version of ListGroups that returns group types
 MAX_BATCH_BYTES = 500_000
 RECORD_BYTES = 64
 MEMBER_KINDS = {0: False, 1: True}
-Answers = dict[TopicPartition, Refused | None]
+Answers = dict[TopicPartition, BrokerError | None]
 
 
-def list_groups(kafka: Routing, missing: dict[FailedItem, Refused] | None = None) -> tuple[GroupListing, ...]:
+def list_groups(kafka: Routing, missing: dict[FailedItem, BrokerError] | None = None) -> tuple[GroupListing, ...]:
     from kcli_protocol.messages.list_groups import ListGroupsRequest, ListGroupsResponse
 
-    def send(broker: int) -> list[GroupListing] | Refused:
+    def send(broker: int) -> list[GroupListing] | BrokerError:
         response: ListGroupsResponse = kafka.request_from(broker, ListGroupsRequest())
         typed = kafka.version_at(broker, "ListGroups") >= TYPED_SINCE
         return response_values.error_of(response) or [
@@ -59,16 +59,16 @@ def list_groups(kafka: Routing, missing: dict[FailedItem, Refused] | None = None
     return tuple(groups_by_id[name] for name in sorted(groups_by_id))
 
 
-def describe_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, Group | Refused]:
+def describe_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, Group | BrokerError]:
     from kcli_protocol.messages.consumer_group_describe import (
         ConsumerGroupDescribeRequest,
         ConsumerGroupDescribeResponse,
     )
     from kcli_protocol.messages.describe_groups import DescribeGroupsRequest, DescribeGroupsResponse
 
-    def send(broker: int, group_ids: list[str]) -> dict[str, Group | Refused]:
+    def send(broker: int, group_ids: list[str]) -> dict[str, Group | BrokerError]:
         coordinator = Broker(broker, *kafka.address_of(broker))
-        groups_by_id: dict[str, Group | Refused] = {}
+        groups_by_id: dict[str, Group | BrokerError] = {}
         if kafka.version_at(broker, "ConsumerGroupDescribe") >= 0:
             new_response: ConsumerGroupDescribeResponse = kafka.request_from(
                 broker, ConsumerGroupDescribeRequest(group_ids)
@@ -98,10 +98,10 @@ def describe_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, Gro
 
 def list_group_offsets(
     kafka: Routing, groups: Collection[str]
-) -> Mapping[str, Mapping[TopicPartition, CommittedOffset] | Refused]:
+) -> Mapping[str, Mapping[TopicPartition, CommittedOffset] | BrokerError]:
     from kcli_protocol.messages.offset_fetch import OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchResponse
 
-    def send(broker: int, group_ids: list[str]) -> dict[str, dict[TopicPartition, CommittedOffset] | Refused]:
+    def send(broker: int, group_ids: list[str]) -> dict[str, dict[TopicPartition, CommittedOffset] | BrokerError]:
         if kafka.version_at(broker, "OffsetFetch") < SEVERAL_FETCH:
             results: dict[str, Any] = {
                 group_id: kafka.request_from(broker, OffsetFetchRequest(group_id, None)) for group_id in group_ids
@@ -126,7 +126,7 @@ def alter_group_offsets(kafka: Routing, group: str, offsets: Mapping[TopicPartit
         offset = offsets[TopicPartition(name, index)]
         return OffsetCommitRequestPartition(index, offset.offset, offset.leader_epoch, offset.metadata)
 
-    def send(broker: int, partitions_to_commit: list[TopicPartition]) -> Answers | Refused:
+    def send(broker: int, partitions_to_commit: list[TopicPartition]) -> Answers | BrokerError:
         topics = [
             OffsetCommitRequestTopic(name, partitions=[request_partition(name, index) for index in indexes])
             for name, indexes in partitions_by_topic(partitions_to_commit).items()
@@ -146,7 +146,7 @@ def delete_group_offsets(kafka: Routing, group: str, partitions: Collection[Topi
         OffsetDeleteRequestTopic,
     )
 
-    def send(broker: int, partitions_to_delete: list[TopicPartition]) -> Answers | Refused:
+    def send(broker: int, partitions_to_delete: list[TopicPartition]) -> Answers | BrokerError:
         topics = [
             OffsetDeleteRequestTopic(name, [*map(OffsetDeleteRequestPartition, indexes)])
             for name, indexes in partitions_by_topic(partitions_to_delete).items()
@@ -160,17 +160,17 @@ def delete_group_offsets(kafka: Routing, group: str, partitions: Collection[Topi
     return _send_to_coordinator(kafka, group, chunks(partitions, MAX_BATCH_BYTES, size), send)
 
 
-def delete_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, Refused | None]:
+def delete_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, BrokerError | None]:
     return delete_groups_of_kind(kafka, groups, describe_groups)
 
 
 def delete_groups_of_kind(
     kafka: Routing, groups: Collection[str], describe: Callable[[Routing, list[str]], Mapping[str, Any]]
-) -> dict[str, Refused | None]:
+) -> dict[str, BrokerError | None]:
     """Delete groups. `describe` is the describe call for their type, used to check deletions without a response."""
     from kcli_protocol.messages.delete_groups import DeleteGroupsRequest, DeleteGroupsResponse
 
-    def send(broker: int, group_ids: list[str]) -> dict[str, Refused | None]:
+    def send(broker: int, group_ids: list[str]) -> dict[str, BrokerError | None]:
         response: DeleteGroupsResponse = kafka.change_at(broker, DeleteGroupsRequest(group_ids))
         return {result.group_id: response_values.error_of(result) for result in response.results}
 
@@ -186,18 +186,18 @@ def remove_group_members(kafka: Routing, group: str, members: Collection[tuple[s
     request = LeaveGroupRequest(group, members=[MemberIdentity(*member) for member in members])
     has_left = ErrorCode.UNKNOWN_MEMBER_ID  # the member has already left
 
-    def send(broker: int, group_ids: list[str]) -> dict[str, Refused | None]:
+    def send(broker: int, group_ids: list[str]) -> dict[str, BrokerError | None]:
         if kafka.version_at(broker, "LeaveGroup") < SEVERAL_LEAVE:
-            raise Refused(ErrorCode.UNSUPPORTED_VERSION, f"Broker {broker} is too old to remove members")
+            raise BrokerError(ErrorCode.UNSUPPORTED_VERSION, f"Broker {broker} is too old to remove members")
         response: LeaveGroupResponse = kafka.change_at(broker, request)
         codes = (
             response.error_code,
             *(member.error_code for member in response.members if member.error_code != has_left),
         )
-        return {group: next((Refused(code) for code in codes if code), None)}
+        return {group: next((BrokerError(code) for code in codes if code), None)}
 
     response = kafka.change_at_coordinators([group], send)[group]
-    if isinstance(response, Refused):
+    if isinstance(response, BrokerError):
         raise response
 
 
@@ -205,7 +205,7 @@ def _send_to_coordinator(
     kafka: Routing,
     group: str,
     requests: Iterable[list[TopicPartition]],
-    send: Callable[[int, list[TopicPartition]], Answers | Refused],
+    send: Callable[[int, list[TopicPartition]], Answers | BrokerError],
 ) -> Answers:
     """Send several requests about one group and merge their results. Raises if the first request fails as a whole."""
     results: Answers = {}
@@ -219,10 +219,10 @@ def _send_to_coordinator(
         except Unreachable as error:
             if not results:
                 raise
-            response = Refused(ErrorCode.NETWORK_EXCEPTION, error.message, error.advice)
-        if isinstance(response, Refused) and not results:
+            response = BrokerError(ErrorCode.NETWORK_EXCEPTION, error.message, error.advice)
+        if isinstance(response, BrokerError) and not results:
             raise response
-        results |= dict.fromkeys(partitions, response) if isinstance(response, Refused) else response
+        results |= dict.fromkeys(partitions, response) if isinstance(response, BrokerError) else response
     return results
 
 
@@ -231,13 +231,13 @@ def _type(text: str) -> str:
     return text[:1].upper() + text[1:] if text else UNKNOWN
 
 
-def _may_be_classic(response: Group | Refused) -> bool:
+def _may_be_classic(response: Group | BrokerError) -> bool:
     codes = (ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION)
-    return isinstance(response, Refused) and response.code in codes
+    return isinstance(response, BrokerError) and response.code in codes
 
 
-def _is_unknown(*results: Group | Refused) -> bool:
-    return all(isinstance(group, Refused) and group.code == ErrorCode.GROUP_ID_NOT_FOUND for group in results)
+def _is_unknown(*results: Group | BrokerError) -> bool:
+    return all(isinstance(group, BrokerError) and group.code == ErrorCode.GROUP_ID_NOT_FOUND for group in results)
 
 
 def _consumer_group(group: Any, coordinator: Broker) -> Group:
@@ -260,7 +260,7 @@ def _consumer_group(group: Any, coordinator: Broker) -> Group:
     return Group(group.group_id, CONSUMER_TYPE, group.group_state, group.assignor_name, members, coordinator, *epochs)
 
 
-def _classic_group(group: Any, coordinator: Broker) -> Group | Refused:
+def _classic_group(group: Any, coordinator: Broker) -> Group | BrokerError:
     if error := response_values.error_of(group):
         return error
     if group.group_state == DEAD:  # before version 6, brokers report this state for unknown groups
@@ -339,7 +339,7 @@ def _by_partition(response: Any) -> Answers:
     }
 
 
-def _common_error(errors: Answers) -> Answers | Refused:
+def _common_error(errors: Answers) -> Answers | BrokerError:
     """Return the error that all partitions share (a group error, such as a moved coordinator), else all results."""
     codes = {0 if error is None else error.code for error in errors.values()}
     first = next(iter(errors.values()), None)

@@ -8,7 +8,7 @@ from kcli.client.admin.routing import MAX_PARTITIONS, Routing, partitions_by_top
 from kcli.client.admin.topics import describe_topics
 from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 
 ELECTIONS = {"PREFERRED": 0, "UNCLEAN": 1}
@@ -16,10 +16,10 @@ ELECTIONS = {"PREFERRED": 0, "UNCLEAN": 1}
 
 def elect_leaders(
     kafka: Routing, kind: str, partitions: Collection[TopicPartition] | None
-) -> Mapping[TopicPartition, Refused | None]:
+) -> Mapping[TopicPartition, BrokerError | None]:
     from kcli_protocol.messages.elect_leaders import ElectLeadersRequest, ElectLeadersResponse, TopicPartitions
 
-    def send_election(broker: int, topics: list[TopicPartitions] | None) -> dict[TopicPartition, Refused | None]:
+    def send_election(broker: int, topics: list[TopicPartitions] | None) -> dict[TopicPartition, BrokerError | None]:
         request = ElectLeadersRequest(ELECTIONS[kind], topics, kafka.request_ms)
         response: ElectLeadersResponse = kafka.change_at(broker, request)
         response_values.raise_error(response)
@@ -28,10 +28,10 @@ def elect_leaders(
         ]
         # This error is reported per partition, but it concerns the whole request.
         if any(result.error_code == ErrorCode.NOT_CONTROLLER for _, result in results):
-            raise Refused(ErrorCode.NOT_CONTROLLER)
+            raise BrokerError(ErrorCode.NOT_CONTROLLER)
         return {TopicPartition(name, result.partition_id): response_values.error_of(result) for name, result in results}
 
-    def send(broker: int, partitions_to_elect: list[TopicPartition]) -> dict[TopicPartition, Refused | None]:
+    def send(broker: int, partitions_to_elect: list[TopicPartition]) -> dict[TopicPartition, BrokerError | None]:
         return send_election(
             broker,
             [TopicPartitions(name, indexes) for name, indexes in partitions_by_topic(partitions_to_elect).items()],
@@ -41,9 +41,9 @@ def elect_leaders(
         return kafka.at_controller(partitions, send)
     try:
         return kafka.request_at_controller(lambda broker: send_election(broker, None))
-    except Refused as refused:
+    except BrokerError as error:
         # The controller rejects a request that would change more than 10,000 leaders, so list the partitions in chunks.
-        if refused.code != ErrorCode.POLICY_VIOLATION:
+        if error.code != ErrorCode.POLICY_VIOLATION:
             raise
     results = kafka.at_controller(_partitions_to_elect(kafka, kind), send)
     return {
@@ -91,7 +91,7 @@ def list_partition_reassignments(kafka: Routing) -> tuple[Reassignment, ...]:
 
 def alter_partition_reassignments(
     kafka: Routing, targets: Mapping[TopicPartition, Sequence[int] | None], *, allow_factor_change: bool = True
-) -> Mapping[TopicPartition, Refused | None]:
+) -> Mapping[TopicPartition, BrokerError | None]:
     from kcli_protocol.messages.alter_partition_reassignments import (
         AlterPartitionReassignmentsRequest,
         AlterPartitionReassignmentsResponse,
@@ -99,7 +99,7 @@ def alter_partition_reassignments(
         ReassignableTopic,
     )
 
-    def send(broker: int, partitions: list[TopicPartition]) -> Mapping[TopicPartition, Refused | None]:
+    def send(broker: int, partitions: list[TopicPartition]) -> Mapping[TopicPartition, BrokerError | None]:
         topics = [
             ReassignableTopic(
                 name, [ReassignablePartition(index, targets[TopicPartition(name, index)]) for index in indexes]
@@ -169,7 +169,7 @@ def describe_log_dirs(
 
 def alter_replica_log_dirs(
     kafka: Routing, broker: int, moves: Mapping[TopicPartition, str]
-) -> Mapping[TopicPartition, Refused | None]:
+) -> Mapping[TopicPartition, BrokerError | None]:
     from kcli_protocol.messages.alter_replica_log_dirs import (
         AlterReplicaLogDir,
         AlterReplicaLogDirsRequest,
@@ -177,7 +177,7 @@ def alter_replica_log_dirs(
         AlterReplicaLogDirTopic,
     )
 
-    errors: dict[TopicPartition, Refused | None] = {}
+    errors: dict[TopicPartition, BrokerError | None] = {}
     for partitions in chunks(moves, MAX_PARTITIONS):
         by_path: dict[str, list[TopicPartition]] = {}
         for partition in partitions:

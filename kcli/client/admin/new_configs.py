@@ -21,7 +21,7 @@ OF_BROKERS = (
 )  # fmt: skip
 
 
-def advice_on_refusal(message: str) -> str | None:
+def advice_on_rejection(message: str) -> str | None:
     """Return advice for a broker's invalid-config message, or None unless the config is new in Kafka 4.4."""
     problem, _, name = message.partition(": ")
     new_names = {"Unknown topic config name": OF_TOPICS, "Unknown group config name": OF_GROUPS}

@@ -13,7 +13,7 @@ from kcli.client.admin.routing import LEADER_ERRORS, Routing, partitions_by_topi
 from kcli.client.model import TopicPartition
 from kcli.client.model.offsets import LogPosition, Place
 from kcli.client.model.replicas import ReplicaData
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import (
     EARLIEST_LOCAL,
@@ -39,7 +39,7 @@ MAX_BYTES = 64 << 20  # the limit of one response
 
 def list_offsets(
     kafka: Routing, times: Mapping[TopicPartition, int], *, committed_only: bool = False
-) -> Mapping[TopicPartition, LogPosition | Refused]:
+) -> Mapping[TopicPartition, LogPosition | BrokerError]:
     from kcli_protocol.messages.list_offsets import (
         ListOffsetsPartition,
         ListOffsetsRequest,
@@ -47,11 +47,13 @@ def list_offsets(
         ListOffsetsTopic,
     )
 
-    def send(broker: int, partitions: list[TopicPartition]) -> dict[TopicPartition, LogPosition | Refused]:
+    def send(broker: int, partitions: list[TopicPartition]) -> dict[TopicPartition, LogPosition | BrokerError]:
         version = kafka.version_at(broker, "ListOffsets")
         supported = [partition for partition in partitions if version >= SINCE.get(times[partition], 0)]
-        unsupported = Refused(ErrorCode.UNSUPPORTED_VERSION, f"Broker {broker} does not support this kind of offset")
-        positions: dict[TopicPartition, LogPosition | Refused] = dict.fromkeys(
+        unsupported = BrokerError(
+            ErrorCode.UNSUPPORTED_VERSION, f"Broker {broker} does not support this kind of offset"
+        )
+        positions: dict[TopicPartition, LogPosition | BrokerError] = dict.fromkeys(
             {*partitions} - {*supported}, unsupported
         )
         if not supported:
@@ -75,8 +77,10 @@ def list_offsets(
     def is_by_time(partition: TopicPartition) -> bool:
         return times[partition] >= 0 or times[partition] == MAX_TIMESTAMP
 
-    def send_in_chunks(broker: int, partitions: list[TopicPartition]) -> dict[TopicPartition, LogPosition | Refused]:
-        positions = dict[TopicPartition, LogPosition | Refused]()
+    def send_in_chunks(
+        broker: int, partitions: list[TopicPartition]
+    ) -> dict[TopicPartition, LogPosition | BrokerError]:
+        positions = dict[TopicPartition, LogPosition | BrokerError]()
         for chunk in chunks(partitions, MAX_TIME_LOOKUPS, is_by_time):
             pending = chunk
             for _ in range(TIME_LOOKUP_ATTEMPTS):
@@ -93,11 +97,11 @@ def list_offsets(
     return kafka.at_leaders(times, send_in_chunks)
 
 
-def _is_server_error(position: LogPosition | Refused | None) -> bool:
-    return isinstance(position, Refused) and position.code == ErrorCode.UNKNOWN_SERVER_ERROR
+def _is_server_error(position: LogPosition | BrokerError | None) -> bool:
+    return isinstance(position, BrokerError) and position.code == ErrorCode.UNKNOWN_SERVER_ERROR
 
 
-def delete_records(kafka: Routing, offsets: Mapping[TopicPartition, int]) -> Mapping[TopicPartition, int | Refused]:
+def delete_records(kafka: Routing, offsets: Mapping[TopicPartition, int]) -> Mapping[TopicPartition, int | BrokerError]:
     from kcli_protocol.messages.delete_records import (
         DeleteRecordsPartition,
         DeleteRecordsRequest,
@@ -107,10 +111,10 @@ def delete_records(kafka: Routing, offsets: Mapping[TopicPartition, int]) -> Map
 
     # Look up "all" first: a repeated request must not delete records written since.
     ends = list_offsets(kafka, {partition: LATEST for partition, before in offsets.items() if before == ALL})
-    refused = {partition: end for partition, end in ends.items() if isinstance(end, Refused)}
+    rejected = {partition: end for partition, end in ends.items() if isinstance(end, BrokerError)}
     before = {**offsets, **{partition: end.offset for partition, end in ends.items() if isinstance(end, LogPosition)}}
 
-    def send(broker: int, partitions: list[TopicPartition]) -> dict[TopicPartition, int | Refused]:
+    def send(broker: int, partitions: list[TopicPartition]) -> dict[TopicPartition, int | BrokerError]:
         topics = [
             DeleteRecordsTopic(
                 name, [DeleteRecordsPartition(index, before[TopicPartition(name, index)]) for index in indexes]
@@ -125,24 +129,26 @@ def delete_records(kafka: Routing, offsets: Mapping[TopicPartition, int]) -> Map
             for partition in topic.partitions
         }
 
-    return refused | kafka.at_leaders([partition for partition in offsets if partition not in refused], send)
+    return rejected | kafka.at_leaders([partition for partition in offsets if partition not in rejected], send)
 
 
-def read_records(kafka: Routing, places: Collection[Place], *, whole: bool = False) -> Mapping[Place, bytes | Refused]:
+def read_records(
+    kafka: Routing, places: Collection[Place], *, whole: bool = False
+) -> Mapping[Place, bytes | BrokerError]:
     from kcli_protocol.records.batch import LENGTH_END
 
     limit = None if whole else SAMPLE_BYTES
 
-    def is_missing(data: bytes | Refused) -> bool:
-        if isinstance(data, Refused):
+    def is_missing(data: bytes | BrokerError) -> bool:
+        if isinstance(data, BrokerError):
             return False
         return not data or (whole and len(data) < LENGTH_END + int.from_bytes(data[LENGTH_END - 4 : LENGTH_END]))
 
-    def find(places_to_find: list[Place]) -> dict[Place, int | Refused]:
+    def find(places_to_find: list[Place]) -> dict[Place, int | BrokerError]:
         leaders = kafka.leaders(dict.fromkeys(partition for partition, _ in places_to_find))
         return {place: leaders[place[0]] for place in places_to_find}
 
-    def send(broker: int, places_to_read: list[Place]) -> dict[Place, bytes | Refused]:
+    def send(broker: int, places_to_read: list[Place]) -> dict[Place, bytes | BrokerError]:
         requests: list[dict[TopicPartition, int]] = []  # a request can read from only one offset per partition
         requests_with: Counter[TopicPartition] = Counter()
         for partition, offset in places_to_read:
@@ -160,17 +166,17 @@ def read_records(kafka: Routing, places: Collection[Place], *, whole: bool = Fal
 
 def read_replicas(
     kafka: Routing, broker: int, offsets: Mapping[TopicPartition, int], *, most_bytes: int, wait_ms: int
-) -> Mapping[TopicPartition, ReplicaData | Refused]:
+) -> Mapping[TopicPartition, ReplicaData | BrokerError]:
     (data,) = _fetch(kafka, broker, [offsets], most_bytes, reader=DEBUGGING, wait_ms=wait_ms)
     return data
 
 
 def _samples(
     kafka: Routing, broker: int, requests: Sequence[Mapping[TopicPartition, int]], limit: int | None
-) -> dict[Place, bytes | Refused]:
+) -> dict[Place, bytes | BrokerError]:
     responses = _fetch(kafka, broker, requests, SAMPLE_BYTES)
     return {
-        (partition, request[partition]): replica if isinstance(replica, Refused) else replica.data[:limit]
+        (partition, request[partition]): replica if isinstance(replica, BrokerError) else replica.data[:limit]
         for request, response in zip(requests, responses, strict=True)
         for partition, replica in response.items()
     }
@@ -184,7 +190,7 @@ def _fetch(
     *,
     reader: int = CONSUMER,
     wait_ms: int = 0,
-) -> list[dict[TopicPartition, ReplicaData | Refused]]:
+) -> list[dict[TopicPartition, ReplicaData | BrokerError]]:
     """Fetch records from one broker: a request for each mapping of offsets, all sent together.
 
     most_bytes  the limit for each partition

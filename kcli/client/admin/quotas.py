@@ -9,7 +9,7 @@ from typing import Any
 from kcli.client.admin import response_values
 from kcli.client.admin.routing import Routing
 from kcli.client.model.quotas import USER, Entity, NewScram, Scram
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.alter_client_quotas import AlterClientQuotasRequest, EntityData, OpData, RequestEntryData
 from kcli_protocol.messages.alter_user_scram_credentials import (
@@ -59,7 +59,7 @@ def alter_client_quotas(
 
 def describe_user_scram_credentials(
     kafka: Routing, users: Collection[str] | None = None
-) -> Mapping[str, tuple[Scram, ...] | Refused]:
+) -> Mapping[str, tuple[Scram, ...] | BrokerError]:
     requested_users = None if users is None else [UserName(user) for user in users]
     response = kafka.request(DescribeUserScramCredentialsRequest(users=requested_users))
     response_values.raise_error(response)

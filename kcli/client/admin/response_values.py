@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any
 
 from kcli.client.model import Broker, Cluster, Partition, Topic
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import uuid_text
 from kcli_protocol.messages.metadata import MetadataResponse, MetadataResponseTopic
@@ -16,20 +16,20 @@ if TYPE_CHECKING:
 UNKNOWN_TOPIC = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNKNOWN_TOPIC_ID)
 
 
-def error_of(result: Any) -> Refused | None:
+def error_of(result: Any) -> BrokerError | None:
     """Return the error of a response or of one of its entries, or None. Some entries have no error message."""
     if not result.error_code:
         return None
-    refused = Refused(result.error_code, getattr(result, "error_message", None))
+    rejected = BrokerError(result.error_code, getattr(result, "error_message", None))
     if result.error_code == ErrorCode.INVALID_CONFIG:
         from kcli.client.admin import new_configs  # only for a rejection
 
-        refused.advice = new_configs.advice_on_refusal(refused.message)
+        rejected.advice = new_configs.advice_on_rejection(rejected.message)
     elif result.error_code == ErrorCode.THROTTLING_QUOTA_EXCEEDED:
-        refused.advice = (
+        rejected.advice = (
             "The controller_mutation_rate quota is exceeded; dry runs also count against it. Try again later."
         )
-    return refused
+    return rejected
 
 
 def raise_error(response: Any) -> None:
@@ -66,7 +66,7 @@ def _topics(entries: Iterable[Any], partitions: Callable[[Iterable[Any]], list[P
         if topic.error_code in UNKNOWN_TOPIC:
             continue
         if topic.error_code == ErrorCode.INVALID_TOPIC_EXCEPTION:
-            raise Refused(topic.error_code, advice=f"'{topic.name}' is not the name of a topic.")
+            raise BrokerError(topic.error_code, advice=f"'{topic.name}' is not the name of a topic.")
         raise_error(topic)
         partitions_of_topic = partitions(topic.partitions)
         partitions_of_topic.sort()

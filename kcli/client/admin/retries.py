@@ -16,15 +16,16 @@ from typing import TypeVar
 from kcli.client.admin.blocking_connection import ConnectionBroken, NoResponse, RequestNotSent
 from kcli.client.admin.broker_connections import ANY, BrokerConnections, NoSuchBroker
 from kcli.client.transport import parallel
-from kcli.errors import Refused, Unreachable
+from kcli.errors import BrokerError, Unreachable
 from kcli.printing import print_message
 from kcli.waits import Wait
 from kcli_protocol.errors import ErrorCode
 
 Key = TypeVar("Key", bound=Hashable)
 Answer = TypeVar("Answer")
-RequestKeys = Callable[[int, list[Key]], Mapping[Key, Answer | Refused]]  # sends a request about some keys to a broker
-FindBrokers = Callable[[list[Key]], Mapping[Key, int | Refused]]  # the broker for each key
+# Sends a request about some keys to a broker.
+RequestKeys = Callable[[int, list[Key]], Mapping[Key, Answer | BrokerError]]
+FindBrokers = Callable[[list[Key]], Mapping[Key, int | BrokerError]]  # the broker for each key
 FindResults = Callable[[list[Key]], Mapping[Key, Answer]]
 Split = Callable[[list[Key]], Iterable[list[Key]]]
 # Error codes, and for how long they are retried; None means until the call times out.
@@ -59,7 +60,7 @@ class RetryingRequests(BrokerConnections):
         *,
         find_results: FindResults[Key, Answer] | None = None,
         unreachable_s: float = FAILOVER_S,
-    ) -> dict[Key, Answer | Refused]:
+    ) -> dict[Key, Answer | BrokerError]:
         """Send requests about keys to the brokers that `find_brokers` returns, and retry what may succeed later.
 
         retry_times    error codes that are retried, and for how long
@@ -68,7 +69,7 @@ class RetryingRequests(BrokerConnections):
         unreachable_s  how long to wait for a broker that cannot be reached, or for another one that takes its place
         raises         Refused if a whole request fails; Unreachable if none of the brokers can be reached
         """
-        results: dict[Key, Answer | Refused | Unreachable] = {}
+        results: dict[Key, Answer | BrokerError | Unreachable] = {}
         without_response: dict[Key, None] = {}  # keys whose change may have been made
         self._wait_for_cluster()
         start_s = self.clock()
@@ -109,14 +110,14 @@ class RetryingRequests(BrokerConnections):
         send: RequestKeys[Key, Answer],
         retry_times: RetryTimes,
         split: Split[Key],
-    ) -> Iterator[tuple[Mapping[Key, Answer | Refused | Unreachable], list[Key]]]:
+    ) -> Iterator[tuple[Mapping[Key, Answer | BrokerError | Unreachable], list[Key]]]:
         """Yield results, and the keys among them whose change may have been made although no response came."""
         keys_by_broker: dict[int, list[Key]] = {}
-        failures: dict[Key, Answer | Refused | Unreachable] = {}
+        failures: dict[Key, Answer | BrokerError | Unreachable] = {}
         brokers = find_brokers(keys)
         for key in keys:
-            broker_or_error = brokers[key] if key in brokers else Refused(ErrorCode.UNKNOWN_SERVER_ERROR)
-            if isinstance(broker_or_error, Refused):
+            broker_or_error = brokers[key] if key in brokers else BrokerError(ErrorCode.UNKNOWN_SERVER_ERROR)
+            if isinstance(broker_or_error, BrokerError):
                 failures[key] = broker_or_error
             else:
                 keys_by_broker.setdefault(broker_or_error, []).append(key)
@@ -136,10 +137,10 @@ class RetryingRequests(BrokerConnections):
         self,
         find_results: FindResults[Key, Answer],
         keys: Iterable[Key],
-        results: dict[Key, Answer | Refused | Unreachable],
+        results: dict[Key, Answer | BrokerError | Unreachable],
     ) -> bool:
         """Look up the results of changes that got no response. Returns False if no broker is reachable."""
-        failed_keys = [key for key in keys if isinstance(results[key], Refused | Unreachable)]
+        failed_keys = [key for key in keys if isinstance(results[key], BrokerError | Unreachable)]
         try:
             results.update(find_results(failed_keys) if failed_keys else {})
         except Unreachable:
@@ -151,7 +152,7 @@ class RetryingRequests(BrokerConnections):
         if _is_over_quota(result) and not self._waits_for_quota:
             return 0.0
         retry_s: float | None = 0.0
-        if isinstance(result, Refused):
+        if isinstance(result, BrokerError):
             retry_s = retry_times.get(result.code, 0.0)
         elif isinstance(result, Unreachable) and not isinstance(result, NoSuchBroker):
             # The only broker cannot be replaced, and a broker that is alive but unreachable will stay so.
@@ -163,25 +164,27 @@ class RetryingRequests(BrokerConnections):
         return 0.0 if key in self._given_up else min(retry_s, call_s)
 
     def _final_results(
-        self, results: Mapping[Key, Answer | Refused | Unreachable], retry_times: RetryTimes
-    ) -> dict[Key, Answer | Refused]:
+        self, results: Mapping[Key, Answer | BrokerError | Unreachable], retry_times: RetryTimes
+    ) -> dict[Key, Answer | BrokerError]:
         """Turn missing responses into NETWORK_EXCEPTION errors. Raises Unreachable if no key got a response."""
         unreachable = {key: result for key, result in results.items() if isinstance(result, Unreachable)}
         if unreachable and len(unreachable) == len(results):
             raise next(iter(unreachable.values()))
         final = {
-            key: Refused(ErrorCode.NETWORK_EXCEPTION, result.message, result.advice)
+            key: BrokerError(ErrorCode.NETWORK_EXCEPTION, result.message, result.advice)
             if isinstance(result, Unreachable)
             else result
             for key, result in results.items()
         }
-        given_up = {key for key, result in final.items() if isinstance(result, Refused) and result.code in retry_times}
+        given_up = {
+            key for key, result in final.items() if isinstance(result, BrokerError) and result.code in retry_times
+        }
         self._given_up = (self._given_up - final.keys()) | given_up | unreachable.keys()
         return final
 
 
 def _is_over_quota(result: object) -> bool:
-    return isinstance(result, Refused) and result.code == ErrorCode.THROTTLING_QUOTA_EXCEEDED
+    return isinstance(result, BrokerError) and result.code == ErrorCode.THROTTLING_QUOTA_EXCEEDED
 
 
 def chunks(items: Iterable[Key], limit: float, size: Callable[[Key], float] = lambda _: 1) -> Iterator[list[Key]]:
@@ -202,9 +205,9 @@ def chunks(items: Iterable[Key], limit: float, size: Callable[[Key], float] = la
 
 def _request_from_broker(
     send: RequestKeys[Key, Answer], broker: int, requests: Iterable[list[Key]], retry_times: RetryTimes
-) -> tuple[dict[Key, Answer | Refused | Unreachable], list[Key]]:
+) -> tuple[dict[Key, Answer | BrokerError | Unreachable], list[Key]]:
     """Send one broker its requests. Return the results, and the keys whose change may or may not have been made."""
-    results: dict[Key, Answer | Refused | Unreachable] = {}
+    results: dict[Key, Answer | BrokerError | Unreachable] = {}
     without_response: list[Key] = []
     lost_connection: Unreachable | None = None
     for keys in requests:
@@ -213,10 +216,10 @@ def _request_from_broker(
             continue
         try:
             new_results = send(broker, keys)
-        except Refused as refused:
-            if not results and refused.code not in retry_times:
+        except BrokerError as rejection:
+            if not results and rejection.code not in retry_times:
                 raise
-            results |= dict.fromkeys(keys, refused)
+            results |= dict.fromkeys(keys, rejection)
         except Unreachable as error:
             lost_connection = error
             results |= dict.fromkeys(keys, error)
@@ -227,7 +230,8 @@ def _request_from_broker(
             )
         else:
             results |= {
-                key: new_results[key] if key in new_results else Refused(ErrorCode.UNKNOWN_SERVER_ERROR) for key in keys
+                key: new_results[key] if key in new_results else BrokerError(ErrorCode.UNKNOWN_SERVER_ERROR)
+                for key in keys
             }
-    errors = {key: result.code for key, result in results.items() if isinstance(result, Refused)}
+    errors = {key: result.code for key, result in results.items() if isinstance(result, BrokerError)}
     return results, [*without_response, *(key for key, code in errors.items() if code == ErrorCode.REQUEST_TIMED_OUT)]

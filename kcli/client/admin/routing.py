@@ -23,7 +23,7 @@ from kcli.client.admin.retries import (
     chunks,
 )
 from kcli.client.model import Cluster, TopicPartition
-from kcli.errors import Refused, Unreachable
+from kcli.errors import BrokerError, Unreachable
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.metadata import MetadataRequestTopic
 
@@ -88,18 +88,18 @@ class Routing(RetryingRequests):
         *,
         find_results: FindResults[Key, Answer] | None = None,
         size: Callable[[Key], float] = lambda _: 1,
-    ) -> dict[Key, Answer | Refused]:
+    ) -> dict[Key, Answer | BrokerError]:
         """Send requests to the controller. KRaft brokers forward them; with ZooKeeper, other brokers return
         NOT_CONTROLLER.
 
         size  the number of changes for a key
         """
 
-        def send_and_check(broker: int, keys: list[Key]) -> Mapping[Key, Answer | Refused]:
+        def send_and_check(broker: int, keys: list[Key]) -> Mapping[Key, Answer | BrokerError]:
             try:
                 results = send(broker, keys)
-            except Refused as refused:
-                if refused.code in (ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_LEADER_OR_FOLLOWER):
+            except BrokerError as error:
+                if error.code in (ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_LEADER_OR_FOLLOWER):
                     self._controller = None
                 raise
             except Unreachable:
@@ -107,15 +107,16 @@ class Routing(RetryingRequests):
                     self._controller = None
                 raise
             if any(
-                isinstance(result, Refused) and result.code == ErrorCode.NOT_CONTROLLER for result in results.values()
+                isinstance(result, BrokerError) and result.code == ErrorCode.NOT_CONTROLLER
+                for result in results.values()
             ):
                 self._controller = None
             return results
 
-        def find(keys_to_find: list[Key]) -> Mapping[Key, int | Refused]:
+        def find(keys_to_find: list[Key]) -> Mapping[Key, int | BrokerError]:
             if self._controller is None:
                 self._controller = self.named_controller()
-            broker = Refused(ErrorCode.NOT_CONTROLLER) if self._controller is None else self._controller
+            broker = BrokerError(ErrorCode.NOT_CONTROLLER) if self._controller is None else self._controller
             return dict.fromkeys(keys_to_find, broker)
 
         def split(keys: list[Key]) -> Iterable[list[Key]]:
@@ -125,26 +126,26 @@ class Routing(RetryingRequests):
             keys, find, send_and_check, CONTROLLER_ERRORS, split, find_results=find_results, unreachable_s=SUCCESSION_S
         )
         for response in results.values():
-            if isinstance(response, Refused) and response.code in NO_CONTROLLER_ERRORS:
+            if isinstance(response, BrokerError) and response.code in NO_CONTROLLER_ERRORS:
                 advise_on_controller(response)
         return results
 
     def request_at_controller(
         self, send: Callable[[int], Answer], find_results: FindResults[int, Answer] | None = None
     ) -> Answer:
-        """Send one request to the controller. Raises Refused."""
+        """Send one request to the controller. Raises BrokerError."""
 
-        def send_one(broker: int, keys: list[int]) -> dict[int, Answer | Refused]:
+        def send_one(broker: int, keys: list[int]) -> dict[int, Answer | BrokerError]:
             return dict.fromkeys(keys, send(broker))
 
         response = self.at_controller([0], send_one, find_results=find_results)[0]
-        if isinstance(response, Refused):
+        if isinstance(response, BrokerError):
             raise response
         return response
 
     def at_leaders(
         self, partitions: Collection[TopicPartition], send: RequestKeys[TopicPartition, Answer]
-    ) -> dict[TopicPartition, Answer | Refused]:
+    ) -> dict[TopicPartition, Answer | BrokerError]:
         """Send requests to the leader of each partition."""
         return self.request_each(
             partitions, self.leaders, send, LEADER_ERRORS, lambda here: chunks(here, MAX_PARTITIONS)
@@ -154,10 +155,10 @@ class Routing(RetryingRequests):
         self,
         keys: Collection[str],
         send: RequestKeys[str, Answer],
-        if_unknown: Callable[[str], Answer | Refused],
+        if_unknown: Callable[[str], Answer | BrokerError],
         *,
         kind: int = GROUP,
-    ) -> dict[str, Answer | Refused]:
+    ) -> dict[str, Answer | BrokerError]:
         """Send queries to the coordinator of each group or transactional id.
 
         The first coordinator lookup creates the coordinators' topic. If the user has marked any cluster as read-only or
@@ -175,8 +176,8 @@ class Routing(RetryingRequests):
         *,
         kind: int = GROUP,
         find_results: FindResults[str, Answer] | None = None,
-    ) -> dict[str, Answer | Refused]:
-        """Send changes to the coordinator of each group or transactional id. Raises ChangeRefused."""
+    ) -> dict[str, Answer | BrokerError]:
+        """Send changes to the coordinator of each group or transactional id. Raises ChangeNotAllowed."""
         guard.approve_change(self._connection)
         return self._at_coordinators(keys, send, kind, find_results)
 
@@ -186,10 +187,10 @@ class Routing(RetryingRequests):
         send: RequestKeys[str, Answer],
         kind: int,
         find_results: FindResults[str, Answer] | None,
-    ) -> dict[str, Answer | Refused]:
-        def find(keys_to_find: list[str]) -> Mapping[str, int | Refused]:
+    ) -> dict[str, Answer | BrokerError]:
+        def find(keys_to_find: list[str]) -> Mapping[str, int | BrokerError]:
             brokers = self._coordinators(keys_to_find, kind)
-            errors = {key: error for key, error in brokers.items() if isinstance(error, Refused)}
+            errors = {key: error for key, error in brokers.items() if isinstance(error, BrokerError)}
             without_coordinator = {
                 key: error for key, error in errors.items() if error.code == ErrorCode.COORDINATOR_NOT_AVAILABLE
             }
@@ -197,7 +198,7 @@ class Routing(RetryingRequests):
                 return brokers
             # The coordinators' topic has no leader: only an election, or starting a broker, can help.
             return brokers | {
-                key: Refused(ErrorCode.LEADER_NOT_AVAILABLE, error.message)
+                key: BrokerError(ErrorCode.LEADER_NOT_AVAILABLE, error.message)
                 for key, error in without_coordinator.items()
             }
 
@@ -206,7 +207,7 @@ class Routing(RetryingRequests):
         )
 
     def at_all_brokers(
-        self, send: Callable[[int], Answer | Refused], kind: int, missing: "dict[FailedItem, Refused] | None"
+        self, send: Callable[[int], Answer | BrokerError], kind: int, missing: "dict[FailedItem, BrokerError] | None"
     ) -> dict[int, Answer]:
         """Query every live broker for the groups or transactions that it coordinates.
 
@@ -214,10 +215,10 @@ class Routing(RetryingRequests):
         raises   Refused if a broker fails and `missing` is None, or if all brokers fail
         """
 
-        def find(brokers: list[int]) -> Mapping[int, int | Refused]:
+        def find(brokers: list[int]) -> Mapping[int, int | BrokerError]:
             live_brokers = first_look.pop() if first_look else self._live_brokers()
             return {
-                broker: broker if broker in live_brokers else Refused(ErrorCode.BROKER_NOT_AVAILABLE)
+                broker: broker if broker in live_brokers else BrokerError(ErrorCode.BROKER_NOT_AVAILABLE)
                 for broker in brokers
             }
 
@@ -231,23 +232,25 @@ class Routing(RetryingRequests):
                 COORDINATOR_ERRORS,
                 lambda here: [here],
             )
-            refusals = [response for response in results.values() if isinstance(response, Refused)]
+            rejections = [response for response in results.values() if isinstance(response, BrokerError)]
             # A broker that left may have handed its groups to a broker that has already responded: query all again.
-            has_left = any(refusal.code == ErrorCode.BROKER_NOT_AVAILABLE for refusal in refusals)
+            has_left = any(rejection.code == ErrorCode.BROKER_NOT_AVAILABLE for rejection in rejections)
             if not has_left or self.clock() >= deadline:
                 break
-        if refusals and (missing is None or len(refusals) == len(results)):
-            raise refusals[0]
+        if rejections and (missing is None or len(rejections) == len(results)):
+            raise rejections[0]
         if missing is not None:
-            missing.update({broker: response for broker, response in results.items() if isinstance(response, Refused)})
-            no_leader = Refused(ErrorCode.LEADER_NOT_AVAILABLE)
+            missing.update(
+                {broker: response for broker, response in results.items() if isinstance(response, BrokerError)}
+            )
+            no_leader = BrokerError(ErrorCode.LEADER_NOT_AVAILABLE)
             missing.update(
                 {
                     TopicPartition(COORDINATOR_TOPICS[kind], partition): no_leader
                     for partition in self._leaderless_partitions(kind)
                 }
             )
-        return {broker: response for broker, response in results.items() if not isinstance(response, Refused)}
+        return {broker: response for broker, response in results.items() if not isinstance(response, BrokerError)}
 
     # -- where things are
 
@@ -279,21 +282,21 @@ class Routing(RetryingRequests):
         # A controller that has left is still reported for a while.
         return cluster.controller if cluster.controller in self._broker_addresses else None
 
-    def leaders(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int | Refused]:
+    def leaders(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int | BrokerError]:
         """The leader of each partition. Partitions whose replicas are all offline are not retried."""
         requested = list(partitions)
-        leaders: dict[TopicPartition, int | Refused] = {}
-        topic_errors: dict[str, Refused] = {}
+        leaders: dict[TopicPartition, int | BrokerError] = {}
+        topic_errors: dict[str, BrokerError] = {}
         unrecoverable = set[TopicPartition]()
         for names in chunks(sorted({topic for topic, _ in requested}), MAX_NAMES):
             metadata = self.metadata([MetadataRequestTopic(name=name) for name in names])
             topic_errors |= {
-                topic.name or "": Refused(topic.error_code) for topic in metadata.topics if topic.error_code
+                topic.name or "": BrokerError(topic.error_code) for topic in metadata.topics if topic.error_code
             }
             for topic in metadata.topics:
                 for partition in topic.partitions:
                     has_leader = partition.leader_id >= 0 and partition.leader_id in self._broker_addresses
-                    leader = partition.leader_id if has_leader else Refused(ErrorCode.LEADER_NOT_AVAILABLE)
+                    leader = partition.leader_id if has_leader else BrokerError(ErrorCode.LEADER_NOT_AVAILABLE)
                     leaders[TopicPartition(topic.name or "", partition.partition_index)] = leader
                     if (
                         not has_leader
@@ -303,7 +306,7 @@ class Routing(RetryingRequests):
                     ):
                         unrecoverable.add(TopicPartition(topic.name or "", partition.partition_index))
         self._given_up |= unrecoverable
-        unknown = Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+        unknown = BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
         return {tp: topic_errors.get(tp.topic) or leaders.get(tp, unknown) for tp in requested}
 
     def _leaderless_partitions(self, kind: int) -> list[int]:
@@ -344,13 +347,13 @@ class Routing(RetryingRequests):
 
         return all(map(is_idle, self._live_brokers()))
 
-    def _coordinators(self, keys: Iterable[str], kind: int) -> dict[str, int | Refused]:
+    def _coordinators(self, keys: Iterable[str], kind: int) -> dict[str, int | BrokerError]:
         from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest, FindCoordinatorResponse
 
         requested = list(keys)
         if self.version_at(ANY, "FindCoordinator") < SEVERAL_KEYS:
             return {key: self._coordinator(self.request(FindCoordinatorRequest(key, kind))) for key in requested}
-        coordinators: dict[str, int | Refused] = {}
+        coordinators: dict[str, int | BrokerError] = {}
         for some_keys in chunks(requested, MAX_GROUPS):
             response: FindCoordinatorResponse = self.request(
                 FindCoordinatorRequest(key_type=kind, coordinator_keys=some_keys)
@@ -358,16 +361,16 @@ class Routing(RetryingRequests):
             coordinators |= {coordinator.key: self._coordinator(coordinator) for coordinator in response.coordinators}
         return coordinators
 
-    def _coordinator(self, coordinator: "Coordinator | FindCoordinatorResponse") -> int | Refused:
+    def _coordinator(self, coordinator: "Coordinator | FindCoordinatorResponse") -> int | BrokerError:
         if coordinator.error_code:
-            return Refused(coordinator.error_code, coordinator.error_message)
+            return BrokerError(coordinator.error_code, coordinator.error_message)
         self.remember_address(coordinator.node_id, (coordinator.host, coordinator.port))
         return coordinator.node_id
 
 
-def unknown_group(group: str) -> Refused:
+def unknown_group(group: str) -> BrokerError:
     """Return the GROUP_ID_NOT_FOUND error that coordinators give for a group that does not exist."""
-    return Refused(ErrorCode.GROUP_ID_NOT_FOUND, f"Group {group} not found.")
+    return BrokerError(ErrorCode.GROUP_ID_NOT_FOUND, f"Group {group} not found.")
 
 
 def partitions_by_topic(partitions: Iterable[TopicPartition]) -> dict[str, list[int]]:

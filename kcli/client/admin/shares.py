@@ -11,20 +11,20 @@ from kcli.client.admin.response_values import error_of
 from kcli.client.admin.routing import Routing, partitions_by_topic, unknown_group
 from kcli.client.model import Broker, TopicPartition
 from kcli.client.model.groups import SHARE_TYPE, Group, GroupMember, ShareStart
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 
 Answer = TypeVar("Answer")
-Starts = dict[TopicPartition, ShareStart | Refused | None]
+Starts = dict[TopicPartition, ShareStart | BrokerError | None]
 
 
-def delete_share_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, Refused | None]:
+def delete_share_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, BrokerError | None]:
     return delete_groups_of_kind(kafka, groups, describe_share_groups)
 
 
-def describe_share_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, Group | Refused]:
+def describe_share_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, Group | BrokerError]:
     from kcli_protocol.messages.share_group_describe import ShareGroupDescribeRequest, ShareGroupDescribeResponse
 
-    def send(broker: int, group_ids: list[str]) -> dict[str, Group | Refused]:
+    def send(broker: int, group_ids: list[str]) -> dict[str, Group | BrokerError]:
         coordinator = Broker(broker, *kafka.address_of(broker))
         response: ShareGroupDescribeResponse = kafka.request_from(broker, ShareGroupDescribeRequest(group_ids))
         return {group.group_id: error_of(group) or _group(group, coordinator) for group in response.groups}
@@ -32,14 +32,14 @@ def describe_share_groups(kafka: Routing, groups: Collection[str]) -> Mapping[st
     return kafka.query_coordinators(groups, send, unknown_group)
 
 
-def list_share_group_offsets(kafka: Routing, groups: Collection[str]) -> Mapping[str, Starts | Refused]:
+def list_share_group_offsets(kafka: Routing, groups: Collection[str]) -> Mapping[str, Starts | BrokerError]:
     from kcli_protocol.messages.describe_share_group_offsets import (
         DescribeShareGroupOffsetsRequest,
         DescribeShareGroupOffsetsRequestGroup,
         DescribeShareGroupOffsetsResponse,
     )
 
-    def send(broker: int, group_ids: list[str]) -> dict[str, Starts | Refused]:
+    def send(broker: int, group_ids: list[str]) -> dict[str, Starts | BrokerError]:
         request_groups = [DescribeShareGroupOffsetsRequestGroup(group_id, None) for group_id in group_ids]
         response: DescribeShareGroupOffsetsResponse = kafka.request_from(
             broker, DescribeShareGroupOffsetsRequest(request_groups)
@@ -51,7 +51,7 @@ def list_share_group_offsets(kafka: Routing, groups: Collection[str]) -> Mapping
 
 def alter_share_group_offsets(
     kafka: Routing, group: str, offsets: Mapping[TopicPartition, int]
-) -> Mapping[TopicPartition, Refused | None]:
+) -> Mapping[TopicPartition, BrokerError | None]:
     from kcli_protocol.messages.alter_share_group_offsets import (
         AlterShareGroupOffsetsRequest,
         AlterShareGroupOffsetsRequestPartition,
@@ -67,7 +67,7 @@ def alter_share_group_offsets(
         for name, indexes in partitions_by_topic(offsets).items()
     ]
 
-    def send(broker: int, group_ids: list[str]) -> dict[str, dict[TopicPartition, Refused | None] | Refused]:
+    def send(broker: int, group_ids: list[str]) -> dict[str, dict[TopicPartition, BrokerError | None] | BrokerError]:
         response: AlterShareGroupOffsetsResponse = kafka.change_at(broker, AlterShareGroupOffsetsRequest(group, topics))
         errors = {
             TopicPartition(topic.topic_name, partition.partition_index): error_of(partition)
@@ -79,7 +79,7 @@ def alter_share_group_offsets(
     return _raise_error(kafka.change_at_coordinators([group], send)[group])
 
 
-def delete_share_group_offsets(kafka: Routing, group: str, topics: Collection[str]) -> Mapping[str, Refused | None]:
+def delete_share_group_offsets(kafka: Routing, group: str, topics: Collection[str]) -> Mapping[str, BrokerError | None]:
     from kcli_protocol.messages.delete_share_group_offsets import (
         DeleteShareGroupOffsetsRequest,
         DeleteShareGroupOffsetsRequestTopic,
@@ -88,21 +88,21 @@ def delete_share_group_offsets(kafka: Routing, group: str, topics: Collection[st
 
     request = DeleteShareGroupOffsetsRequest(group, [*map(DeleteShareGroupOffsetsRequestTopic, topics)])
 
-    def send(broker: int, group_ids: list[str]) -> dict[str, dict[str, Refused | None] | Refused]:
+    def send(broker: int, group_ids: list[str]) -> dict[str, dict[str, BrokerError | None] | BrokerError]:
         response: DeleteShareGroupOffsetsResponse = kafka.change_at(broker, request)
         return {group: error_of(response) or {topic.topic_name: error_of(topic) for topic in response.responses}}
 
-    def find_results(_: list[str]) -> dict[str, dict[str, Refused | None]]:
+    def find_results(_: list[str]) -> dict[str, dict[str, BrokerError | None]]:
         """Detect whether a request with a lost response has deleted the offsets, as repeating it would fail."""
         starts = list_share_group_offsets(kafka, [group])[group]
-        is_deleted = not isinstance(starts, Refused) and {topic for topic, _ in starts}.isdisjoint(topics)
+        is_deleted = not isinstance(starts, BrokerError) and {topic for topic, _ in starts}.isdisjoint(topics)
         return {group: dict.fromkeys(topics)} if is_deleted else {}
 
     return _raise_error(kafka.change_at_coordinators([group], send, find_results=find_results)[group])
 
 
-def _raise_error(response: Answer | Refused) -> Answer:
-    if isinstance(response, Refused):
+def _raise_error(response: Answer | BrokerError) -> Answer:
+    if isinstance(response, BrokerError):
         raise response
     return response
 
@@ -132,7 +132,7 @@ def _starts(group: Any) -> Starts:
     }
 
 
-def _start(partition: Any) -> ShareStart | Refused | None:
+def _start(partition: Any) -> ShareStart | BrokerError | None:
     """Return a share partition's start offset and lag, its error, or None if nothing has been read yet."""
     if partition.error_code or partition.start_offset < 0:
         return error_of(partition)

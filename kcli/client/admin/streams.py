@@ -22,21 +22,21 @@ from kcli.client.model.streams import (
     TopologyDescription,
     TopologyNode,
 )
-from kcli.errors import Refused, too_old_for_topologies
+from kcli.errors import BrokerError, too_old_for_topologies
 
 NODE_KINDS = {1: SOURCE, 2: PROCESSOR, 3: SINK}
 
 
-def delete_streams_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, Refused | None]:
+def delete_streams_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, BrokerError | None]:
     return delete_groups_of_kind(kafka, groups, describe_streams_groups)
 
 
 def describe_streams_groups(
     kafka: Routing, groups: Collection[str], *, with_description: bool = False
-) -> Mapping[str, StreamsGroup | Refused]:
+) -> Mapping[str, StreamsGroup | BrokerError]:
     from kcli_protocol.messages.streams_group_describe import StreamsGroupDescribeRequest, StreamsGroupDescribeResponse
 
-    def send(broker: int, group_ids: list[str]) -> dict[str, StreamsGroup | Refused]:
+    def send(broker: int, group_ids: list[str]) -> dict[str, StreamsGroup | BrokerError]:
         if with_description and kafka.version_at(broker, "StreamsGroupDescribe") == 0:
             raise too_old_for_topologies()
         coordinator = Broker(broker, *kafka.address_of(broker))

@@ -7,7 +7,7 @@ from typing import Any, NoReturn
 from kcli.client.admin import response_values
 from kcli.client.admin.routing import Routing
 from kcli.client.model.tokens import DelegationToken
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 
 FOR_OTHERS = 3  # the version from which a token can be created for another owner
@@ -28,7 +28,7 @@ def create_delegation_token(
 
     def send(broker: int) -> DelegationToken:
         if owner and 0 <= kafka.version_at(broker, "CreateDelegationToken") < FOR_OTHERS:
-            raise Refused(ErrorCode.UNSUPPORTED_VERSION, "The brokers cannot create tokens for other owners")
+            raise BrokerError(ErrorCode.UNSUPPORTED_VERSION, "The brokers cannot create tokens for other owners")
         response: CreateDelegationTokenResponse = kafka.change_at(broker, request)
         response_values.raise_error(response)
         times = (response.issue_timestamp_ms, response.expiry_timestamp_ms, response.max_timestamp_ms)
@@ -36,7 +36,7 @@ def create_delegation_token(
 
     def never_repeat(_: list[int]) -> NoReturn:
         """Fail instead of retrying, as a retry would create a second token and leave the first valid unnoticed."""
-        raise Refused(
+        raise BrokerError(
             ErrorCode.REQUEST_TIMED_OUT,
             "It is unknown whether the token was created: the request timed out, or its response was lost.",
             "To see whether it exists:",

@@ -8,7 +8,7 @@ from kcli.client.admin.broker_connections import ANY
 from kcli.client.admin.retries import chunks
 from kcli.client.admin.routing import MAX_NAMES, Routing
 from kcli.client.model import CreatedTopic, NewTopic, Topic, TopicListing
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import uuid_of, uuid_text
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
@@ -25,8 +25,8 @@ def describe_topics(kafka: Routing, names: Sequence[str] | None = None, *, page:
         return ()
     try:
         return _describe_by_page(kafka, names, page)
-    except Refused as refused:
-        if refused.code != ErrorCode.UNSUPPORTED_VERSION:
+    except BrokerError as error:
+        if error.code != ErrorCode.UNSUPPORTED_VERSION:
             raise
     return kafka.cluster_and_topics(None).topics if names is None else _topics_named(kafka, sorted({*names}))
 
@@ -53,7 +53,7 @@ def describe_topics_by_id(kafka: Routing, ids: Sequence[str]) -> tuple[Topic, ..
 
 def create_topics(
     kafka: Routing, topics: Sequence[NewTopic], *, validate_only: bool = False
-) -> tuple[CreatedTopic | Refused, ...]:
+) -> tuple[CreatedTopic | BrokerError, ...]:
     from kcli_protocol.messages.create_topics import (
         CreatableReplicaAssignment,
         CreatableTopic,
@@ -75,7 +75,7 @@ def create_topics(
             [CreatableTopicConfig(name, value) for name, value in topic.configs.items()],
         )
 
-    def send(broker: int, topic_names: list[str]) -> dict[str, CreatedTopic | Refused]:
+    def send(broker: int, topic_names: list[str]) -> dict[str, CreatedTopic | BrokerError]:
         request = CreateTopicsRequest(
             [to_creatable(new_topics[name]) for name in topic_names], kafka.request_ms, validate_only
         )
@@ -109,10 +109,10 @@ def create_topics(
     return tuple(results[topic.name] for topic in topics)
 
 
-def delete_topics(kafka: Routing, names: Sequence[str]) -> Mapping[str, Refused | None]:
+def delete_topics(kafka: Routing, names: Sequence[str]) -> Mapping[str, BrokerError | None]:
     from kcli_protocol.messages.delete_topics import DeleteTopicsRequest, DeleteTopicsResponse, DeleteTopicState
 
-    def send(broker: int, topic_names: list[str]) -> dict[str, Refused | None]:
+    def send(broker: int, topic_names: list[str]) -> dict[str, BrokerError | None]:
         topic_states = [DeleteTopicState(name) for name in topic_names]  # replaces the plain names from version 6 on
         response: DeleteTopicsResponse = kafka.change_at(
             broker, DeleteTopicsRequest(topic_states, topic_names, kafka.request_ms)
@@ -131,7 +131,7 @@ def create_partitions(
     assignments: Mapping[str, Sequence[Sequence[int]]] | None = None,
     *,
     validate_only: bool = False,
-) -> Mapping[str, Refused | None]:
+) -> Mapping[str, BrokerError | None]:
     from kcli_protocol.messages.create_partitions import (
         CreatePartitionsAssignment,
         CreatePartitionsRequest,
@@ -143,7 +143,7 @@ def create_partitions(
         replica_lists = (assignments or {}).get(name)
         return None if replica_lists is None else [*map(CreatePartitionsAssignment, replica_lists)]
 
-    def send(broker: int, topic_names: list[str]) -> dict[str, Refused | None]:
+    def send(broker: int, topic_names: list[str]) -> dict[str, BrokerError | None]:
         topics = [CreatePartitionsTopic(name, counts[name], new_assignments(name)) for name in topic_names]
         request = CreatePartitionsRequest(topics, kafka.request_ms, validate_only)
         response: CreatePartitionsResponse = kafka.change_at(broker, request)

@@ -11,7 +11,7 @@ from kcli.client.admin.routing import TRANSACTION, Routing, partitions_by_topic
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import FailedItem
 from kcli.client.model.transactions import ActiveProducer, Transaction, TransactionListing
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 
 ANY = -1
@@ -22,7 +22,7 @@ PATTERN_SINCE = 2
 
 def list_transactions(
     kafka: Routing,
-    missing: dict[FailedItem, Refused] | None = None,
+    missing: dict[FailedItem, BrokerError] | None = None,
     *,
     longer_than_ms: int = ANY,
     pattern: str | None = None,
@@ -33,9 +33,9 @@ def list_transactions(
     request = ListTransactionsRequest((), [*producers], longer_than_ms, pattern)
     needed = PATTERN_SINCE if pattern is not None else DURATION_SINCE if longer_than_ms >= 0 else 0
 
-    def send(broker: int) -> list[TransactionListing] | Refused:
+    def send(broker: int) -> list[TransactionListing] | BrokerError:
         if 0 <= kafka.version_at(broker, "ListTransactions") < needed:
-            return Refused(ErrorCode.UNSUPPORTED_VERSION, f"Broker {broker} does not support this filter")
+            return BrokerError(ErrorCode.UNSUPPORTED_VERSION, f"Broker {broker} does not support this filter")
         response: ListTransactionsResponse = kafka.request_from(broker, request)
         return error_of(response) or [
             TransactionListing(entry.transactional_id, broker, entry.producer_id, entry.transaction_state)
@@ -47,10 +47,10 @@ def list_transactions(
     )
 
 
-def describe_transactions(kafka: Routing, ids: Collection[str]) -> Mapping[str, Transaction | Refused]:
+def describe_transactions(kafka: Routing, ids: Collection[str]) -> Mapping[str, Transaction | BrokerError]:
     from kcli_protocol.messages.describe_transactions import DescribeTransactionsRequest, DescribeTransactionsResponse
 
-    def send(broker: int, transactional_ids: list[str]) -> dict[str, Transaction | Refused]:
+    def send(broker: int, transactional_ids: list[str]) -> dict[str, Transaction | BrokerError]:
         response: DescribeTransactionsResponse = kafka.request_from(
             broker, DescribeTransactionsRequest(transactional_ids)
         )
@@ -59,13 +59,13 @@ def describe_transactions(kafka: Routing, ids: Collection[str]) -> Mapping[str, 
             for entry in response.transaction_states
         }
 
-    unknown = Refused(ErrorCode.TRANSACTIONAL_ID_NOT_FOUND)
+    unknown = BrokerError(ErrorCode.TRANSACTIONAL_ID_NOT_FOUND)
     return kafka.query_coordinators(ids, send, lambda transactional_id: unknown, kind=TRANSACTION)
 
 
 def describe_producers(
     kafka: Routing, partitions: Collection[TopicPartition], broker: int | None = None
-) -> Mapping[TopicPartition, tuple[ActiveProducer, ...] | Refused]:
+) -> Mapping[TopicPartition, tuple[ActiveProducer, ...] | BrokerError]:
     from kcli_protocol.messages.describe_producers import (
         DescribeProducersRequest,
         DescribeProducersResponse,
@@ -74,7 +74,7 @@ def describe_producers(
 
     def send(
         node: int, partitions_to_describe: list[TopicPartition]
-    ) -> dict[TopicPartition, tuple[ActiveProducer, ...] | Refused]:
+    ) -> dict[TopicPartition, tuple[ActiveProducer, ...] | BrokerError]:
         request = DescribeProducersRequest(
             [TopicRequest(name, indexes) for name, indexes in partitions_by_topic(partitions_to_describe).items()]
         )
@@ -102,7 +102,7 @@ def abort_transaction(
     topic = WritableTxnMarkerTopic(partition.topic, [partition.partition])
     marker = WritableTxnMarker(producer_id, producer_epoch, False, [topic], coordinator_epoch)
 
-    def send(broker: int, keys: list[TopicPartition]) -> dict[TopicPartition, Refused | None]:
+    def send(broker: int, keys: list[TopicPartition]) -> dict[TopicPartition, BrokerError | None]:
         response: WriteTxnMarkersResponse = kafka.change_at(broker, WriteTxnMarkersRequest([marker]))
         (result,) = (
             result
@@ -121,7 +121,7 @@ def fence_producers(kafka: Routing, transactional_id: str) -> None:
 
     request = InitProducerIdRequest(transactional_id, kafka.request_ms)
 
-    def send(broker: int, keys: list[str]) -> dict[str, Refused | None]:
+    def send(broker: int, keys: list[str]) -> dict[str, BrokerError | None]:
         return {transactional_id: error_of(kafka.change_at(broker, request))}
 
     if error := kafka.change_at_coordinators([transactional_id], send, kind=TRANSACTION)[transactional_id]:

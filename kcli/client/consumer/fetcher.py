@@ -32,7 +32,7 @@ from kcli.client.pipeline.meter import CLIENT
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.topology import STALE_METADATA, Topic
 from kcli.clock import wall_clock_ms
-from kcli.errors import Failure, Refused, error_message
+from kcli.errors import BrokerError, Failure, error_message
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import ZERO_UUID
@@ -482,7 +482,7 @@ class Fetcher:
             if self._network.meter:
                 self._network.meter.add(CLIENT, "fetch throttle", response.throttle_time_ms)
             if response.error_code:
-                self._failures.append(Refused(response.error_code))
+                self._failures.append(BrokerError(response.error_code))
                 return
             self._on_fetched(node, fetch_request.fetched_partitions(response, names), requested)
 

@@ -6,7 +6,7 @@ from typing import NamedTuple
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.topology import STALE_METADATA
-from kcli.errors import Failure, Refused, error_message
+from kcli.errors import BrokerError, Failure, error_message
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.list_offsets import (
@@ -40,12 +40,12 @@ NO_RESPONSE = FoundOffset(ErrorCode.REQUEST_TIMED_OUT, -1, -1)
 def partition_failure(error: int, partition: TopicPartition) -> Failure:
     """The error of a partition that cannot be read."""
     if error == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
-        return Refused(error, f"Not authorized to access topics: [{partition.topic}]")
-    return Refused(error, f"{partition}: {error_message(error)}")
+        return BrokerError(error, f"Not authorized to access topics: [{partition.topic}]")
+    return BrokerError(error, f"{partition}: {error_message(error)}")
 
 
 def _not_searchable(partition: TopicPartition) -> Failure:
-    return Refused(
+    return BrokerError(
         ErrorCode.CORRUPT_MESSAGE,
         f"{partition} cannot be searched by time: one of its batches is corrupt, or exceeds the broker's "
         f"decompression limit ({MAX_DECOMPRESSED_BYTES} bytes in kcli's broker).",

@@ -17,7 +17,7 @@ from kcli.client.consumer.offset_lookup import NO_REPLICA, RETRIABLE
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.api_versions import TOPIC_IDS, group_by_topic
 from kcli.client.pipeline.network import Network
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import ZERO_UUID
@@ -115,7 +115,7 @@ def request_epoch_ends(
         requested += entries
         try:
             connection.version(ApiKey.OFFSET_FOR_LEADER_EPOCH)
-        except Refused:
+        except BrokerError:
             # Brokers before Kafka 2.3 accept this request only from other brokers.
             on_ends(dict.fromkeys(entries, EpochEnd(ErrorCode.NONE)))
             continue

@@ -29,7 +29,7 @@ from kcli.client.pipeline.api_versions import THROTTLED_FROM, VERSIONS, api_name
 from kcli.client.pipeline.meter import CLIENT, Meter
 from kcli.client.transport import cluster_check, request_trace, sockets
 from kcli.client.transport.deadlines import Deadline, in_seconds, receive, send
-from kcli.errors import CONTROLLER_ADDRESS, Failure, HungUp, Refused, Unreachable
+from kcli.errors import CONTROLLER_ADDRESS, BrokerError, Failure, HungUp, Unreachable
 from kcli_protocol import api as protocol
 from kcli_protocol import frames
 from kcli_protocol.api_keys import ApiKey
@@ -179,7 +179,7 @@ class BrokerConnection:
             )
 
     def version(self, api: int) -> int:
-        """The newest version of `api` that both sides support. Raises Refused(UNSUPPORTED_VERSION)."""
+        """The newest version of `api` that both sides support. Raises BrokerError(UNSUPPORTED_VERSION)."""
         common = self._common_versions.get(api)
         if common is not None:
             return common
@@ -188,7 +188,7 @@ class BrokerConnection:
         if version is None:
             message = f"The broker at {self.named} and kcli support no common version of {api_name(api)}"
             advice = CONTROLLER_ADDRESS if api == ApiKey.METADATA and api not in self._versions else None
-            raise Refused(ErrorCode.UNSUPPORTED_VERSION, message, advice)
+            raise BrokerError(ErrorCode.UNSUPPORTED_VERSION, message, advice)
         self._common_versions[api] = version
         return version
 
@@ -213,7 +213,7 @@ class BrokerConnection:
             raise  # the command line reports which name is not valid text
         except ValueError as error:
             why = f"The values do not fit into a request {api_name(api)}: {error}"
-            raise Refused(ErrorCode.INVALID_REQUEST, why) from error
+            raise BrokerError(ErrorCode.INVALID_REQUEST, why) from error
         self.request_encoded(api, version, [[body]], deadline_ms, on_body)
 
     def decode_response(self, api: int, version: int, body: Buffer) -> Any:
@@ -575,7 +575,7 @@ def read_versions(frame: bytes, version: int, broker: str) -> BrokerVersions | N
     if error == ErrorCode.UNSUPPORTED_VERSION and version:
         return None  # the response has version 0
     if error:
-        raise Refused(error)
+        raise BrokerError(error)
     try:
         response: ApiVersionsResponse = protocol.decode_response(ApiKey.API_VERSIONS, version, frame, 4)
     except Rejected as error_:

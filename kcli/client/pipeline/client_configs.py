@@ -107,7 +107,7 @@ def _invalid(name: str, value: str, why: str) -> Failure:
     return Failure(f"Invalid value {value} for configuration {name}: {why}", advice_on_value(value))
 
 
-def refuse_unsupported(texts: Mapping[str, str]) -> None:
+def reject_unsupported(texts: Mapping[str, str]) -> None:
     """Raise Failure for configs that this client does not support."""
     for name, (harmless, feature) in UNSUPPORTED.items():
         if texts.get(name) and texts[name].strip() not in harmless:
@@ -182,7 +182,7 @@ class ProducerConfig(NamedTuple):
 
         `transactions` says whether this tool supports a transactional.id. Raises Failure.
         """
-        refuse_unsupported(texts)
+        reject_unsupported(texts)
         properties = TypedConfigs(texts)
         defaults = cls()
         if texts.get("transactional.id") is not None and not transactions:
@@ -311,7 +311,7 @@ class FetchConfig(NamedTuple):
     @classmethod
     def of(cls, texts: Mapping[str, str]) -> Self:
         """Read the configs for fetching. Raises Failure."""
-        refuse_unsupported(texts)
+        reject_unsupported(texts)
         properties = TypedConfigs(texts)
         defaults = cls()
         isolation = properties.choice("isolation.level", "read_uncommitted", ("read_committed", "read_uncommitted"))

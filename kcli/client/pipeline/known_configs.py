@@ -1,7 +1,7 @@
 """The names of all configs of Kafka's producers and consumers: a name that is in none of these lists is a mistake.
 
 Known configs take effect in this package or in kcli/client/transport, or are rejected there and in
-`client_configs.refuse_unsupported`. The configs in `NO_EFFECT` change nothing here, for the reasons given next to
+`client_configs.reject_unsupported`. The configs in `NO_EFFECT` change nothing here, for the reasons given next to
 them.
 Source: the configuration reference of Apache Kafka 4.4.
 """

@@ -2,7 +2,7 @@
 
 from kcli.client.pipeline import topic_suggestions
 from kcli.client.pipeline.network import Network
-from kcli.errors import Failure, Refused, error_message
+from kcli.errors import BrokerError, Failure, error_message
 from kcli_protocol.errors import ErrorCode
 
 MAX_COMPARED = 20_000  # the most topic names that are compared with a mistyped name
@@ -19,7 +19,7 @@ class AvailablePartitions:
     def of(self, name: str) -> tuple[int, list[int]]:
         """Return a topic's partition count, and the partitions available for keyless records.
 
-        Raises Failure, Refused.
+        Raises Failure, BrokerError.
         """
         entry = self._known.get(name)
         if entry is None or entry[0] != self._network.metadata_at:
@@ -42,9 +42,9 @@ class AvailablePartitions:
             view = network.topology.topics.get(name)
             error = view.error if view else 0
             if error == ErrorCode.INVALID_TOPIC_EXCEPTION:
-                raise Refused(error, f"Invalid topics: [{name}]")
+                raise BrokerError(error, f"Invalid topics: [{name}]")
             if error == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
-                raise Refused(error, f"Not authorized to access topics: [{name}]")
+                raise BrokerError(error, f"Not authorized to access topics: [{name}]")
             waited_ms = network.now_ms() - start_ms
             if waited_ms >= self._max_block_ms:
                 message = f"Topic {name} not present in metadata after {self._max_block_ms} ms."

@@ -17,7 +17,7 @@ from kcli.client.pipeline.network import FOREVER_MS, Network
 from kcli.client.producer.partition_queue import TOO_LARGE, PartitionQueue, QueuedBatch
 from kcli.client.producer.produce_request import ProduceResult
 from kcli.client.producer.sender import PARTLY_INVALID, FailedRecords, Sender
-from kcli.errors import Failure, Refused, Unreachable, error_message
+from kcli.errors import BrokerError, Failure, Unreachable, error_message
 from kcli_protocol.errors import ErrorCode
 
 BACKLOG_BYTES = 8 << 20  # no more is queued, because a batch's delivery timeout starts when it is queued
@@ -27,7 +27,7 @@ ABOUT_RECORDS = TOO_LARGE | {ErrorCode.INVALID_RECORD, ErrorCode.INVALID_TIMESTA
 CORRUPT_ATTEMPTS = 3
 
 
-class RefusedRecords(NamedTuple):
+class RejectedRecords(NamedTuple):
     """The result of a write in which a partition accepted the first `delivered` records, and rejected some later
     records.
 
@@ -47,10 +47,10 @@ class BatchProducer(Sender):
 
     def __init__(self, network: Network, config: ProducerConfig) -> None:
         assert config.idempotence, "without sequence numbers a failure would leave a gap"
-        super().__init__(network, config, _raise_refusal, self._on_delivered, None, False)
+        super().__init__(network, config, _raise_rejection, self._on_delivered, None, False)
         self._delivered_counts = Counter[TopicPartition]()
-        self._refusals: dict[TopicPartition, RefusedRecords] = {}
-        self._refused_numbers: dict[TopicPartition, Number] = {}
+        self._rejections: dict[TopicPartition, RejectedRecords] = {}
+        self._rejected_numbers: dict[TopicPartition, Number] = {}
 
     def next_number(self, partition: TopicPartition) -> Number:
         """Return the producer id, epoch and sequence of a partition's next batch, waiting for an id. Raises Failure."""
@@ -73,36 +73,36 @@ class BatchProducer(Sender):
         queue.set_producer(*number)
         self._active.pop(queue)
 
-    def write(self, batches: Mapping[TopicPartition, Sequence[Batch]]) -> dict[TopicPartition, RefusedRecords]:
+    def write(self, batches: Mapping[TopicPartition, Sequence[Batch]]) -> dict[TopicPartition, RejectedRecords]:
         """Send batches, and wait until each partition has all of them or has rejected records. Raises Failure.
 
         After a partition has rejected records, its next write continues the sequence of the delivered records.
         """
         self._delivered_counts = Counter()
-        self._refusals = {}
-        self._refused_numbers = {}
+        self._rejections = {}
+        self._rejected_numbers = {}
         for next_batches in zip_longest(*batches.values()):
             while self.held_bytes > BACKLOG_BYTES:
                 self.poll(FOREVER_MS)
             now_ms = self._network.now_ms()
             for partition, batch in zip(batches, next_batches, strict=True):
-                if batch is not None and partition not in self._refusals:
+                if batch is not None and partition not in self._rejections:
                     self._queue_of(*partition).append(batch, now_ms)
         self.flush()
-        if self._refusals:
+        if self._rejections:
             # A batch that is still in flight must not collide with the sequence numbers of the next write.
             self._network.wait_for_responses(self._configs.request_timeout_ms)
-        for partition, number in self._refused_numbers.items():
+        for partition, number in self._rejected_numbers.items():
             del self._queues[partition]
             self.continue_at(partition, number)
-        return self._refusals
+        return self._rejections
 
     def _on_delivered(self, topic: str, partition: int, batch: Batch) -> None:
         self._delivered_counts[TopicPartition(topic, partition)] += batch.count
 
     def _on_error(self, queue: PartitionQueue, batch: QueuedBatch, result: ProduceResult) -> None:
         is_corrupt = result.error == ErrorCode.CORRUPT_MESSAGE and batch.attempts >= CORRUPT_ATTEMPTS
-        if queue.key in self._refusals:
+        if queue.key in self._rejections:
             self._discard(queue, batch)
         elif not (result.error in ABOUT_RECORDS or is_corrupt) or batch.may_be_in_log:
             super()._on_error(queue, batch, result)
@@ -113,8 +113,8 @@ class BatchProducer(Sender):
             assert batch.number, "a batch is numbered when it is sent"
             delivered = self._delivered_counts[queue.key]
             in_write = {delivered + index: reason for index, reason in reasons.items()}
-            self._refusals[queue.key] = RefusedRecords(delivered, result.error, in_write)
-            self._refused_numbers[queue.key] = batch.number
+            self._rejections[queue.key] = RejectedRecords(delivered, result.error, in_write)
+            self._rejected_numbers[queue.key] = batch.number
             self._discard(queue, batch)
         else:
             # The queue halves the batch, until the rejected record is alone.
@@ -144,6 +144,6 @@ def _reasons(batch: Batch, result: ProduceResult) -> dict[int, str]:
     return {index: message or reason for index, message in result.record_errors}
 
 
-def _raise_refusal(failed: FailedRecords) -> None:
+def _raise_rejection(failed: FailedRecords) -> None:
     reason = next((reason for _, _, reason in failed.records if reason != PARTLY_INVALID), PARTLY_INVALID)
-    raise Refused(failed.error, f"Cannot produce to {failed.topic}-{failed.partition}: {reason}")
+    raise BrokerError(failed.error, f"Cannot produce to {failed.topic}-{failed.partition}: {reason}")

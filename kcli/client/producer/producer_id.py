@@ -7,7 +7,7 @@ from kcli.client.pipeline.api_versions import TOPIC_IDS
 from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.pipeline.network import Network
 from kcli.client.producer.partition_queue import PartitionQueue
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.init_producer_id import InitProducerIdRequest, InitProducerIdResponse
@@ -57,7 +57,7 @@ class ProducerIdSource:
         return False
 
     def request_id(self) -> None:
-        """Request an id, unless a request is pending. Handling the response may raise Refused."""
+        """Request an id, unless a request is pending. Handling the response may raise BrokerError."""
         now = self._network.now_ms()
         link = self._network.any_connection()
         if self._requested or link is None or now < self._next_ms:
@@ -72,7 +72,7 @@ class ProducerIdSource:
             if not response.error_code:
                 self.producer = response
             elif response.error_code not in RETRIABLE:
-                raise Refused(response.error_code)
+                raise BrokerError(response.error_code)
 
         request = InitProducerIdRequest(transactional_id=None, transaction_timeout_ms=NO_TIMEOUT)
         link.request(ApiKey.INIT_PRODUCER_ID, request, now + self._configs.request_timeout_ms, on_response)

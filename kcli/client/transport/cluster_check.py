@@ -13,7 +13,7 @@ from kcli import __version__
 from kcli.client.connection import Address
 from kcli.client.transport import sockets
 from kcli.client.transport.deadlines import Deadline
-from kcli.errors import Refused, Setup, Unreachable
+from kcli.errors import BrokerError, Setup, Unreachable
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.primitives import Malformed
@@ -54,7 +54,7 @@ def check_broker(
 ) -> bool:
     """Verify the cluster and node id on a new connection. Returns False if the broker's ApiVersions is too old.
 
-    Raises WrongBroker, Unreachable, Refused.
+    Raises WrongBroker, Unreachable, BrokerError.
     """
     if versions.get(ApiKey.API_VERSIONS, (0, 0))[1] < CHECKED_SINCE:
         return False
@@ -79,5 +79,5 @@ def check_broker(
             f"If this persists, check advertised.listeners of broker {expected.node}, and any proxy or port forward.",
         )
     if response.error_code:
-        raise Refused(response.error_code)
+        raise BrokerError(response.error_code)
     return True

@@ -14,14 +14,14 @@ from kcli.command_line import confirmation, options
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.acls import plan, render
 from kcli.commands.acls.resources import JOURNAL, AclFilters, Acls
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 
 
 def add(admin: Admin, requested: Sequence[Acl], *, dry_run: bool) -> Report:
-    """Create the requested ACLs, also sending any that a broker already reports. Raises Refused."""
+    """Create the requested ACLs, also sending any that a broker already reports. Raises BrokerError."""
     acls = Acls(admin)
     exists = acls.read(requested)
     old = [acl for acl in requested if exists[acl]]
@@ -42,14 +42,14 @@ def add(admin: Admin, requested: Sequence[Acl], *, dry_run: bool) -> Report:
         errors = carry_out(Change(acls, exists, dict.fromkeys(requested, True), "add"), NoPrompt.NO_LOSS)
         # Kafka's tool does not send the ACLs that exist, so it needs no permission to create them.
         raise_first_error({acl: error for acl, error in errors.items() if not (exists[acl] and _is_denied(error))})
-    except Refused:
+    except BrokerError:
         # Kafka's tool says what it adds before it is rejected.
         print_message(text.removesuffix("\n"), on_stdout=True)
         raise
     return Report(text, data)
 
 
-def _is_denied(error: Refused | None) -> bool:
+def _is_denied(error: BrokerError | None) -> bool:
     return error is not None and error.code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
 
 

@@ -7,7 +7,7 @@ from kcli.changes.resources import ClusterResources, Errors
 from kcli.client.admin import Admin
 from kcli.client.model.acls import Acl, AclRemoval
 from kcli.commands.acls import plan, render
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 
 JOURNAL = journal_of_changes("acls")
 # For more resources than this, one request for all ACLs of a principal is quicker than a request per resource.
@@ -32,9 +32,11 @@ class Acls(ClusterResources[Acl, bool]):
         errors = dict(self.admin.create_acls(added)) if added else {}
         try:
             results = self.admin.delete_acls(removals) if removals else {}
-        except Refused as refused:
-            results = dict.fromkeys(removals, refused)
-        return errors | {removals[removal]: error for removal, error in results.items() if isinstance(error, Refused)}
+        except BrokerError as error:
+            results = dict.fromkeys(removals, error)
+        return errors | {
+            removals[removal]: error for removal, error in results.items() if isinstance(error, BrokerError)
+        }
 
     def name(self, key: Acl) -> str:
         return _filter_name(AclRemoval(*key))
@@ -73,8 +75,8 @@ class AclFilters(ClusterResources[AclRemoval, frozenset[Acl]]):
 
     def send(self, values: MatchingAcls) -> Errors[AclRemoval]:
         results = self.admin.delete_acls([*values])
-        self._removed = {key: frozenset(acls) for key, acls in results.items() if not isinstance(acls, Refused)}
-        return {key: error for key, error in results.items() if isinstance(error, Refused)}
+        self._removed = {key: frozenset(acls) for key, acls in results.items() if not isinstance(acls, BrokerError)}
+        return {key: error for key, error in results.items() if isinstance(error, BrokerError)}
 
     def name(self, key: AclRemoval) -> str:
         return _filter_name(key)

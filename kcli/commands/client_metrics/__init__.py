@@ -16,7 +16,7 @@ from kcli.client.model.telemetry import ClientMetric, ClientTelemetry
 from kcli.command_line import options
 from kcli.command_line.options import Given
 from kcli.commands.client_metrics import otlp_metrics, plan, render
-from kcli.errors import Failure, Refused, Setup, Usage
+from kcli.errors import BrokerError, Failure, Setup, Usage
 from kcli.report import Report
 
 OPTIONS_BY_ACTION = {
@@ -107,9 +107,9 @@ def command(
     resource = ConfigResource(KIND, name or "")
     # A lagging broker may not report all configs of a subscription.
     values = {**dict.fromkeys(plan.CONFIGS), **changed} if delete else changed
-    refused = admin.incremental_alter_configs({resource: plan.changes(values)}, validate_only=dry_run)[resource]
-    if refused:
-        raise refused
+    rejected = admin.incremental_alter_configs({resource: plan.changes(values)}, validate_only=dry_run)[resource]
+    if rejected:
+        raise rejected
     text = render.changed(resource.name, deleted=delete, dry_run=dry_run)
     return Report(text, {"changed": not dry_run, "name": name, "settings": changed})
 
@@ -141,7 +141,7 @@ def _received(admin: Admin, prefixes: str | None) -> Report:
 def _configs(admin: Admin, name: str) -> tuple[ConfigEntry, ...]:
     resource = ConfigResource(KIND, name)
     result = admin.describe_configs([resource])[resource]
-    if isinstance(result, Refused):
+    if isinstance(result, BrokerError):
         raise result
     return result
 

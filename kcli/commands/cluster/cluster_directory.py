@@ -114,7 +114,7 @@ def cluster_to_change(path: str | None) -> LocalCluster:
 
 
 def approve_change(cluster: LocalCluster) -> None:
-    """Raise ChangeRefused unless the data and nodes of an existing cluster may be changed."""
+    """Raise ChangeNotAllowed unless the data and nodes of an existing cluster may be changed."""
     protection.approve_cluster(next(filter(None, (directory.cluster_id for directory in cluster.directories())), None))
 
 

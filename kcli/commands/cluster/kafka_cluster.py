@@ -8,7 +8,7 @@ from kcli.brokers.api_versions import report_api_versions
 from kcli.client import admin as admin_client
 from kcli.cluster import status_text
 from kcli.command_line import argparse4j, dry_runs, options
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli.printing import print_message
 from kcli.report import Report
 
@@ -84,8 +84,8 @@ def unregister_controller(admin: admin_client.Admin, controllers: bool, node: in
         return dry_runs.report([f"unregister controller {node}"])
     try:
         admin.unregister_controller(node)
-    except Refused as refused:
-        if refused.name == "UNSUPPORTED_VERSION":
+    except BrokerError as error:
+        if error.name == "UNSUPPORTED_VERSION":
             print_message("The target cluster does not support the controller unregistration API.", on_stdout=True)
         raise
     return Report(f"Controller {node} is no longer registered.\n", {"unregistered": node})

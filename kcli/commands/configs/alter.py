@@ -29,7 +29,7 @@ from kcli.commands.configs.resources import (
     Quotas,
     entities_of,
 )
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text.spelling import did_you_mean
@@ -76,7 +76,7 @@ def undo(admin: Admin, entry: ChangeEntry, *, dry_run: bool, yes: bool) -> Repor
     change = reverse.change
     for error in reverse.skipped.values():
         is_deleted = error.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-        raise Refused(error.code, f"The topic '{entities.names[0]}' does not exist.") if is_deleted else error
+        raise BrokerError(error.code, f"The topic '{entities.names[0]}' does not exist.") if is_deleted else error
     if reverse.pending:
         return change_configs(resources, change, dry_run=dry_run, yes=yes, undo=reverse)
     if not dry_run:
@@ -91,7 +91,7 @@ def _alter_configs(
     admin = configs.admin
     names = (*new, *deleted)
     if not new.keys().isdisjoint(deleted):
-        raise Refused(ErrorCode.INVALID_REQUEST, "Error due to duplicate config keys")
+        raise BrokerError(ErrorCode.INVALID_REQUEST, "Error due to duplicate config keys")
     change = configs.plan({**new, **dict.fromkeys(deleted)})
     if configs.kind == "brokers":
         _warn_of_unknown_configs(admin, new)
@@ -101,9 +101,9 @@ def _alter_configs(
         plan.check_loggers(configs.configs, names)
     try:
         return change_configs(configs, change, dry_run=dry_run, yes=yes)
-    except Refused as refused:
-        if is_rejection(refused):
-            refused.advice = refused.advice or _suggest_name(admin, configs.resource, names)
+    except BrokerError as error:
+        if is_rejection(error):
+            error.advice = error.advice or _suggest_name(admin, configs.resource, names)
         raise
 
 
@@ -169,9 +169,9 @@ def _suggest_name(admin: Admin, resource: ConfigResource, names: Sequence[str]) 
     from kcli import server_files
 
     configs = admin.describe_configs([resource])[resource]
-    if isinstance(configs, Refused):
+    if isinstance(configs, BrokerError):
         topics: Sequence[TopicListing] = ()
-        with suppress(Refused):  # controllers do not list topics
+        with suppress(BrokerError):  # controllers do not list topics
             topics = admin.list_topics() if resource.kind == "topic" else ()
         return did_you_mean(resource.name, (topic.name for topic in topics))
     existing = [config.name for config in configs]

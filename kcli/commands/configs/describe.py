@@ -9,7 +9,7 @@ from kcli.client.model.quotas import USER
 from kcli.command_line import options, unknown
 from kcli.commands.configs import plan, render, views
 from kcli.commands.configs.entities import QUOTA_TYPES, ConfigEntities
-from kcli.errors import Refused, Setup, Usage, exception_class, few_of
+from kcli.errors import BrokerError, Setup, Usage, exception_class, few_of
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text.spelling import did_you_mean, similar_names
@@ -44,14 +44,14 @@ def _describe_configs(
     text = ""
     data = []
     configs_by_name = {}
-    errors: dict[str, Refused] = {}
+    errors: dict[str, BrokerError] = {}
     for name in names:
         result = results[ConfigResource(KINDS[kind], name)]
         text += render.heading(kind, name, every=every)
-        if isinstance(result, Refused) and options.shows_terminal_view():
+        if isinstance(result, BrokerError) and options.shows_terminal_view():
             errors[name] = result
             continue
-        if isinstance(result, Refused):
+        if isinstance(result, BrokerError):
             print_message(text.rstrip("\n"), on_stdout=True)
             raise result
         result = configs_by_name[name] = _only(result, only, must_exist=bool(name)) if only else result
@@ -108,8 +108,8 @@ def _groups_with_configs(admin: Admin) -> tuple[str, ...] | None:
     """Return the groups that have configs; None before Kafka 4.1, or without DescribeConfigs on the cluster."""
     try:
         return admin.list_config_resources(KINDS["groups"])
-    except Refused as refused:
-        if refused.name not in ("UNSUPPORTED_VERSION", "CLUSTER_AUTHORIZATION_FAILED"):
+    except BrokerError as error:
+        if error.name not in ("UNSUPPORTED_VERSION", "CLUSTER_AUTHORIZATION_FAILED"):
             raise
         return None
 
@@ -126,7 +126,7 @@ def _describe_quotas(admin: Admin, entities: ConfigEntities) -> Report:
     credentials = {}
     if tuple(quota_filter) == (USER,) and "" not in entities.names:
         results = admin.describe_user_scram_credentials(list(entities.names) or None)
-        credentials = {user: result for user, result in sorted(results.items()) if not isinstance(result, Refused)}
+        credentials = {user: result for user, result in sorted(results.items()) if not isinstance(result, BrokerError)}
         text += "".join(render.credentials(user, user_credentials) for user, user_credentials in credentials.items())
         data["credentials"] = [
             render.credentials_data(user, user_credentials) for user, user_credentials in credentials.items()
@@ -135,6 +135,6 @@ def _describe_quotas(admin: Admin, entities: ConfigEntities) -> Report:
             f"Error retrieving SCRAM credential configs for user-principal '{user}': "
             f"{exception_class(result.code)}: {result.message}"
             for user, result in results.items()
-            if isinstance(result, Refused)
+            if isinstance(result, BrokerError)
         )
     return Report(views.quotas(sorted_quotas, credentials) if options.shows_terminal_view() else text, data, failures)

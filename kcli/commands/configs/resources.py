@@ -13,7 +13,7 @@ from kcli.client.model.quotas import NewScram
 from kcli.commands.configs import plan
 from kcli.commands.configs.describe import KINDS
 from kcli.commands.configs.entities import ConfigEntities, ConfigsEdit
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 
 ConfigValue = str | float | None
 Values = Mapping[str, ConfigValue]
@@ -53,7 +53,7 @@ class EntityConfigs(ClusterResources[str, ConfigValue]):
         return plan.is_same_value(actual, requested)
 
     def validate(self, values: Values) -> None:
-        """Let the cluster check a change without making it. Raises Refused."""
+        """Let the cluster check a change without making it. Raises BrokerError."""
 
     def edit(self, former: Values, new: Values) -> ConfigsEdit:
         """Return the change in the form in which it is shown and journaled."""
@@ -110,7 +110,7 @@ class Configs(EntityConfigs):
         """Return the current values of these configs, omitting sensitive configs, which brokers do not report."""
         names = None if self.kind == LOGGERS else tuple(keys)
         configs = self.admin.describe_configs([self.resource], names, synonyms=True)[self.resource]
-        if isinstance(configs, Refused):
+        if isinstance(configs, BrokerError):
             raise configs
         self.configs = configs
         self._reported_as_plain |= {config.name for config in configs if not config.sensitive}
@@ -148,8 +148,8 @@ class Configs(EntityConfigs):
             ConfigChange(name, None, "delete") if value is None else ConfigChange(name, str(value))
             for name, value in values.items()
         ]
-        refused = self.admin.incremental_alter_configs({self.resource: changes}, validate_only=validate_only)
-        if error := refused[self.resource]:
+        rejected = self.admin.incremental_alter_configs({self.resource: changes}, validate_only=validate_only)
+        if error := rejected[self.resource]:
             raise error
 
     def edit(self, former: Values, new: Values) -> ConfigsEdit:

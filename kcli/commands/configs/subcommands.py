@@ -16,7 +16,7 @@ from kcli.commands.configs import alter, plan, render
 from kcli.commands.configs.describe import KINDS
 from kcli.commands.configs.entities import ConfigEntities
 from kcli.commands.configs.resources import ALTER, JOURNAL, Configs, Values, entities_of, unrecorded_configs
-from kcli.errors import Failure, Refused, Usage, few_of
+from kcli.errors import BrokerError, Failure, Usage, few_of
 from kcli.reassignments.plan import throttles
 from kcli.report import Report
 from kcli.text.spelling import did_you_mean
@@ -167,7 +167,7 @@ def _own_topic_configs(admin: Admin, topic: str) -> dict[str, str]:
 def _configs(admin: Admin, kind: str, name: str) -> tuple[ConfigEntry, ...]:
     resource = ConfigResource(KINDS[kind], name)
     configs = admin.describe_configs([resource])[resource]
-    if isinstance(configs, Refused):
+    if isinstance(configs, BrokerError):
         raise configs
     return configs
 

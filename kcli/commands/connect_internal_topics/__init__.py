@@ -13,8 +13,8 @@ from kcli.client.connection import Connection, properties, target
 from kcli.client.model import NewTopic
 from kcli.command_line import argparse4j, dry_runs, options
 from kcli.commands.connect_internal_topics import plan
-from kcli.errors import Failure, Refused, Unreachable, Usage
-from kcli.guard import ChangeRefused
+from kcli.errors import BrokerError, Failure, Unreachable, Usage
+from kcli.guard import ChangeNotAllowed
 from kcli.printing import print_message
 from kcli.report import Report
 
@@ -76,7 +76,7 @@ def create(worker_config: str | None, dry_run: bool) -> Report:
 def _exit_code(code: int) -> Iterator[None]:
     try:
         yield
-    except ChangeRefused:
+    except ChangeNotAllowed:
         raise
     except Failure as failure:
         failure.exit_code = code
@@ -111,7 +111,7 @@ def _create_topic(admin: Admin, topic: NewTopic) -> bool:
         (result,) = admin.create_topics([topic])
     except Unreachable as failure:
         raise Failure(f"Unexpected error: {TIMED_OUT.format(topic.name)}", failure.message) from failure
-    if not isinstance(result, Refused):
+    if not isinstance(result, BrokerError):
         return True
     if result.name == "TOPIC_ALREADY_EXISTS":
         return False

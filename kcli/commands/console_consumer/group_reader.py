@@ -86,7 +86,7 @@ class MemberReader(TaskReader):
             if has_records:
                 idle_since_ms = self._now_ms()
             elif self._now_ms() >= deadline_ms:
-                if member.refusal:
+                if member.rejection:
                     raise Failure(f"Nothing could be read within {current_timeout_ms:g} ms.")
                 self._leaderless.raise_if_unread()
                 self._report_timeout()

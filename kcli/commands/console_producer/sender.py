@@ -21,7 +21,7 @@ from kcli.command_line import dry_runs, options
 from kcli.command_line.kafka_scripts import is_script_call
 from kcli.commands.console_producer import line_editor, standard_input
 from kcli.commands.console_producer.line_editor import Editor
-from kcli.errors import FAILED, Failure, Refused
+from kcli.errors import FAILED, BrokerError, Failure
 from kcli.printing import print_message
 from kcli.records.plan import console as plan
 from kcli.records.ranges.identity import Replaced, TopicIdentities
@@ -161,7 +161,7 @@ class LineSender:
                 print_message(notice)
             else:
                 producer.flush()  # earlier lines are sent, as in Kafka
-                if not self._has_invalid_line and not isinstance(failure, Refused):
+                if not self._has_invalid_line and not isinstance(failure, BrokerError):
                     self._report_unsent()
             raise
 

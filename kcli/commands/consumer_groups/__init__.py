@@ -76,7 +76,7 @@ def check_options(given_options: Given) -> None:
     given_options.forbid("topic", "list", "describe")
     # Kafka's tool accepts these with every action.
     if given_options.has("delete") or given_options.has("delete-offsets"):
-        shared.refuse_options([name for name in ("export", *SCENARIOS) if given_options.has(name)])
+        shared.reject_options([name for name in ("export", *SCENARIOS) if given_options.has(name)])
     groups_plan.parse_scopes(given_options.values("topic"))
 
 

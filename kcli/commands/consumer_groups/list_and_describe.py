@@ -65,13 +65,13 @@ def describe(admin: Admin, request: GroupsRequest) -> Report:
     document = {"action": "describe", "groups": data, "failed": unknown.errors_data(failed)}
     # A partition without a leader is not a failure: as in Kafka's table, its log end offset is shown as a dash.
     leaderless = {
-        key: refused
-        for key, refused in failed.items()
-        if refused.code == ErrorCode.LEADER_NOT_AVAILABLE and key in partitions
+        key: error
+        for key, error in failed.items()
+        if error.code == ErrorCode.LEADER_NOT_AVAILABLE and key in partitions
     }
     for line in unknown.error_lines(leaderless):
         print_message(line)
-    failures = unknown.error_lines({key: refused for key, refused in failed.items() if key not in leaderless})
+    failures = unknown.error_lines({key: rejected for key, rejected in failed.items() if key not in leaderless})
     return Report("".join(text), document, failures)
 
 

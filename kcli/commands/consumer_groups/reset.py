@@ -12,7 +12,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.groups import EMPTY
 from kcli.command_line import confirmation, unknown
 from kcli.command_line.confirmation import Prompt
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.groups import lookup, reset_scope, results
 from kcli.groups.commit_offsets import Resets, commit_resets, plan_commit
 from kcli.groups.options import GroupsRequest
@@ -70,11 +70,11 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
             print_message(f"Group '{name}' has active members. Stop them before {before}.")
     several = request.all_groups or len(names) > 1
     # Kafka prints the heading even if all groups were rejected, and scripts may rely on it.
-    refused_groups: Resets = {} if confirmation.is_interactive() else dict.fromkeys(names, ())
+    rejected_groups: Resets = {} if confirmation.is_interactive() else dict.fromkeys(names, ())
     text = (
         offset_files.format_csv(plans, with_group=several)
         if request.export
-        else render.table({**refused_groups, **plans})
+        else render.table({**rejected_groups, **plans})
     )
     data = {
         "action": "reset-offsets",
@@ -106,7 +106,7 @@ def _split_by_activity(
     descriptions = admin.describe_groups(names) if names else {}
     for name in names:
         description = descriptions[name]
-        if isinstance(description, Refused):
+        if isinstance(description, BrokerError):
             if description.code != ErrorCode.GROUP_ID_NOT_FOUND:
                 failed[name] = description
                 continue

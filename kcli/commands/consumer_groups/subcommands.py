@@ -10,7 +10,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.groups import EMPTY, CommittedOffset, OffsetReset
 from kcli.command_line import confirmation, dry_runs, options, unknown
 from kcli.command_line.confirmation import Prompt
-from kcli.errors import Failure, Refused, Usage
+from kcli.errors import BrokerError, Failure, Usage
 from kcli.groups import lookup
 from kcli.groups.changes import JOURNAL, CommittedOffsets, by_group
 from kcli.groups.commit_offsets import Resets, commit_resets, plan_commit
@@ -126,7 +126,7 @@ def copy(admin: Admin, source: str, target: str, topic: tuple[str, ...], dry_run
 
 def _require_inactive(admin: Admin, group: str) -> None:
     description = admin.describe_groups([group])[group]
-    if isinstance(description, Refused):
+    if isinstance(description, BrokerError):
         if description.code != ErrorCode.GROUP_ID_NOT_FOUND:
             raise description
     elif description.state != EMPTY:

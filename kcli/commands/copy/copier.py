@@ -13,14 +13,14 @@ from kcli.client.consumer.truncation import LogTruncated
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.decoding import Corrupt, FetchedBatch
 from kcli.client.pipeline.encoding import Batch
-from kcli.client.producer.batch_producer import RefusedRecords
+from kcli.client.producer.batch_producer import RejectedRecords
 from kcli.command_line.second_cluster import NamedCluster
 from kcli.commands.copy import packing, plan, render, topics
 from kcli.commands.copy.comparison import compare
 from kcli.commands.copy.journal import CopyState, Round, TargetWrite, to_document
 from kcli.commands.copy.packing import Packed
 from kcli.commands.copy.plan import Comparison, LeftRecords, Route
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli.records.plan.record_filter import RecordFilter
 from kcli.records.ranges.offset_range import OffsetRange
 from kcli.records.ranges.progress import ReadProgressBar
@@ -34,7 +34,7 @@ from kcli_protocol.errors import ErrorCode
 ROUND_BYTES = 32 << 20
 ROUND_MS = 500.0
 # If a target rejects more records in one run, its configs are the problem.
-MAX_REFUSED = 1_000
+MAX_REJECTED = 1_000
 Outgoing = Mapping[TopicPartition, Sequence[Batch]]
 
 
@@ -90,7 +90,7 @@ class Copier:
         self._source, self._target, self._writer, self._target_cluster = sides
         self._writer.written |= state.written
         self._verifies = task.verify
-        self._refused_count = 0
+        self._rejected_count = 0
         self.state = self._saved_state = state
         self.deleted: list[OffsetRange] = []
         self.deleted_copies: list[OffsetRange] | None = None
@@ -178,7 +178,7 @@ class Copier:
         reader = self._source.read(interrupted.ranges, rate=self._task.rate, after=self.state.read)
         damaged = reader.skip_corrupt_batches()
         packed = self._pack(list(reader), interrupted.routes, interrupted.ranges, damaged)
-        packed.leave_out(interrupted.refused)
+        packed.leave_out(interrupted.rejected)
         with topics.at_target(self._target_cluster):
             arrived = self._read_interrupted(interrupted)
             new_starts = self._writer.starts(packed.batches)
@@ -223,10 +223,10 @@ class Copier:
             while written:
                 self._save()
                 unsent = {tp: packing.without_first(packed.batches[tp], count) for tp, count in written.items()}
-                refusals = self._writer.write_until_refused(unsent)
-                current = self._without_refused(current, packed, written, refusals)
+                rejections = self._writer.write_until_rejected(unsent)
+                current = self._without_rejected(current, packed, written, rejections)
                 self.state = self.state._replace(round=current)
-                written = {tp: written[tp] + refused.delivered for tp, refused in refusals.items()}
+                written = {tp: written[tp] + rejected.delivered for tp, rejected in rejections.items()}
             comparison = self._compare(current, packed.batches)
         state = self.state
         remaining = dict(self.state.remaining)
@@ -244,32 +244,32 @@ class Copier:
             round=None,
             written=dict(self._writer.written),
             first_copies={**first_offsets, **state.first_copies},
-            left=[*state.left, *current.refused, *packed.unreadable],
+            left=[*state.left, *current.rejected, *packed.unreadable],
         )
         if comparison.different:
             raise CopiesDiffer(render.differences(comparison.different, current.ranges))
 
-    def _without_refused(
+    def _without_rejected(
         self,
         current: Round,
         packed: Packed,
         written: Mapping[TopicPartition, int],
-        refusals: Mapping[TopicPartition, RefusedRecords],
+        rejections: Mapping[TopicPartition, RejectedRecords],
     ) -> Round:
-        """Take rejected records out of the round and its batches. Raises Refused: there are too many."""
+        """Take rejected records out of the round and its batches. Raises BrokerError: there are too many."""
         writes = dict(current.writes)
         left = list[LeftRecords]()
-        for tp, refused in refusals.items():
-            reasons = {written[tp] + index: render.refused_by(tp, text) for index, text in refused.reasons.items()}
+        for tp, rejected in rejections.items():
+            reasons = {written[tp] + index: render.rejected_by(tp, text) for index, text in rejected.reasons.items()}
             records = packed.origins_of(tp, reasons)
-            self._refused_count += len(records)
-            if self._refused_count > MAX_REFUSED:
-                raise Refused(refused.code, *render.too_many_refused(tp, records[0], MAX_REFUSED))
+            self._rejected_count += len(records)
+            if self._rejected_count > MAX_REJECTED:
+                raise BrokerError(rejected.code, *render.too_many_rejected(tp, records[0], MAX_REJECTED))
             writes[tp] = writes[tp]._replace(records=writes[tp].records - len(records))
             left += records
         if left:
             packed.leave_out(left)
-        return current._replace(writes=writes, refused=plan.merge_adjacent([*current.refused, *left]))
+        return current._replace(writes=writes, rejected=plan.merge_adjacent([*current.rejected, *left]))
 
     def _compare(self, current: Round, outgoing: Outgoing) -> Comparison:
         comparison = Comparison()
@@ -277,8 +277,8 @@ class Copier:
             return comparison
         try:
             arrived = self._writer.read_back({tp: write.start for tp, write in current.writes.items()})
-        except Refused as refusal:
-            if refusal.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
+        except BrokerError as error:
+            if error.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
                 raise
             self._verifies = False
             self._warn(render.NOT_READABLE)

@@ -25,7 +25,7 @@ class Round(NamedTuple):
     ranges: Sequence[OffsetRange]
     routes: Mapping[str, Route]
     writes: Mapping[TopicPartition, TargetWrite]
-    refused: Sequence[LeftRecords] = ()
+    rejected: Sequence[LeftRecords] = ()
 
 
 class CopyState(NamedTuple):
@@ -52,7 +52,7 @@ def to_document(state: CopyState) -> Document:
         "ranges": state.round.ranges,
         "routes": list(state.round.routes.values()),
         "writes": [[*tp, *write.start, write.records, write.skipped] for tp, write in state.round.writes.items()],
-        "refused": state.round.refused,
+        "refused": state.round.rejected,
     }
     return {
         "remaining": list(state.remaining.values()),

@@ -91,7 +91,7 @@ def target_names(sources: Sequence[str], to_topic: str | None, to_prefix: str | 
     return names
 
 
-def refuse_loops(sources: Mapping[str, Topic], targets: Mapping[str, Topic]) -> None:
+def reject_loops(sources: Mapping[str, Topic], targets: Mapping[str, Topic]) -> None:
     """Raise Setup if a target topic is also a source topic. Call this when both clusters have the same id.
 
     Clusters from one container image share their id, so the ids of the topics decide.

@@ -14,7 +14,7 @@ from kcli.commands.copy import render, schema_ids
 from kcli.commands.copy.schema_ids import Registered, SchemaUse
 from kcli.errors import Failure, Setup
 from kcli.records.record_schemas import records_with_schemas, versions_of
-from kcli.records.registry import NOT_FOUND, Reference, RegistryRefused, Schema, SchemaSource, subjects
+from kcli.records.registry import NOT_FOUND, Reference, RegistryError, Schema, SchemaSource, subjects
 from kcli.records.registry.client import RegistryClient
 from kcli.records.registry.references import referenced_schemas
 from kcli.records.serialization import KEY, VALUE
@@ -153,10 +153,10 @@ class SchemaTransfer:
             checked.add(subject)
             try:
                 reasons = self._target.incompatibilities(subject, schema) if schema else []
-            except RegistryRefused as refusal:
-                reasons = [] if refusal.status == NOT_FOUND else [refusal.message]
+            except RegistryError as error:
+                reasons = [] if error.status == NOT_FOUND else [error.message]
             if reasons:
-                raise SchemasDiffer(*render.schema_refused(subject, reasons[0]))
+                raise SchemasDiffer(*render.schema_rejected(subject, reasons[0]))
 
     def register(self, uses: Iterable[SchemaUse]) -> None:
         for use in self._oldest_first(uses):
@@ -196,8 +196,8 @@ class SchemaTransfer:
         try:
             existing = self._target.lookup(subject, translated)
             return existing.id if existing else self._target.register(subject, translated)
-        except RegistryRefused as refusal:
-            raise SchemasDiffer(*render.schema_refused(subject, refusal.message)) from refusal
+        except RegistryError as error:
+            raise SchemasDiffer(*render.schema_rejected(subject, error.message)) from error
 
     def _for_target(self, schema: Schema, *, registers: bool) -> Schema | None:
         """The schema with the target's versions in its references; None if the target lacks one of them."""
@@ -231,8 +231,8 @@ def _find(registry: SchemaSource, schema_id: int | str, subject: str) -> Schema 
         if isinstance(schema_id, int):
             return registry.schema_by_id(schema_id, subject)
         return registry.schema_by_guid(schema_id, subject)
-    except RegistryRefused as refusal:
-        if refusal.status != NOT_FOUND:
+    except RegistryError as error:
+        if error.status != NOT_FOUND:
             raise
         return None
 

@@ -102,11 +102,11 @@ def after_truncation(partition: TopicPartition, offset: int | None) -> str:
     )
 
 
-def refused_by(partition: TopicPartition, reason: str) -> str:
+def rejected_by(partition: TopicPartition, reason: str) -> str:
     return f"{partition} rejected it: {reason}"
 
 
-def too_many_refused(partition: TopicPartition, example: LeftRecords, limit: int) -> tuple[str, str]:
+def too_many_rejected(partition: TopicPartition, example: LeftRecords, limit: int) -> tuple[str, str]:
     return (
         f"Cannot write to {partition}: more than {limit} records were rejected. {_left_line(example)}",
         f"Change the configs of {partition.topic} so that it accepts them.",
@@ -132,7 +132,7 @@ def schema_differs(use: SchemaUse, target: str, *, is_missing: bool) -> str:
     return f"The {use.part}s of {use.topic} use schema ID {use.schema_id}, {problem}."
 
 
-def schema_refused(subject: str, reason: str) -> tuple[str, str]:
+def schema_rejected(subject: str, reason: str) -> tuple[str, str]:
     return (
         f"The target registry rejected a schema for subject {subject}: {reason}",
         "Copy to another topic, or change the compatibility level or your permissions for that subject.",

@@ -90,7 +90,7 @@ class CopyRun:
         self._warnings: list[str] = []
         self._is_copying = False
         if self._sources.cluster_id == self._targets.cluster_id:
-            plan.refuse_loops(self._sources.topics, self._targets.topics)
+            plan.reject_loops(self._sources.topics, self._targets.topics)
 
     def run(self) -> Report:
         """Plan the copy, and carry it out. Raises Failure if nothing was copied."""
@@ -325,7 +325,7 @@ class CopyRun:
             deleted=copier.deleted,
             warnings=self._warnings,
             errors=errors,
-            left=plan.merge_adjacent([*last.left, *(last.round.refused if last.round else ())]),
+            left=plan.merge_adjacent([*last.left, *(last.round.rejected if last.round else ())]),
             is_checked=deleted_copies == [],
             schemas=schemas.registered_count if schemas else None,
         )

@@ -13,7 +13,7 @@ from kcli.command_line.second_cluster import NamedCluster
 from kcli.commands.copy import plan, render
 from kcli.commands.copy.journal import CopyState
 from kcli.commands.copy.plan import Route
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli.records.ranges.offset_range import Bounds, OffsetRange
 from kcli.records.ranges.source import RangeSource, UnknownTopic
 from kcli.text import spelling
@@ -47,7 +47,7 @@ class Creation(NamedTuple):
 def describe(admin: Admin, names: Collection[str]) -> ClusterTopics:
     topics = {topic.name: topic for topic in admin.describe_topics(sorted(names))}
     results = admin.describe_configs([ConfigResource("topic", name) for name in topics]) if topics else {}
-    configs = {resource.name: result for resource, result in results.items() if not isinstance(result, Refused)}
+    configs = {resource.name: result for resource, result in results.items() if not isinstance(result, BrokerError)}
     return ClusterTopics(admin.cluster_id(), topics, configs)
 
 
@@ -57,29 +57,29 @@ def missing_target(admin: Admin, name: str) -> Failure:
 
 
 def plan_creation(admin: Admin, sources: ClusterTopics, source: str, name: str) -> Creation:
-    """Plan a topic like `source`, keeping only the configs that the target cluster accepts. Raises Refused."""
+    """Plan a topic like `source`, keeping only the configs that the target cluster accepts. Raises BrokerError."""
 
-    def validate(configs: Mapping[str, str]) -> CreatedTopic | Refused:
+    def validate(configs: Mapping[str, str]) -> CreatedTopic | BrokerError:
         return admin.create_topics([topic._replace(configs=configs)], validate_only=True)[0]
 
     config_values = sources.configs.get(source, ())
     warnings = [] if config_values else [render.configs_not_readable(source, name)]
     topic = plan.new_topic(name, sources.topics[source], config_values, len(admin.describe_cluster().brokers))
     plain = validate({})
-    if isinstance(plain, Refused):
-        raise Refused(plain.code, f"Cannot create topic {name}: {plain.message}")
+    if isinstance(plain, BrokerError):
+        raise BrokerError(plain.code, f"Cannot create topic {name}: {plain.message}")
     configs = {**topic.configs, **plan.needed_overrides(config_values, plain.configs)}
-    if isinstance(validate(configs), Refused):
-        refused = [config for config, value in configs.items() if isinstance(validate({config: value}), Refused)]
-        configs = {config: value for config, value in configs.items() if config not in refused}
-        warnings += [render.configs_left_out(name, refused)] if refused else []
+    if isinstance(validate(configs), BrokerError):
+        rejected = [config for config, value in configs.items() if isinstance(validate({config: value}), BrokerError)]
+        configs = {config: value for config, value in configs.items() if config not in rejected}
+        warnings += [render.configs_left_out(name, rejected)] if rejected else []
     return Creation(topic._replace(configs=configs), {**plain.configs, **configs}, warnings)
 
 
 def create(admin: Admin, cluster: RangeSource, topics: Sequence[NewTopic]) -> None:
     """Create topics, and wait until they appear in the metadata of `cluster`. Raises Failure."""
     for result in admin.create_topics(topics):
-        if isinstance(result, Refused):
+        if isinstance(result, BrokerError):
             raise result
     names = [topic.name for topic in topics]
     deadline_ms = cluster.network.now_ms() + CREATION_MS
@@ -149,8 +149,8 @@ def _first_offsets_since(source: RangeSource, ranges: Sequence[OffsetRange], tim
     """
     try:
         return source.offsets({part.key: time_ms for part in ranges})
-    except Refused as refusal:
-        if refusal.code != ErrorCode.CORRUPT_MESSAGE:
+    except BrokerError as error:
+        if error.code != ErrorCode.CORRUPT_MESSAGE:
             raise
         return {}
 
@@ -163,8 +163,8 @@ def last_records(target: RangeSource, topic: str) -> list[Record]:
         return [record for batch in target.read(ranges) for record in batch.records()]
     except Corrupt:
         return []
-    except Refused as refusal:
-        if refusal.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
+    except BrokerError as error:
+        if error.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
             raise
         return []
 

@@ -9,14 +9,14 @@ from typing import NamedTuple
 from kcli.client.connection import Connection
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.encoding import Batch, BatchList
-from kcli.client.producer.batch_producer import RefusedRecords
+from kcli.client.producer.batch_producer import RejectedRecords
 from kcli.client.producer.partition_queue import TOO_LARGE
 from kcli.clock import wall_clock_ms
 from kcli.commands.dead_letters import plan, render
 from kcli.commands.dead_letters.journal import PendingWrite, ReplayJournal
 from kcli.commands.dead_letters.plan import Position
 from kcli.commands.dead_letters.render import ReplayResult
-from kcli.errors import Refused, error_message
+from kcli.errors import BrokerError, error_message
 from kcli.records.ranges.identity import TopicIdentities
 from kcli.records.ranges.source import RangeSource
 from kcli.records.resumable.target_writer import Arrived, TargetWriter, WriteStart, producer_configs
@@ -93,20 +93,20 @@ class Delivery:
         arrived = list[Outgoing]()
         waiting = list[Outgoing]()
         try:
-            refusals = self._writer.write_until_refused(
+            rejections = self._writer.write_until_rejected(
                 {partition: _batches(queue) for partition, queue in queues.items()}
             )
-        except Refused as refused:
+        except BrokerError as error:
             # If the origin has accepted records before, it may also have accepted some of these records.
-            if refused.code not in TOPIC_ERRORS or result.sent[origin]:
+            if error.code not in TOPIC_ERRORS or result.sent[origin]:
                 raise
-            self._closed_origins[origin] = render.refused(origin, error_message(refused.code))
+            self._closed_origins[origin] = render.rejected(origin, error_message(error.code))
             waiting = records
             self.close()
         else:
             for partition, queue in queues.items():
-                arrived += queue[: refusals[partition].delivered] if partition in refusals else queue
-                waiting += _after_refusal(queue, refusals[partition], result) if partition in refusals else ()
+                arrived += queue[: rejections[partition].delivered] if partition in rejections else queue
+                waiting += _after_rejection(queue, rejections[partition], result) if partition in rejections else ()
         result.sent.update(outgoing.target.topic for outgoing in arrived)
         result.unconfirmed = 0
         self._journal.end_write(outgoing.letter for outgoing in arrived)
@@ -114,16 +114,16 @@ class Delivery:
         return waiting
 
 
-def _after_refusal(queue: Sequence[Outgoing], refusal: RefusedRecords, result: ReplayResult) -> Iterator[Outgoing]:
+def _after_rejection(queue: Sequence[Outgoing], rejection: RejectedRecords, result: ReplayResult) -> Iterator[Outgoing]:
     """Yield a partition's records to resend after a rejection. A record that is too large gets the next codec."""
-    for index, outgoing in enumerate(queue[refusal.delivered :], start=refusal.delivered):
+    for index, outgoing in enumerate(queue[rejection.delivered :], start=rejection.delivered):
         further_codecs = plan.CODECS_TO_TRY[plan.CODECS_TO_TRY.index(outgoing.codec) + 1 :]
-        if index not in refusal.reasons:
+        if index not in rejection.reasons:
             yield outgoing
-        elif refusal.code in TOO_LARGE and further_codecs:
+        elif rejection.code in TOO_LARGE and further_codecs:
             yield outgoing._replace(codec=further_codecs[0])
         else:
-            result.leave(outgoing.letter, render.refused(outgoing.target.topic, refusal.reasons[index]))
+            result.leave(outgoing.letter, render.rejected(outgoing.target.topic, rejection.reasons[index]))
 
 
 def _batches(records: Sequence[Outgoing]) -> list[Batch]:

@@ -8,7 +8,7 @@ from kcli.client.pipeline.decoding import Corrupt
 from kcli.commands.dead_letters.key_history import KeyHistory, is_superseded_in_topic
 from kcli.commands.dead_letters.origins import Origins
 from kcli.commands.dead_letters.plan import DeadLetter
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.records.ranges.progress import ReadProgressBar
 from kcli.records.ranges.source import RangeSource
 from kcli_protocol.errors import ErrorCode
@@ -84,8 +84,8 @@ class NewerValues:
             for batch in reader:
                 history.add(batch.records())
                 self._bar.update(reader.progress)
-        except (Corrupt, Refused) as failure:
-            if isinstance(failure, Refused) and failure.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
+        except (Corrupt, BrokerError) as failure:
+            if isinstance(failure, BrokerError) and failure.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
                 raise
             self._unreadable.add(partition)
         history.end = log.end

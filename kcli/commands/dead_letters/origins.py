@@ -12,7 +12,7 @@ from kcli.client.pipeline.decoding import Corrupt
 from kcli.client.transport import request_trace
 from kcli.commands.dead_letters import plan
 from kcli.commands.dead_letters.plan import DeadLetter
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.records.ranges.offset_range import OffsetRange
 from kcli.records.ranges.source import RangeSource, UnknownTopic
 from kcli.topics.plan.internal_topics import POLICY, is_internal
@@ -60,7 +60,7 @@ class Origins:
                 return 0
             try:
                 self._partitions[topic] = len(self._cluster.partitions([topic]))
-            except (UnknownTopic, Refused) as failure:
+            except (UnknownTopic, BrokerError) as failure:
                 self.problems[topic] = failure.message
         return self._partitions[topic]
 
@@ -70,7 +70,7 @@ class Origins:
             resource = ConfigResource("topic", topic)
             with request_trace.optional_requests():
                 response = self._admin.describe_configs([resource], [POLICY, MAX_BYTES_CONFIG])[resource]
-            if isinstance(response, Refused):
+            if isinstance(response, BrokerError):
                 self._notice(f"If {topic} is compacted, a replay may overwrite newer values. {response.message}")
                 response = ()
             values = {config.name: config.value or "" for config in response}
@@ -105,8 +105,8 @@ class Origins:
                     if records and size > MAX_ORIGINALS_BYTES:
                         return None
                     records[*tp, record.offset] = record
-            except Refused as refusal:
-                if refusal.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
+            except BrokerError as error:
+                if error.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
                     raise
                 self.unreadable.add(topic)
         return records

@@ -62,16 +62,16 @@ def unreadable(problem: str) -> Reason:
     return Reason("unreadable", problem)
 
 
-def refused(origin: str, problem: str) -> Reason:
+def rejected(origin: str, problem: str) -> Reason:
     return Reason("refused", f"{origin} rejects the record. {printable(problem).rstrip('.')}")
 
 
 def too_large(origin: str, max_bytes: int) -> Reason:
-    return refused(origin, f"Even compressed, it is larger than the topic's max.message.bytes, {max_bytes}")
+    return rejected(origin, f"Even compressed, it is larger than the topic's max.message.bytes, {max_bytes}")
 
 
 def no_key(origin: str) -> Reason:
-    return refused(origin, "It has no key, and the topic is compacted")
+    return rejected(origin, "It has no key, and the topic is compacted")
 
 
 def superseded(origin: str) -> Reason:

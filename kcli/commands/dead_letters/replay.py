@@ -70,7 +70,7 @@ class Replay:
         return render.replay_report(self._preview())
 
     def run(self) -> Report:
-        protection.refuse_read_only(protection.current_mark())
+        protection.reject_read_only(protection.current_mark())
         self._stack.enter_context(self._journal.file.locked())
         if self._load_journal():
             self._journal.save()

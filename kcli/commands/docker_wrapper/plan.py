@@ -77,7 +77,7 @@ def _commands(environment: Mapping[str, str], read: Callable[[str], str | None])
     """Check the container's variables, and yield the shell commands that they call for. Raises Failure."""
     roles = environment.get("KAFKA_PROCESS_ROLES")
     advertised = environment.get("KAFKA_ADVERTISED_LISTENERS", "")
-    _refuse_bitnami(environment)
+    _reject_bitnami(environment)
     if roles:
         yield _print_command("Running in KRaft mode...")
         _require(environment, "CLUSTER_ID")
@@ -102,7 +102,7 @@ def _commands(environment: Mapping[str, str], read: Callable[[str], str | None])
         yield _print_command(f"There is no JVM here, so these have no effect: {', '.join(ignored)}")
 
 
-def _refuse_bitnami(environment: Mapping[str, str]) -> None:
+def _reject_bitnami(environment: Mapping[str, str]) -> None:
     if bitnami_names := sorted(name for name in environment if name.startswith(BITNAMI_PREFIX)):
         name_here = f"{PREFIX}{bitnami_names[0].removeprefix(BITNAMI_PREFIX)}"
         raise Failure(

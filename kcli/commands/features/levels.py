@@ -6,7 +6,7 @@ from kcli.changes.journal import ChangeEntry, Document, journal_of_changes
 from kcli.changes.resources import ClusterResources, Errors
 from kcli.client.admin import Admin
 from kcli.client.model.features import Feature
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 
 JOURNAL = journal_of_changes("features")
 
@@ -34,7 +34,7 @@ class FeatureLevels(ClusterResources[str, int]):
 
     def update(self, levels: Mapping[str, int], *, validate_only: bool) -> Errors[str]:
         """Send one UpdateFeatures request for each mode (upgrade, downgrade, unsafe)."""
-        errors: dict[str, Refused | None] = {}
+        errors: dict[str, BrokerError | None] = {}
         for mode in dict.fromkeys(self.modes[name] for name in levels):
             of_mode = {name: level for name, level in levels.items() if self.modes[name] == mode}
             errors |= self.admin.update_features(of_mode, mode, validate_only=validate_only)

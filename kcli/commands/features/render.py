@@ -3,7 +3,7 @@
 from collections.abc import Callable, Mapping
 
 from kcli.client.model.features import Feature, Features
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 
 DEPRECATED = " `metadata` flag is deprecated and may be removed in a future release."
 LevelName = Callable[[Feature, int], str]
@@ -50,20 +50,20 @@ def recorded(former: Mapping[str, int], new: Mapping[str, int]) -> str:
     )
 
 
-def outcome(what: str, levels: Mapping[str, int], errors: Mapping[str, Refused | None], *, dry_run: bool) -> str:
+def outcome(what: str, levels: Mapping[str, int], errors: Mapping[str, BrokerError | None], *, dry_run: bool) -> str:
     """Format a result line for each feature. `what` is "upgrade", "downgrade" or "disable"."""
     lines = []
     for name, level in levels.items():
         to = "" if what == "disable" else f" to {level}"
-        refused = errors[name]
-        if refused:
-            lines.append(f"{'Can' if dry_run else 'Could'} not {what} {name}{to}. {refused.message}")
+        rejected = errors[name]
+        if rejected:
+            lines.append(f"{'Can' if dry_run else 'Could'} not {what} {name}{to}. {rejected.message}")
         else:
             lines.append(f"{name} {'can be' if dry_run else 'was'} {DONE[what]}{to}.")
     return "".join(f"{line}\n" for line in lines)
 
 
-def failed(errors: Mapping[str, Refused | None]) -> tuple[str, ...]:
+def failed(errors: Mapping[str, BrokerError | None]) -> tuple[str, ...]:
     count = sum(map(bool, errors.values()))
     return (f"{count} out of {len(errors)} operation(s) failed.",) if count else ()
 
@@ -72,7 +72,7 @@ def outcome_data(
     what: str,
     levels: Mapping[str, int],
     former: Mapping[str, int],
-    errors: Mapping[str, Refused | None],
+    errors: Mapping[str, BrokerError | None],
     changed: bool,
 ) -> dict[str, object]:
     """Return the outcome of a feature change as data for --output json."""
@@ -84,7 +84,7 @@ def outcome_data(
                 "feature": name,
                 "former": former.get(name),
                 "level": level,
-                "error": refused.message if (refused := errors[name]) else None,
+                "error": rejected.message if (rejected := errors[name]) else None,
             }
             for name, level in levels.items()
         ],

@@ -10,7 +10,7 @@ from kcli.client.model.groups import FailedItem
 from kcli.command_line import options, unknown
 from kcli.command_line.lazy_subcommands import LazySubcommands
 from kcli.command_line.options import Given
-from kcli.errors import Refused, Setup, Usage
+from kcli.errors import BrokerError, Setup, Usage
 from kcli.groups.plan import groups as plan
 from kcli.groups.render import groups as render
 from kcli.groups.render import overview
@@ -71,7 +71,7 @@ def command(
         raise Setup("--group-type must be a valid group type.", f"Choose from {', '.join(map(str.lower, plan.TYPES))}.")
     states = sorted({*plan.STATES, *plan.STREAMS_STATES})
     requested_states = plan.parse_states(state, states) if state else None
-    missing: dict[FailedItem, Refused] = {}
+    missing: dict[FailedItem, BrokerError] = {}
     groups = admin.list_groups(missing)
     failed = plan.incomplete_list_errors(missing)
     if consumer:

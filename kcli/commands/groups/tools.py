@@ -7,7 +7,7 @@ import click
 from kcli.client.connection import Connection
 from kcli.client.model.groups import SHARE_TYPE, STREAMS_TYPE
 from kcli.command_line import options
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli.groups import lookup, overview
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
@@ -28,7 +28,7 @@ def tool_for(connection: Connection, groups: Sequence[str]) -> str:
         # A group may be missing from the list because its coordinator is down, or for lack of permissions.
         unlisted = [name for name, group_type in types.items() if not group_type]
         for name, result in (admin.describe_groups(unlisted) if unlisted else {}).items():
-            if isinstance(result, Refused) and result.code == ErrorCode.GROUP_ID_NOT_FOUND:
+            if isinstance(result, BrokerError) and result.code == ErrorCode.GROUP_ID_NOT_FOUND:
                 raise lookup.missing_group(admin, name)
     tools = {TOOLS.get(group_type, CONSUMER_TOOL) for group_type in types.values()}
     if len(tools) > 1:

@@ -18,7 +18,7 @@ from kcli.commands.hosts.plan.data_directories import FORMATTED
 from kcli.commands.hosts.plan.description import choose_hosts, parse_description
 from kcli.commands.hosts.plan.membership import remove_host
 from kcli.commands.hosts.sessions import Sessions, connect
-from kcli.errors import Failure, Refused, few_of
+from kcli.errors import BrokerError, Failure, few_of
 from kcli.polling import Polling
 from kcli.reassignments import cordons
 from kcli.report import Report
@@ -146,8 +146,8 @@ def _unregister(cluster: HostsCluster, host: Host) -> None:
         for broker in host.brokers:
             try:
                 admin.unregister_broker(broker)
-            except Refused as refused:
-                if refused.code != ErrorCode.BROKER_ID_NOT_REGISTERED:
+            except BrokerError as error:
+                if error.code != ErrorCode.BROKER_ID_NOT_REGISTERED:
                     raise
         if host.is_voter:
             _unregister_controller(admin, host.members[0].node.id)
@@ -157,6 +157,6 @@ def _unregister_controller(admin: admin_client.Admin, node: int) -> None:
     """Unregister a controller, which would otherwise block feature upgrades. Not possible before Kafka 4.4."""
     try:
         admin.unregister_controller(node)
-    except Refused as refused:
-        if refused.code not in (ErrorCode.CONTROLLER_ID_NOT_REGISTERED, ErrorCode.UNSUPPORTED_VERSION):
+    except BrokerError as error:
+        if error.code not in (ErrorCode.CONTROLLER_ID_NOT_REGISTERED, ErrorCode.UNSUPPORTED_VERSION):
             raise

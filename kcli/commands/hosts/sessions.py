@@ -92,7 +92,7 @@ class Sessions:
 
 
 def approve_change(cluster: HostsCluster) -> None:
-    """Get approval to change the hosts of this cluster. Raises ChangeRefused."""
+    """Get approval to change the hosts of this cluster. Raises ChangeNotAllowed."""
     protection.approve_cluster(cluster.id, connection(cluster).bootstrap)
 
 

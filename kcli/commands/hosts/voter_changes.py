@@ -26,8 +26,8 @@ def enable_voter_changes(cluster: HostsCluster) -> None:
         levels = {feature.name: feature.level for feature in admin.describe_features().features}
         while levels.get(voters.KRAFT_VERSION, 0) < voters.DYNAMIC:
             errors = admin.update_features({voters.KRAFT_VERSION: voters.DYNAMIC}, "upgrade")
-            refused = next(filter(None, errors.values()), None)
-            if refused is None:
+            rejected = next(filter(None, errors.values()), None)
+            if rejected is None:
                 return
             quorum = admin.describe_quorum()
             if offline := sorted({voter.id for voter in quorum.voters} - voters.voters_in_sync(quorum)):
@@ -40,7 +40,7 @@ def enable_voter_changes(cluster: HostsCluster) -> None:
             # A new active controller may not know yet what the others support.
             if not polling.pause():
                 raise Failure(
-                    f"The controllers of cluster {cluster.id} cannot be changed: {refused.message}",
+                    f"The controllers of cluster {cluster.id} cannot be changed: {rejected.message}",
                     "That requires kcli's server, or Apache Kafka 4.1 or later.",
                 )
 

@@ -16,7 +16,7 @@ from kcli.clock import wall_clock_ms
 from kcli.command_line import options
 from kcli.command_line.options import LONG, Given
 from kcli.commands.jmx import render
-from kcli.errors import SUCCESS, Failure, Refused, Unreachable, Usage
+from kcli.errors import SUCCESS, BrokerError, Failure, Unreachable, Usage
 from kcli.perf.java_dates import format_local_time
 from kcli.polling import Polling
 from kcli.printing import print_message, print_result
@@ -132,7 +132,7 @@ def _find_address(connection: Connection, node: int | None) -> plan.JmxAddress:
             print_message(f"This is broker {broker.id} of {len(brokers)}. For another one: --node ID")
         resource = ConfigResource("broker", str(broker.id))
         configs = admin.describe_configs([resource], [plan.LISTENER])[resource]
-    if isinstance(configs, Refused):
+    if isinstance(configs, BrokerError):
         raise configs
     return plan.metrics_address(broker, {config.name: config.value for config in configs})
 

@@ -18,7 +18,7 @@ from kcli.command_line import confirmation, options, prompts
 from kcli.command_line.options import Given
 from kcli.command_line.suggestions import failure_text
 from kcli.commands.leader_election import plan, render
-from kcli.errors import Failure, Refused, Usage
+from kcli.errors import BrokerError, Failure, Usage
 from kcli.files import documents
 from kcli.printing import print_message
 from kcli.reassignments import queries
@@ -153,7 +153,7 @@ def command(
         return _report(admin, election_type, _elect(admin, election_type, requested), None)
     for line in render.skipped_by_reason(preview) if options.shows_terminal_view() else render.skipped(preview):
         print_message(line)
-    results = dict[TopicPartition, Refused | None](plan.unknown_partitions(topics, requested or ()))
+    results = dict[TopicPartition, BrokerError | None](plan.unknown_partitions(topics, requested or ()))
     if dry_run:
         text = render.elected(election_type, results) + render.preview(election_type, preview)
         return Report(text, render.data(election_type, results, preview, dry_run=True), _failures(admin, results))
@@ -189,12 +189,12 @@ def _elect(admin: Admin, election_type: str, partitions: tuple[TopicPartition, .
         return {}
     try:
         return admin.elect_leaders(election_type, partitions)
-    except Refused as refused:
-        if refused.code not in FAILURES:
+    except BrokerError as error:
+        if error.code not in FAILURES:
             raise
         # Kafka prints it on both streams.
-        print_message(FAILURES[refused.code], on_stdout=True)
-        raise Failure(FAILURES[refused.code]) from refused
+        print_message(FAILURES[error.code], on_stdout=True)
+        raise Failure(FAILURES[error.code]) from error
 
 
 def _live_brokers(admin: Admin) -> set[int]:
@@ -215,11 +215,11 @@ def _failure_reasons(admin: Admin, election_type: str, results: render.Answers) 
     The controller does not report which broker is unavailable, so this reads metadata.
     """
     failed = render.failures(results)
-    reasons = {partition: refused.message for partition, refused in failed.items()}
-    unavailable = [partition for partition, refused in failed.items() if refused.code in LEADER_NOT_AVAILABLE]
+    reasons = {partition: rejected.message for partition, rejected in failed.items()}
+    unavailable = [partition for partition, error in failed.items() if error.code in LEADER_NOT_AVAILABLE]
     if unavailable:
         # Elections do not require the permission to describe topics. Without it, the controller's messages remain.
-        with suppress(Refused):
+        with suppress(BrokerError):
             topics = admin.describe_topics(sorted({partition.topic for partition in unavailable}))
             preview = plan.preview(election_type, topics, unavailable, _live_brokers(admin))
             reasons |= {skipped.key: skipped.why for skipped in preview.skipped}
@@ -231,7 +231,7 @@ def _failures(admin: Admin, results: render.Answers) -> tuple[str, ...]:
     summary = Failure(f"{len(failed)} replica(s) could not be elected")
     failures: tuple[str, ...] = (failure_text(summary),) if failed else ()
     unknown = sorted(
-        topic for (topic, _), refused in failed.items() if refused.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+        topic for (topic, _), error in failed.items() if error.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
     )
     if unknown:
         existing = [topic.name for topic in admin.list_topics()]

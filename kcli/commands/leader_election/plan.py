@@ -6,7 +6,7 @@ from typing import Any
 
 from kcli.client.model import Topic, TopicPartition
 from kcli.client.model.moves import ElectionPreview, LeaderChange, SkippedElection
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli_protocol.errors import ErrorCode
 
 PREFERRED = "PREFERRED"
@@ -58,7 +58,9 @@ def preview(
     return ElectionPreview(tuple(changes), tuple(skipped))
 
 
-def unknown_partitions(topics: Iterable[Topic], requested: Iterable[TopicPartition]) -> dict[TopicPartition, Refused]:
+def unknown_partitions(
+    topics: Iterable[Topic], requested: Iterable[TopicPartition]
+) -> dict[TopicPartition, BrokerError]:
     """Return the error that the controller would give for each requested partition that does not exist."""
     partitions = {topic.name: {partition.id for partition in topic.partitions} for topic in topics}
     messages = {
@@ -66,7 +68,7 @@ def unknown_partitions(topics: Iterable[Topic], requested: Iterable[TopicPartiti
         for tp in requested
         if tp.partition not in partitions.get(tp.topic, ())
     }
-    return {tp: Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, message) for tp, message in messages.items()}
+    return {tp: BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, message) for tp, message in messages.items()}
 
 
 def batches(changes: Sequence[LeaderChange], size: int) -> Iterator[tuple[TopicPartition, ...]]:

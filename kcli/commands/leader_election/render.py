@@ -5,21 +5,21 @@ from collections.abc import Collection, Iterable, Mapping
 
 from kcli.client.model import Topic, TopicPartition
 from kcli.client.model.moves import ElectionPreview
-from kcli.errors import Refused, exception_class, few_of
+from kcli.errors import BrokerError, exception_class, few_of
 from kcli.text.java import partition_order
 from kcli.text.units import count_of, count_with_s
 from kcli_protocol.errors import ErrorCode
 
 UNCLEAN = "Records that these replicas do not have are lost permanently, even if the offline replicas have them."
 ELECTION_NAMES = {"PREFERRED": "a preferred election", "UNCLEAN": "an unclean election"}
-Answers = Mapping[TopicPartition, Refused | None]
+Answers = Mapping[TopicPartition, BrokerError | None]
 
 
 def elected(election_type: str, results: Answers) -> str:
     """Format the results of an election as Kafka's tool prints them."""
-    completed = [partition for partition, refused in results.items() if refused is None]
+    completed = [partition for partition, rejected in results.items() if rejected is None]
     unneeded = [
-        partition for partition, refused in results.items() if refused and refused.code == ErrorCode.ELECTION_NOT_NEEDED
+        partition for partition, error in results.items() if error and error.code == ErrorCode.ELECTION_NOT_NEEDED
     ]
     lines = []
     if completed:
@@ -28,18 +28,18 @@ def elected(election_type: str, results: Answers) -> str:
         lines.append(f"Valid replica already elected for partitions {_names(unneeded)}")
     failed = failures(results)
     for partition in partition_order(failed):
-        refused = failed[partition]
-        error = f"{exception_class(refused.code)}: {refused.message}"
+        rejected = failed[partition]
+        error = f"{exception_class(rejected.code)}: {rejected.message}"
         lines.append(f"Error completing leader election ({election_type}) for partition: {partition}: {error}")
     return "".join(f"{line}\n" for line in lines)
 
 
-def failures(results: Answers) -> Mapping[TopicPartition, Refused]:
+def failures(results: Answers) -> Mapping[TopicPartition, BrokerError]:
     """Return the partitions whose election failed, except those with ELECTION_NOT_NEEDED."""
     return {
-        partition: refused
-        for partition, refused in results.items()
-        if refused and refused.code != ErrorCode.ELECTION_NOT_NEEDED
+        partition: error
+        for partition, error in results.items()
+        if error and error.code != ErrorCode.ELECTION_NOT_NEEDED
     }
 
 
@@ -82,7 +82,7 @@ def losses(preview: ElectionPreview, topics: Iterable[Topic]) -> list[str]:
 
 def summary(election_type: str, results: Answers, failure_reasons: Mapping[TopicPartition, str]) -> str:
     """Summarize the results of an election in kcli's format: one line per outcome rather than per partition."""
-    completed = sorted(partition for partition, refused in results.items() if refused is None)
+    completed = sorted(partition for partition, rejected in results.items() if rejected is None)
     lines = [f"Elected a new leader for {few_of(completed)}."] if completed else []
     lines += [f"Could not elect a leader for {line}" for line in _by_reason(failure_reasons)]
     return "".join(f"{line}\n" for line in lines or [f"No partition needs {ELECTION_NAMES[election_type]}."])
@@ -101,7 +101,7 @@ def _by_reason(reasons: Mapping[TopicPartition, str]) -> list[str]:
 
 def data(election_type: str, results: Answers, preview: ElectionPreview | None, *, dry_run: bool) -> object:
     """Return the document for --output json, as defined by schemas/output/leader-election.schema.json."""
-    codes = {partition: refused and refused.code for partition, refused in sorted(results.items())}
+    codes = {partition: error and error.code for partition, error in sorted(results.items())}
     return {
         "electionType": election_type,
         "dryRun": dry_run,
@@ -110,8 +110,8 @@ def data(election_type: str, results: Answers, preview: ElectionPreview | None, 
             _partition_data(partition) for partition, code in codes.items() if code == ErrorCode.ELECTION_NOT_NEEDED
         ],
         "failed": [
-            {**_partition_data(partition), "error": refused.name, "message": refused.message}
-            for partition, refused in sorted(failures(results).items())
+            {**_partition_data(partition), "error": rejected.name, "message": rejected.message}
+            for partition, rejected in sorted(failures(results).items())
         ],
         "skipped": [{**_partition_data(skip.key), "why": skip.why} for skip in (preview.skipped if preview else ())],
         "moves": [

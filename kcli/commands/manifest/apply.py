@@ -52,7 +52,7 @@ def diff(connection: Connection, paths: tuple[str, ...]) -> Report:
         plan = applying.plan_for(target, manifest, Mode())
     data = render.plan_data("diff", target.cluster_id, plan)
     text = render.plan_text(
-        plan._replace(notes=(*map(render.unappliable, plan.refusals), *plan.notes)), target.description
+        plan._replace(notes=(*map(render.unappliable, plan.rejections), *plan.notes)), target.description
     )
     return Report(text, data, exit_code=SUCCESS if data["equal"] else DIFFERENT)
 

@@ -12,7 +12,7 @@ from kcli.command_line import options
 from kcli.commands.manifest import render
 from kcli.commands.manifest.plan.document import document_of
 from kcli.commands.manifest.plan.update import Update
-from kcli.errors import Failure, Refused, Setup, Usage, few_of
+from kcli.errors import BrokerError, Failure, Setup, Usage, few_of
 from kcli.files import atomic_writes, yaml_edits, yaml_values
 from kcli.manifests import files, kinds, yaml_nodes
 from kcli.manifests.cluster_state import read_state, read_state_and_omissions
@@ -112,8 +112,8 @@ def _read(admin: Admin, scope: Scope) -> tuple[State, list[str]]:
     named = [ALL_FEATURES] if BROKERS in scope else []
     try:
         state, omitted = read_state_and_omissions(admin, named, scope)
-    except Refused as refused:
-        refused.advice = "--explain shows the missing ACL. Use --topic, --user or --group for a partial export."
+    except BrokerError as error:
+        error.advice = "--explain shows the missing ACL. Use --topic, --user or --group for a partial export."
         raise
     state = {key: fields for key, fields in state.items() if key in named or kinds.is_managed(scope, key)}
     notes = [f"Not exported: {line}." for line in omitted]

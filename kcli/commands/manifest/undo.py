@@ -107,7 +107,7 @@ def _plan(target: Target, run: Run, mode: Mode) -> Plan:
     plan = plan_undo(run.record, state)._replace(warnings=warnings)
     if moving := _still_moving(target.admin, run):
         plan = plan._replace(
-            refusals=(f"The replicas of {few_of(moving)} are still being reassigned. Wait for that to finish.",)
+            rejections=(f"The replicas of {few_of(moving)} are still being reassigned. Wait for that to finish.",)
         )
     plan = preview.with_effects(target.admin, plan, target.login.principal)
     return without_losses(plan, run.id, prune=mode.prune)

@@ -11,7 +11,7 @@ from kcli.client.connection import properties
 from kcli.clock import wall_clock_ms
 from kcli.command_line import argparse4j, options, suggestions
 from kcli.commands.metadata_quorum import plan, render
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli.report import Report
 
 EXAMPLES = """
@@ -116,9 +116,9 @@ def _remove_voter(admin: Admin, node: int, directory_id: str, *, unregister: boo
     try:
         with _add_advice():
             admin.remove_raft_voter(node, directory_id)
-    except Refused as refused:
-        if unregister and refused.name in ("UNSUPPORTED_VERSION", "VOTER_NOT_FOUND"):
-            refused.message = render.not_unregistered("remove KRaft voter", node, refused.message)
+    except BrokerError as error:
+        if unregister and error.name in ("UNSUPPORTED_VERSION", "VOTER_NOT_FOUND"):
+            error.message = render.not_unregistered("remove KRaft voter", node, error.message)
         raise
 
 
@@ -138,9 +138,9 @@ def _add_advice() -> Iterator[None]:
     """Add advice for the error code if the controller rejects a voter change."""
     try:
         yield
-    except Refused as refused:
-        refused.advice = refused.advice or plan.ADVICE.get(refused.name)
-        refused.command = plan.DESCRIBE if refused.advice == plan.SEE_VOTERS else ()
+    except BrokerError as error:
+        error.advice = error.advice or plan.ADVICE.get(error.name)
+        error.command = plan.DESCRIBE if error.advice == plan.SEE_VOTERS else ()
         raise
 
 

@@ -85,16 +85,16 @@ def _cancel_reassignments(
     partitions = {target.key for target in plan.targets}
     active = {move.key for move in moves if move.key in partitions and (move.adding or move.removing)}
     responses = admin.alter_partition_reassignments(dict.fromkeys(sorted(active))) if active else {}
-    refused = {partition: refusal for partition, refusal in responses.items() if refusal is not None}
+    rejected = {partition: rejection for partition, rejection in responses.items() if rejection is not None}
     data: dict[str, object] = {
         "action": "cancel",
-        "cancelled": [render.partition_data(partition) for partition in sorted(active - refused.keys())],
-        "failed": render.refusals_data(refused),
+        "cancelled": [render.partition_data(partition) for partition in sorted(active - rejected.keys())],
+        "failed": render.rejections_data(rejected),
         "logDirMoves": [],
         "clearedThrottles": None,
     }
-    if refused:
-        return data, f"{render.not_cancelled(refused)}\n"
+    if rejected:
+        return data, f"{render.not_cancelled(rejected)}\n"
     if active:
         record_cancellation(admin.describe_cluster(controllers=controllers).id, partitions)
     print_result(render.cancelled(active), nl=False, text_only=True)
@@ -165,11 +165,11 @@ def _stop_report(
     run = stop.run
     cancelled = run.cancelled & {move.key for move in moves}
     present_directories = {replica: path for replica, path in relocating.items() if replica.key in run.cancelled}
-    refused = run.refused_cancellations
+    rejected = run.rejected_cancellations
     data = {
         "action": "cancel",
         "cancelled": [render.partition_data(partition) for partition in sorted(cancelled)],
-        "failed": render.refusals_data(refused),
+        "failed": render.rejections_data(rejected),
         "logDirMoves": render.log_dir_moves_data(present_directories),
         "clearedThrottles": cleared.data,
     }
@@ -178,10 +178,10 @@ def _stop_report(
         text += f"Cancelled {count_of(len(present_directories), 'move')} between log directories.\n"
     if stop.reordered:
         text += f"Restored the order of the replicas of {count_of(len(stop.reordered), 'partition')}.\n"
-    text += f"{render.not_cancelled(refused)}\n" if refused else ""
+    text += f"{render.not_cancelled(rejected)}\n" if rejected else ""
     text += render.unthrottled(cleared.places) if cleared.data else ""
     # A failure to restore the order of the replicas does not undo a cancellation.
-    reasons = {partition: reason for partition, reason in run.state.failed.items() if partition not in refused}
+    reasons = {partition: reason for partition, reason in run.state.failed.items() if partition not in rejected}
     unstopped = {
         partition: reason
         for partition, reason in reasons.items()
@@ -193,4 +193,4 @@ def _stop_report(
         *cleared.notes,
     ]
     failures = (*render_runs.failures(unstopped), *cleared.remaining)
-    return Report(text, data, failures, failed=bool(refused), advice="\n".join(notes) or None)
+    return Report(text, data, failures, failed=bool(rejected), advice="\n".join(notes) or None)

@@ -91,27 +91,27 @@ def execute(admin: Admin, plan: ReassignmentPlan, options: ExecuteOptions) -> Re
         if earlier is None and (not is_sent or is_rejection(failure)):
             _withdraw(admin, entry, plan, claims)
         raise
-    refused = {partition: refusal for partition, refusal in responses.items() if refusal is not None}
-    if earlier is None and len(refused) == len(responses) and all(map(is_rejection, refused.values())):
+    rejected = {partition: rejection for partition, rejection in responses.items() if rejection is not None}
+    if earlier is None and len(rejected) == len(responses) and all(map(is_rejection, rejected.values())):
         entry = _withdraw(admin, entry, plan, claims)
     data = {
         "action": "execute",
         "clusterId": cluster.id,
         "journal": entry,
         "current": render.document(current),
-        "started": [render.partition_data(partition) for partition in sorted(responses) if partition not in refused],
-        "failed": render.refusals_data(refused),
+        "started": [render.partition_data(partition) for partition in sorted(responses) if partition not in rejected],
+        "failed": render.rejections_data(rejected),
         "throttle": rate,
         "logDirThrottle": options.log_dir_throttle if options.log_dir_throttle >= 0 else None,
-        "logDirMoves": [] if refused else render.log_dir_moves_data(plan.directories),
+        "logDirMoves": [] if rejected else render.log_dir_moves_data(plan.directories),
     }
-    if refused:
+    if rejected:
         advice = None
-        if started := responses.keys() - refused.keys():
+        if started := responses.keys() - rejected.keys():
             rollback = suggestions.suggest_command("reassign", "rollback", *filter(None, [entry]))
             is_throttled = max(options.throttle, options.log_dir_throttle) >= 0
             advice = render.partly_started(started, throttled=is_throttled, rollback_command=rollback)
-        return Report(f"{render.not_started(refused)}\n", data, failed=True, advice=advice)
+        return Report(f"{render.not_started(rejected)}\n", data, failed=True, advice=advice)
     print_result(render.started([*responses]), nl=False, text_only=True)
     if plan.directories:
         move_log_dirs(admin, plan.directories, options.timeout_ms)

@@ -18,7 +18,7 @@ from kcli.command_line.progress import ProgressLine
 from kcli.command_line.prompts import can_prompt
 from kcli.commands.reassign_partitions.plan import snapshots
 from kcli.commands.reassign_partitions.plan_files import write_plan
-from kcli.errors import Failure, Refused, Usage
+from kcli.errors import BrokerError, Failure, Usage
 from kcli.files import documents
 from kcli.printing import print_message, print_result
 from kcli.reassignments import cordons, journal, live_entry, policy, render, render_preview, render_runs
@@ -230,8 +230,8 @@ def _moves_in_progress(admin: Admin, moving: Collection[TopicPartition]) -> Fail
 def _moving_partitions(admin: Admin) -> frozenset[TopicPartition]:
     try:
         return frozenset(move.key for move in admin.list_partition_reassignments())
-    except Refused as refused:
-        if not is_not_offered(admin, refused):
+    except BrokerError as error:
+        if not is_not_offered(admin, error):
             raise
         return frozenset()
 

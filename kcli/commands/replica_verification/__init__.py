@@ -20,7 +20,7 @@ from kcli.clock import wall_clock_ms
 from kcli.command_line import options
 from kcli.command_line.options import Given
 from kcli.commands.replica_verification import plan, render
-from kcli.errors import Failure, Refused, Usage
+from kcli.errors import BrokerError, Failure, Usage
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text.java import partition_order
@@ -181,7 +181,7 @@ def _is_compacted(admin: Admin, topic: str) -> bool:
     """Return whether a topic is compacted; False if the user may not describe its configs."""
     resource = ConfigResource("topic", topic)
     configs = admin.describe_configs([resource], ["cleanup.policy"])[resource]
-    return not isinstance(configs, Refused) and any("compact" in (config.value or "") for config in configs)
+    return not isinstance(configs, BrokerError) and any("compact" in (config.value or "") for config in configs)
 
 
 def _offsets(admin: Admin, partitions: Collection[TopicPartition], since_ms: int) -> Offsets:
@@ -190,7 +190,7 @@ def _offsets(admin: Admin, partitions: Collection[TopicPartition], since_ms: int
     offsets: Offsets = {}
     for partition in partitions:
         position = positions[partition]
-        if isinstance(position, Refused):
+        if isinstance(position, BrokerError):
             raise Failure(f"{partition}: {position.message}", position.advice)
         offsets[partition] = position.offset
     without_record = [partition for partition, offset in offsets.items() if offset < 0]
@@ -210,7 +210,7 @@ def _compare(
             for partition, result in admin.read_replicas(
                 broker, to_read, most_bytes=max_bytes, wait_ms=wait_ms
             ).items():
-                if isinstance(result, Refused):
+                if isinstance(result, BrokerError):
                     raise Failure(f"{partition} on broker {broker}: {result.message}", result.advice)
                 pieces[partition].append(_batches(broker, result))
             # Only the first broker waits for new records.

@@ -12,7 +12,7 @@ from kcli.client.connection.registry_configs import URL
 from kcli.command_line import cluster_names, options, suggestions
 from kcli.commands.schemas import plan
 from kcli.errors import Failure, Setup, Usage
-from kcli.records.registry import AVRO, LATEST, Reference, RegistryRefused, Schema, SchemaVersion
+from kcli.records.registry import AVRO, LATEST, Reference, RegistryError, Schema, SchemaVersion
 from kcli.records.registry.client import SUBJECT_NOT_FOUND, RegistryClient
 from kcli.records.registry.completed_subjects import subject_names
 from kcli.records.registry.directory import DirectoryReader
@@ -144,8 +144,8 @@ def latest_version(registry: Readable, subject: str) -> SchemaVersion | None:
     """Return the subject's latest version, or None if the subject does not exist or was deleted."""
     try:
         return registry.version(subject, LATEST)
-    except RegistryRefused as refusal:
-        if refusal.code in (SUBJECT_NOT_FOUND, VERSION_NOT_FOUND):
+    except RegistryError as error:
+        if error.code in (SUBJECT_NOT_FOUND, VERSION_NOT_FOUND):
             return None
         raise
 
@@ -154,8 +154,8 @@ def active_versions(registry: Readable, subject: str) -> list[int]:
     """Return the subject's versions that are not soft-deleted."""
     try:
         return registry.versions(subject)
-    except RegistryRefused as refusal:
-        if refusal.code == SUBJECT_NOT_FOUND:
+    except RegistryError as error:
+        if error.code == SUBJECT_NOT_FOUND:
             return []
         raise
 
@@ -165,12 +165,12 @@ def explaining(registry: Readable, subject: str) -> Iterator[None]:
     """Turn the error for a missing subject or version into a Failure that says what exists."""
     try:
         yield
-    except RegistryRefused as refusal:
-        if refusal.code == VERSION_NOT_FOUND:
+    except RegistryError as error:
+        if error.code == VERSION_NOT_FOUND:
             numbers = plan.number_ranges(registry.versions(subject, deleted=True))
-            raise Setup(f"{subject}: {refusal.message}", f"Including deleted versions, it has {numbers}.") from refusal
-        if refusal.code == SUBJECT_NOT_FOUND:
-            raise unknown_subject(registry, subject) from refusal
+            raise Setup(f"{subject}: {error.message}", f"Including deleted versions, it has {numbers}.") from error
+        if error.code == SUBJECT_NOT_FOUND:
+            raise unknown_subject(registry, subject) from error
         raise
 
 

@@ -9,7 +9,7 @@ from kcli.commands.schemas import arguments, plan, render
 from kcli.commands.schemas.arguments import SchemaFile, explaining
 from kcli.commands.schemas.resources import DEFAULT, NO_VERSIONS, Compatibility, Registration, VersionDeletion, pinned
 from kcli.errors import Setup, Usage, few_of
-from kcli.records.registry import NOT_FOUND, RegistryRefused
+from kcli.records.registry import NOT_FOUND, RegistryError
 from kcli.records.registry.client import RegistryClient
 from kcli.records.registry.subjects import DEFAULT_CONTEXT, context_of, qualified
 from kcli.report import Report
@@ -44,13 +44,13 @@ def register(registry: RegistryClient, subject: str, file: SchemaFile, normalize
     change = Change(registration, {subject: False}, {subject: True}, NoEntry.OUTSIDE_THE_CLUSTER)
     try:
         carry_out(change._replace(precondition=same_cluster), NoPrompt.NO_LOSS)
-    except RegistryRefused as refusal:
-        if refusal.code == INVALID_SCHEMA:
-            raise Setup(f"{file.path}: {refusal.message}") from refusal
-        if refusal.status != CONFLICT:
+    except RegistryError as error:
+        if error.code == INVALID_SCHEMA:
+            raise Setup(f"{file.path}: {error.message}") from error
+        if error.status != CONFLICT:
             raise
-        messages = registry.incompatibilities(subject, schema) or [refusal.message]
-        raise _incompatible(registry, subject, file, messages) from refusal
+        messages = registry.incompatibilities(subject, schema) or [error.message]
+        raise _incompatible(registry, subject, file, messages) from error
     schema_id = registration.schema_id
     assert schema_id is not None
     full_name = qualified(DEFAULT_CONTEXT, subject)
@@ -64,7 +64,7 @@ def register(registry: RegistryClient, subject: str, file: SchemaFile, normalize
 
 
 def _incompatible(registry: RegistryClient, subject: str, file: SchemaFile, messages: list[str]) -> Setup:
-    message = render.refusal(file.path, subject, registry.compatibility(subject), messages)
+    message = render.rejection(file.path, subject, registry.compatibility(subject), messages)
     return Setup(message, "Nothing was registered. See:", command=("schemas", "diff", subject, file.path))
 
 
@@ -134,7 +134,7 @@ def delete(
         existing = registry.versions(subject, deleted=True)
     active = arguments.active_versions(registry, subject)
     deletion = plan.deletion(subject, active, existing, version, permanent=permanent)
-    _refuse_if_referenced(registry, subject, deletion, is_whole=version is None)
+    _reject_if_referenced(registry, subject, deletion, is_whole=version is None)
     if dry_run:
         versions_text = plan.number_ranges(deletion.versions)
         return dry_runs.report([f"delete {versions_text} of {subject}{' permanently' if permanent else ''}"])
@@ -150,14 +150,14 @@ def delete(
     return Report(text, {"subject": subject, "versions": versions, "permanent": permanent})
 
 
-def _refuse_if_referenced(registry: RegistryClient, subject: str, deletion: plan.Deletion, *, is_whole: bool) -> None:
+def _reject_if_referenced(registry: RegistryClient, subject: str, deletion: plan.Deletion, *, is_whole: bool) -> None:
     """Raise Setup if other schemas refer to the versions. The registry would also reject this, but not list them."""
     context = qualified(context_of(subject), "")
     for number in deletion.active:
         try:
             ids = registry.referring_ids(subject, number)
-        except RegistryRefused as refusal:
-            if refusal.status == NOT_FOUND:  # this registry does not report references
+        except RegistryError as error:
+            if error.status == NOT_FOUND:  # this registry does not report references
                 return
             raise
         users = [user for schema_id in ids for user in registry.subjects_of_id(schema_id, context)]

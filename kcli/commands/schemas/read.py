@@ -11,7 +11,7 @@ from kcli.commands.schemas import arguments, plan, render
 from kcli.commands.schemas.arguments import Readable, SchemaFile, explaining
 from kcli.errors import Setup, Usage
 from kcli.printing import print_message
-from kcli.records.registry import AVRO, LATEST, PROTOBUF, RegistryRefused, Schema
+from kcli.records.registry import AVRO, LATEST, PROTOBUF, RegistryError, Schema
 from kcli.records.registry.client import SUBJECT_NOT_FOUND, RegistryClient
 from kcli.records.registry.completed_subjects import subject_names
 from kcli.records.registry.references import referenced_schemas
@@ -48,8 +48,8 @@ def list_(registry: Readable, pattern: str | None, deleted: bool, names: bool) -
             return render.SubjectRow(subject, is_deleted=True)
         try:
             return render.SubjectRow(subject, False, registry.version(subject), registry.compatibility(subject))
-        except RegistryRefused as refusal:
-            return render.SubjectRow(subject, failure=refusal.message)
+        except RegistryError as error:
+            return render.SubjectRow(subject, failure=error.message)
 
     pool = ThreadPoolExecutor(REQUESTS_AT_ONCE)
     try:
@@ -183,7 +183,7 @@ def check(registry: RegistryClient, subject: str, file: SchemaFile, version: int
         "problems": render.problems(messages),
     }
     if messages:
-        return Report(f"{render.refusal(file.path, subject, level, messages)}\n", data, failed=True)
+        return Report(f"{render.rejection(file.path, subject, level, messages)}\n", data, failed=True)
     old = latest if not isinstance(version, int) else registry.version(subject, version)
     warnings = _warnings(registry, None if old is None else old.schema, schema)
     data |= {"warnings": warnings} if warnings else {}
@@ -221,7 +221,7 @@ def _incompatibilities(
 ) -> list[str]:
     try:
         return registry.incompatibilities(subject, schema, version)
-    except RegistryRefused as refusal:
-        if is_new and refusal.code in (SUBJECT_NOT_FOUND, arguments.VERSION_NOT_FOUND):
+    except RegistryError as error:
+        if is_new and error.code in (SUBJECT_NOT_FOUND, arguments.VERSION_NOT_FOUND):
             return []  # some registries check only for subjects that exist
         raise

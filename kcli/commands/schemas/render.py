@@ -175,7 +175,7 @@ def problems(messages: Sequence[str]) -> list[str]:
     ]
 
 
-def refusal(path: str, subject: str, compatibility: str, messages: Sequence[str]) -> str:
+def rejection(path: str, subject: str, compatibility: str, messages: Sequence[str]) -> str:
     old_version = next((match[1] for match in map(_OLD_VERSION.fullmatch, messages) if match), None)
     if any(message.startswith("Invalid schema") for message in messages):
         return f"{path}: {' '.join(messages)}"

@@ -13,7 +13,7 @@ from kcli.changes.resources import Errors, Resources, Value
 from kcli.command_line.conventions import NOTHING_CHANGED
 from kcli.commands.schemas import arguments, plan
 from kcli.errors import ClusterChanged, Failure, Setup
-from kcli.records.registry import NOT_FOUND, RegistryRefused, Schema
+from kcli.records.registry import NOT_FOUND, RegistryError, Schema
 from kcli.records.registry.client import INSTANCE_FAILED, RegistryClient
 
 # The key that stands for the registry's default compatibility level.
@@ -51,7 +51,7 @@ class _OfRegistry(Resources[str, Value]):
         return nullcontext()
 
     def is_rejection(self, failure: Failure) -> bool:
-        return isinstance(failure, RegistryRefused) and failure.status not in INSTANCE_FAILED
+        return isinstance(failure, RegistryError) and failure.status not in INSTANCE_FAILED
 
     def name(self, key: str) -> str:
         return f"subject {key}"
@@ -176,7 +176,7 @@ def _unless_missing(request: Callable[[], list[int]]) -> list[int]:
     """
     try:
         return request()
-    except RegistryRefused as refusal:
-        if refusal.status != NOT_FOUND:
+    except RegistryError as error:
+        if error.status != NOT_FOUND:
             raise
         return []

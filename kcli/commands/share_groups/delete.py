@@ -7,7 +7,7 @@ from kcli.command_line import dry_runs, unknown
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.share_groups import render
 from kcli.commands.share_groups.resources import ShareGroupDeletion, StartOffsetDeletion, read_starts
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.groups import lookup, results
 from kcli.groups.options import GroupsRequest
 from kcli.report import Report
@@ -29,7 +29,7 @@ def delete(admin: Admin, request: GroupsRequest) -> Report:
     deletion = ShareGroupDeletion(admin).plan("delete", empty)
     errors = carry_out(deletion, prompt if request.all_groups else NoPrompt.NO_LOSS)
     failed = {name: render.undeletable(name, states.get(name)) for name in names if name not in empty}
-    failed |= {name: java_exception(refused) for name, refused in errors.items() if refused}
+    failed |= {name: java_exception(rejected) for name, rejected in errors.items() if rejected}
     deleted = [name for name in empty if name not in failed]
     reasons_by_group = {name: reason.partition(": ")[2] for name, reason in failed.items()}
     data = {
@@ -48,15 +48,15 @@ def delete_offsets(admin: Admin, request: GroupsRequest) -> Report:
         read_topics = {topic for topic, _ in read_starts(admin, [name]).get(name, {})}
         return dry_runs.report(f"delete the offsets of {name} in {topic}" for topic in topics if topic in read_topics)
     group_error = None
-    errors_by_topic: dict[str, Refused | None] = {}
+    errors_by_topic: dict[str, BrokerError | None] = {}
     try:
         errors = carry_out(StartOffsetDeletion(admin, name).plan("delete-offsets", topics), NoPrompt.NO_LOSS)
         errors_by_topic = {topic_name: errors[topic_name] for topic_name in topics}
-    except Refused as refused:
-        if refused.code == ErrorCode.UNSUPPORTED_VERSION:
+    except BrokerError as error:
+        if error.code == ErrorCode.UNSUPPORTED_VERSION:
             raise
-        group_error = refused
-        errors_by_topic = dict.fromkeys(topics, refused)
+        group_error = error
+        errors_by_topic = dict.fromkeys(topics, error)
     failed = {topic_name: error for topic_name, error in errors_by_topic.items() if error}
     data = {
         "action": "delete-offsets",

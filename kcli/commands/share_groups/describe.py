@@ -7,7 +7,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.groups import DEAD, EMPTY, Group, ShareStart
 from kcli.command_line import unknown
 from kcli.commands.share_groups import render
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.groups import lookup, overview
 from kcli.groups.options import GroupsRequest
 from kcli.printing import print_message
@@ -40,7 +40,7 @@ def describe(admin: Admin, request: GroupsRequest) -> Report:
 
 
 def describe_groups(admin: Admin, names: Sequence[str], failed: lookup.Failed) -> Mapping[str, Group]:
-    """Describe groups; those that do not exist are added to `failed`. Raises Refused: none exists."""
+    """Describe groups; those that do not exist are added to `failed`. Raises BrokerError: none exists."""
     descriptions = admin.describe_share_groups(names) if names else {}
     return lookup.require_any(admin, {name: descriptions[name] for name in names}, failed)
 
@@ -48,11 +48,11 @@ def describe_groups(admin: Admin, names: Sequence[str], failed: lookup.Failed) -
 def start_offsets(admin: Admin, name: str, failed: lookup.Failed) -> dict[TopicPartition, ShareStart | None]:
     """Return a share group's start offset in each partition. Group and partition errors are added to `failed`."""
     result = admin.list_share_group_offsets([name])[name]
-    if isinstance(result, Refused):
+    if isinstance(result, BrokerError):
         failed[name] = result
         return {}
-    failed.update({partition: start for partition, start in result.items() if isinstance(start, Refused)})
-    return {partition: start for partition, start in sorted(result.items()) if not isinstance(start, Refused)}
+    failed.update({partition: start for partition, start in result.items() if isinstance(start, BrokerError)})
+    return {partition: start for partition, start in sorted(result.items()) if not isinstance(start, BrokerError)}
 
 
 def _state_note(group: Group) -> str:

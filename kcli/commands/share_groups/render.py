@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from kcli.changes.journal import ChangeEntry
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import DEAD, Group, ShareStart
-from kcli.errors import Refused, exception_class, few_of
+from kcli.errors import BrokerError, exception_class, few_of
 from kcli.groups.render import consumer_groups
 from kcli.groups.render.consumer_groups import GROUP_ERRORS, MISSING, NARROW, WIDEST, assignment
 from kcli.groups.render.resets import PreviewRow, preview_lines
@@ -111,10 +111,10 @@ def deleted(done: Sequence[str], failed: Mapping[str, str], kind: str = "share")
     return "".join(f"{line}\n" for line in lines)
 
 
-def deleted_offsets(errors: Mapping[str, Refused | None], group_error: Refused | None) -> str:
+def deleted_offsets(errors: Mapping[str, BrokerError | None], group_error: BrokerError | None) -> str:
     """Format the result of --delete-offsets, with one row per topic."""
     error = ""
-    first_error = group_error or next((refused for refused in errors.values() if refused), None)
+    first_error = group_error or next((rejected for rejected in errors.values() if rejected), None)
     if first_error and first_error.code in GROUP_ERRORS:
         error = f"\nError: {first_error.message}\n"
     elif first_error and first_error.code not in TOPIC_ERRORS:
@@ -122,7 +122,7 @@ def deleted_offsets(errors: Mapping[str, Refused | None], group_error: Refused |
     width = _width(errors)
     rows = [
         ("TOPIC", "STATUS"),
-        *((topic, f"Error: {refused.message}" if refused else "Successful") for topic, refused in errors.items()),
+        *((topic, f"Error: {rejected.message}" if rejected else "Successful") for topic, rejected in errors.items()),
     ]
     return error + _table(f"{topic:<{width}} {status}" for topic, status in rows)
 

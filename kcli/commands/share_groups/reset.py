@@ -14,7 +14,7 @@ from kcli.command_line import unknown
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.share_groups import describe, render
 from kcli.commands.share_groups.resources import StartOffsets
-from kcli.errors import Failure, Refused, Setup, few_of
+from kcli.errors import BrokerError, Failure, Setup, few_of
 from kcli.groups import lookup, reset_scope, results
 from kcli.groups.changes import GroupPartition, by_group, flattened
 from kcli.groups.options import GroupsRequest
@@ -51,7 +51,7 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
         notes += resets.no_plan_error(name)
     unknown_lines = unknown.error_lines(failed)
     preview = render.reset_preview(name, new_offsets, current, as_table=results.has_own_view(request))
-    errors: Mapping[TopicPartition, Refused | None] = {}
+    errors: Mapping[TopicPartition, BrokerError | None] = {}
     if request.execute and new_offsets:
         known = [partition for partition in new_offsets if name not in failed and partition not in failed]
         former = {(name, partition): start.offset if (start := current.get(partition)) else None for partition in known}
@@ -95,7 +95,7 @@ def _require_start_offsets(name: str, unread: Sequence[TopicPartition]) -> None:
 def require_inactive(admin: Admin, name: str) -> bool:
     """Check that a share group has no members, and return whether it exists. Raises Setup with Kafka's message."""
     description = admin.describe_share_groups([name])[name]
-    if isinstance(description, Refused):
+    if isinstance(description, BrokerError):
         if description.code != ErrorCode.GROUP_ID_NOT_FOUND:
             raise description
         results.warn_of_new_group(name, "share group", lookup.suggest_group(admin, name))

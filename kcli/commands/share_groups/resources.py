@@ -8,7 +8,7 @@ from kcli.changes.journal import ChangeEntry, Document, journal_of_changes
 from kcli.changes.resources import ClusterResources, Errors
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.groups.changes import GroupOffsets, GroupPartition, by_group, errors_of_group, flattened
 from kcli_protocol.errors import ErrorCode
 
@@ -111,8 +111,8 @@ def read_starts(admin: Admin, groups: Collection[str]) -> dict[str, dict[TopicPa
     """Return each share group's start offsets. A nonexistent group has none; a group with another error is omitted."""
     starts: dict[str, dict[TopicPartition, int | None]] = {}
     for group, result in admin.list_share_group_offsets(sorted(groups)).items():
-        if not isinstance(result, Refused):
-            known = {partition: start for partition, start in result.items() if not isinstance(start, Refused)}
+        if not isinstance(result, BrokerError):
+            known = {partition: start for partition, start in result.items() if not isinstance(start, BrokerError)}
             starts[group] = {partition: start.offset if start else None for partition, start in known.items()}
         elif result.code == ErrorCode.GROUP_ID_NOT_FOUND:
             starts[group] = {}

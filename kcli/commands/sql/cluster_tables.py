@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, TopicPartition
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.groups import lag
 from kcli.groups.lag import Failed
 from kcli.groups.render.lag import unreadable_topics
@@ -70,7 +70,7 @@ def _configs(admin: Admin, failed: Failed) -> Rows:
     resources = [ConfigResource("topic", topic.name) for topic in admin.list_topics()]
     resources += [ConfigResource("broker", str(broker.id)) for broker in admin.describe_cluster().brokers]
     for resource, configs in admin.describe_configs(resources).items():
-        if isinstance(configs, Refused):
+        if isinstance(configs, BrokerError):
             failed[" ".join(resource)] = configs
         else:
             yield from ((*resource, config.name, config.value, config.source) for config in configs)

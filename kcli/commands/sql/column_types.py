@@ -267,7 +267,7 @@ class TypeChooser:
             if 2 * count >= survey.values:
                 return self._number(path, numbers)
             if count > 1:
-                self._refuse_comparison(path, self._name(path))
+                self._reject_comparison(path, self._name(path))
         if count and observed == JSON:
             self._warn(path, "has numbers and other values, so its type is JSON")
         return self._json(path) if observed == JSON else observed
@@ -281,10 +281,10 @@ class TypeChooser:
         for reference in sorted(self._typing.usage.compared):
             for size in range(1, len(reference)):
                 if refers_to(reference[:size], names) and self._values.survey((*path, *reference[size:])).numbers:
-                    self._refuse_comparison(path, ".".join(reference))
+                    self._reject_comparison(path, ".".join(reference))
         return JSON
 
-    def _refuse_comparison(self, path: Path, field: str) -> NoReturn:
+    def _reject_comparison(self, path: Path, field: str) -> NoReturn:
         raise Failure(
             f"{self._name(path)} of {self._topic} has mixed types, so SQL would compare its numbers as strings.",
             f"Use TRY_CAST({field} AS DOUBLE) to compare numbers, or {field}::VARCHAR to compare strings.",

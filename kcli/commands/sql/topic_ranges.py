@@ -12,7 +12,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.decoding import first_timestamp
 from kcli.commands.sql.conditions import LARGEST, Condition, Window, window_in
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.records.ranges.offset_range import OffsetRange
 from kcli.records.ranges.source import RangeSource
 
@@ -71,7 +71,7 @@ def _ends_by_time(
     places = {(rest.key, rest.end - 1 - rest.length * index // SAMPLES) for rest in rests for index in range(SAMPLES)}
     unordered = set()
     for (partition, _), batches in (admin.read_records(places) if places else {}).items():
-        timestamp = None if isinstance(batches, Refused) else first_timestamp(memoryview(batches))
+        timestamp = None if isinstance(batches, BrokerError) else first_timestamp(memoryview(batches))
         if timestamp is None or timestamp <= last_times[partition]:
             unordered.add(partition)
     return {rest.key: rest.start for rest in rests if rest.key not in unordered}

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from kcli.commands.sql import declared_types
 from kcli.commands.sql.declared_types import Declared, Fields
 from kcli.errors import Failure
-from kcli.records.registry import AVRO, JSON, NOT_FOUND, RegistryRefused, Schema, SchemaSource, subjects
+from kcli.records.registry import AVRO, JSON, NOT_FOUND, RegistryError, Schema, SchemaSource, subjects
 from kcli.records.registry.references import referenced_schemas
 from kcli.records.serialization import Notation
 from kcli.records.serialization.schema_cache import SchemaFacts
@@ -79,8 +79,8 @@ class TopicSchemas:
         try:
             yield
         except (Failure, InvalidSchema) as error:
-            self._is_down |= not isinstance(error, RegistryRefused | InvalidSchema)
-            if not (isinstance(error, RegistryRefused) and error.status == NOT_FOUND):
+            self._is_down |= not isinstance(error, RegistryError | InvalidSchema)
+            if not (isinstance(error, RegistryError) and error.status == NOT_FOUND):
                 reason = (error.message if isinstance(error, Failure) else str(error)).rstrip(".")
                 self.problems.append(f"Cannot derive column types from a schema of {subject}: {reason}.")
 

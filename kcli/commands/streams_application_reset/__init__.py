@@ -22,7 +22,7 @@ from kcli.command_line.confirmation import Prompt
 from kcli.command_line.options import Given
 from kcli.commands.streams_application_reset import new_offsets, plan
 from kcli.commands.streams_application_reset.new_offsets import Offsets
-from kcli.errors import Failure, Refused, Usage, few_of
+from kcli.errors import BrokerError, Failure, Usage, few_of
 from kcli.groups import lookup
 from kcli.groups.changes import CommittedOffsets, by_group
 from kcli.groups.commit_offsets import OffsetChange
@@ -235,10 +235,10 @@ def _group(admin: Admin, name: str, *, force: bool) -> Group | None:
     Raises Failure if it is active, unless `force`.
     """
     group = admin.describe_groups([name])[name]
-    if isinstance(group, Refused):
+    if isinstance(group, BrokerError):
         if group.code == ErrorCode.GROUP_ID_NOT_FOUND:
             if not force:
-                _refuse_active_streams_group(admin, name)
+                _reject_active_streams_group(admin, name)
             return None
         raise group
     if group.members and not force:
@@ -251,7 +251,7 @@ def _group(admin: Admin, name: str, *, force: bool) -> Group | None:
     return group
 
 
-def _refuse_active_streams_group(admin: Admin, name: str) -> None:
+def _reject_active_streams_group(admin: Admin, name: str) -> None:
     """Reject an application that is running with the streams protocol. Kafka's tool would delete its topics."""
     for group in admin.list_groups({}):
         if group.id == name and group.type == STREAMS_TYPE and group.state != EMPTY:
@@ -313,6 +313,6 @@ def _lines(names: Iterable[str]) -> list[str]:
     return [f"Topic: {name}" for name in names]
 
 
-def _raise_errors(errors: Mapping[str, Refused]) -> None:
-    if failed := [f"{name}: {refused.message}" for name, refused in errors.items()]:
+def _raise_errors(errors: Mapping[str, BrokerError]) -> None:
+    if failed := [f"{name}: {rejected.message}" for name, rejected in errors.items()]:
         raise Failure(f"Encountered an error deleting one or more topics: {'; '.join(failed)}")

@@ -8,7 +8,7 @@ from kcli.client.model.offsets import LogPosition
 from kcli.clock import wall_clock_ms
 from kcli.command_line import options
 from kcli.commands.streams_application_reset import plan
-from kcli.errors import Failure, Refused, few_of
+from kcli.errors import BrokerError, Failure, few_of
 from kcli.groups.plan import offset_files, resets
 from kcli.printing import print_message
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
@@ -35,7 +35,7 @@ def new_offsets(
         offsets = dict.fromkeys(partitions, scenario.to_offset)
     elif scenario.shift_by is not None:
         result = admin.list_group_offsets([group])[group]
-        committed = {} if isinstance(result, Refused) else result
+        committed = {} if isinstance(result, BrokerError) else result
         offsets = {
             partition: (committed[partition].offset if partition in committed else ends[partition]) + scenario.shift_by
             for partition in partitions
@@ -69,7 +69,7 @@ def _at_time(admin: Admin, partitions: Collection[TopicPartition], since_ms: int
     offsets = {}
     for partition in partitions:
         position = positions[partition]
-        if isinstance(position, Refused):
+        if isinstance(position, BrokerError):
             raise position
         offsets[partition] = position.offset
         if position.offset < 0:

@@ -10,7 +10,7 @@ from kcli.client.model.groups import EMPTY
 from kcli.command_line import confirmation, dry_runs, unknown
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.streams_groups import describe, plan, render
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.groups import delete_committed, lookup, results
 from kcli.groups.changes import GroupDeletion
 from kcli.groups.options import GroupsRequest
@@ -38,41 +38,41 @@ def delete(admin: Admin, request: GroupsRequest, *, all_internal: bool) -> Repor
     deletion = deletion._replace(precondition=streams_topics.require_still_empty)
     errors = carry_out(deletion, prompt if request.all_groups or internal else NoPrompt.NO_LOSS)
     failed = {name: render.undeletable(name, states.get(name)) for name in names if name not in empty}
-    failed |= {name: java_exception(refused) for name, refused in errors.items() if refused}
+    failed |= {name: java_exception(rejected) for name, rejected in errors.items() if rejected}
     deleted = [name for name in empty if name not in failed]
-    refused_topics = delete_internal_topics(
+    rejected_topics = delete_internal_topics(
         streams_topics, {name: internal[name] for name in deleted if name in internal}, deletion.resources
     )
-    text = notes + render.deleted(deleted, failed, refused_topics)
+    text = notes + render.deleted(deleted, failed, rejected_topics)
     reasons_by_group = {name: reason.partition(": ")[2] for name, reason in failed.items()}
     data = {
         "action": "delete",
         "deleted": deleted,
         "failed": [{"group": name, "message": reason} for name, reason in reasons_by_group.items()],
         "deletedTopics": [
-            topic for name, refusals in refused_topics.items() for topic in internal[name] if topic not in refusals
+            topic for name, rejections in rejected_topics.items() for topic in internal[name] if topic not in rejections
         ],
-        "failedTopics": failed_topics(refused_topics),
+        "failedTopics": failed_topics(rejected_topics),
     }
-    has_failed = bool(failed or any(refused_topics.values()) or notes)
+    has_failed = bool(failed or any(rejected_topics.values()) or notes)
     report = Report(text, data, unknown.error_lines(missing), failed=has_failed)
     return report if all_internal else results.deletion_report(report, deleted, reasons_by_group)
 
 
 def delete_internal_topics(
     streams_topics: StreamsTopics, internal: Mapping[str, Sequence[str]], main_change: Resources[Any, Any]
-) -> dict[str, dict[str, Refused]]:
+) -> dict[str, dict[str, BrokerError]]:
     """Delete the topics of each group, and return the errors by group, then by topic."""
     errors = streams_topics.delete([topic for topics in internal.values() for topic in topics], main_change)
     return {group: {topic: errors[topic] for topic in topics if topic in errors} for group, topics in internal.items()}
 
 
-def failed_topics(refusals: Mapping[str, Mapping[str, Refused]]) -> list[dict[str, object]]:
+def failed_topics(rejections: Mapping[str, Mapping[str, BrokerError]]) -> list[dict[str, object]]:
     """Return the JSON output for the topics that could not be deleted, from errors keyed by group, then by topic."""
     return [
-        {"topic": topic, "error": refused.name, "message": refused.message}
-        for topics in refusals.values()
-        for topic, refused in topics.items()
+        {"topic": topic, "error": rejected.name, "message": rejected.message}
+        for topics in rejections.values()
+        for topic, rejected in topics.items()
     ]
 
 

@@ -52,7 +52,7 @@ def _describe_topologies(admin: Admin, names: Sequence[str], failed: lookup.Fail
 def describe_groups(
     admin: Admin, names: Sequence[str], failed: lookup.Failed, *, with_description: bool = False
 ) -> Mapping[str, StreamsGroup]:
-    """Describe groups; those that do not exist are added to `failed`. Raises Refused: none exists."""
+    """Describe groups; those that do not exist are added to `failed`. Raises BrokerError: none exists."""
     descriptions = admin.describe_streams_groups(names, with_description=with_description) if names else {}
     return lookup.require_any(admin, {name: descriptions[name] for name in names}, failed)
 

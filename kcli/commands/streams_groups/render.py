@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from kcli.client.model.groups import DEAD, EMPTY, OffsetReset
 from kcli.client.model.streams import StreamsGroup, StreamsProgress, StreamsTasks
-from kcli.errors import Refused, exception_class
+from kcli.errors import BrokerError, exception_class
 from kcli.groups.render.consumer_groups import MISSING, NARROW, WIDEST
 from kcli.topics.render.offsets import java_exception
 from kcli_protocol.errors import ErrorCode
@@ -132,25 +132,25 @@ def not_inferred(group: str, topic: str) -> str:
     )
 
 
-def deleted(done: Sequence[str], failed: Mapping[str, str], topics: Mapping[str, Mapping[str, Refused]]) -> str:
+def deleted(done: Sequence[str], failed: Mapping[str, str], topics: Mapping[str, Mapping[str, BrokerError]]) -> str:
     """Format the result of deleting streams groups.
 
     topics  for each group whose internal topics were to be deleted, the errors by topic
     """
     names = "', '".join(done)
-    lines = [f"Failed to delete internal topic: {topic}" for refusals in topics.values() for topic in refusals]
+    lines = [f"Failed to delete internal topic: {topic}" for rejections in topics.values() for topic in rejections]
     if not failed:
         lines.append(f"Deletion of requested streams groups ('{names}') was successful.")
     else:
         lines += ["", "Error: Deletion of some streams groups failed:"]
         lines += [f"* Group '{name}' could not be deleted due to: {reason}" for name, reason in failed.items()]
         lines += ["", f"These streams groups were deleted successfully: '{names}'."] if done else []
-    first_refusals = {name: next(iter(refusals.values())) for name, refusals in topics.items() if refusals}
-    if first_refusals:
+    first_rejections = {name: next(iter(rejections.values())) for name, rejections in topics.items() if rejections}
+    if first_rejections:
         lines.append("Deletion of some associated internal topics failed:")
         lines += [
-            f"* Internal topics of the streams group '{name}' could not be deleted due to: {java_exception(refused)}"
-            for name, refused in first_refusals.items()
+            f"* Internal topics of the streams group '{name}' could not be deleted due to: {java_exception(rejected)}"
+            for name, rejected in first_rejections.items()
         ]
     elif topics:
         names = "', '".join(topics)

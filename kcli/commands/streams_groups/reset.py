@@ -17,7 +17,7 @@ from kcli.command_line.confirmation import Prompt
 from kcli.commands.streams_groups import plan as streams_plan
 from kcli.commands.streams_groups import render as streams_groups
 from kcli.commands.streams_groups.delete import delete_internal_topics, failed_topics
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli.groups import lookup, reset_scope, results
 from kcli.groups.commit_offsets import Resets, commit_resets, plan_commit
 from kcli.groups.options import GroupsRequest
@@ -69,7 +69,7 @@ def reset_offsets(
     failures = tuple[str, ...]()
     preview = render.reset_preview(plans, as_table=results.has_own_view(request))
     preview += [f"deletes the topic {topic}" for topics in internal.values() for topic in topics]
-    refused_topics: dict[str, dict[str, Refused]] = {}
+    rejected_topics: dict[str, dict[str, BrokerError]] = {}
     if request.execute and (any(plans.values()) or internal):
         topic_names = [topic for topics in internal.values() for topic in topics]
         streams_topics = StreamsTopics(admin, topic_names, is_shown=confirmation.is_interactive())
@@ -80,8 +80,8 @@ def reset_offsets(
         streams_topics.require_still_empty()
         plans, failures = commit_resets(change, plans, NoPrompt.CONFIRMED)
         if not failures:
-            refused_topics = delete_internal_topics(streams_topics, internal, change.resources)
-        notes += [_refused_topics(name, refusals) for name, refusals in refused_topics.items() if refusals]
+            rejected_topics = delete_internal_topics(streams_topics, internal, change.resources)
+        notes += [_rejected_topics(name, rejections) for name, rejections in rejected_topics.items() if rejections]
     elif any(plans.values()):
         results.show_dry_run(request, preview)
     several = request.all_groups or len(names) > 1
@@ -91,9 +91,9 @@ def reset_offsets(
         "executed": request.execute,
         "offsets": render.plan_data(plans),
         "deletedTopics": [
-            topic for name, refusals in refused_topics.items() for topic in internal[name] if topic not in refusals
+            topic for name, rejections in rejected_topics.items() for topic in internal[name] if topic not in rejections
         ],
-        "failedTopics": failed_topics(refused_topics),
+        "failedTopics": failed_topics(rejected_topics),
         "failed": unknown.errors_data(failed),
     }
     has_errors = any("Error:" in note for note in notes)
@@ -107,7 +107,7 @@ def _describe_groups(admin: Admin, names: Sequence[str]) -> Mapping[str, Streams
     """Describe the groups, and raise Failure if one of them is not a streams group."""
     groups = {}
     for name, description in (admin.describe_streams_groups(names) if names else {}).items():
-        if isinstance(description, Refused):
+        if isinstance(description, BrokerError):
             raise Failure(f"java.util.concurrent.ExecutionException: {java_exception(description)}")
         groups[name] = description
     return {name: groups[name] for name in names}
@@ -150,9 +150,9 @@ def _internal_topics(
     return {name: own for name, own in own_topics.items() if own}, []
 
 
-def _refused_topics(name: str, refusals: Mapping[str, Refused]) -> str:
+def _rejected_topics(name: str, rejections: Mapping[str, BrokerError]) -> str:
     """Kafka's note about topics that could not be deleted."""
-    first = next(iter(refusals.values()))
-    if all(refused.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION for refused in refusals.values()):
+    first = next(iter(rejections.values()))
+    if all(error.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION for error in rejections.values()):
         return f"\nError: Deleting internal topics for group '{name}' failed because the topics do not exist.\n"
     return f"\nError: Deleting internal topics for group '{name}' failed due to {java_exception(first)}\n"

@@ -20,7 +20,7 @@ from kcli.clock import wall_clock_ms
 from kcli.command_line import options
 from kcli.command_line.lazy_subcommands import LazySubcommands
 from kcli.command_line.options import Given
-from kcli.errors import Failure, Refused, Usage
+from kcli.errors import BrokerError, Failure, Usage
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text import spelling
@@ -330,7 +330,7 @@ def create(admin: Admin, request: TopicsRequest) -> Report:
         from kcli.commands.topics import change
 
         created = change.create(admin, new_topic)
-    if isinstance(created, Refused):
+    if isinstance(created, BrokerError):
         if request.if_not_exists and created.code == ErrorCode.TOPIC_ALREADY_EXISTS:
             text = f"Topic {topic} exists already.\n" if options.shows_terminal_view() else ""
             return Report(text, {"created": [], "dryRun": request.dry_run})
@@ -354,7 +354,7 @@ def alter(admin: Admin, request: TopicsRequest) -> Report:
     # The option lists all partitions; the brokers expect the assignments of the added partitions only.
     assignments = {topic.name: replicas[len(topic.partitions) :] for topic in topics} if replicas else None
     chosen = change.ChosenTopics(topics, by_expression, dry_run=request.dry_run, yes=request.yes)
-    _raise_first_refusal(change.grow(admin, chosen, partitions, assignments))
+    _raise_first_rejection(change.grow(admin, chosen, partitions, assignments))
     grown = [(topic.name, len(topic.partitions), partitions) for topic in topics]
     text = render.grown_topics(grown, dry_run=request.dry_run) if _reports_change(request) else ""
     return Report(text, {"altered": render.grown_data(grown), "dryRun": request.dry_run})
@@ -366,7 +366,7 @@ def delete(admin: Admin, request: TopicsRequest) -> Report:
     topics, by_expression = _topics_to_change(admin, request)
     names = [deleted.name for deleted in topics]
     chosen = change.ChosenTopics(topics, by_expression, dry_run=request.dry_run, yes=request.yes)
-    _raise_first_refusal(change.delete(admin, chosen))
+    _raise_first_rejection(change.delete(admin, chosen))
     text = render.deleted(topics, dry_run=request.dry_run) if _reports_change(request) else ""
     if not topics and options.shows_terminal_view():
         text = f"No topic matches '{request.topic}'.\n"
@@ -440,23 +440,23 @@ def _silent_brokers(admin: Admin) -> tuple[int, ...]:
     brokers = [ConfigResource("broker", str(broker.id)) for broker in admin.describe_cluster().brokers]
     with admin.within(SILENCE_MS):
         results = admin.describe_configs(brokers, ["broker.id"])
-    codes = {broker: result.code for broker, result in results.items() if isinstance(result, Refused)}
+    codes = {broker: result.code for broker, result in results.items() if isinstance(result, BrokerError)}
     return tuple(int(broker.name) for broker in brokers if codes.get(broker) == ErrorCode.NETWORK_EXCEPTION)
 
 
 def _topic_configs(
     admin: Admin, topics: Sequence[Topic]
-) -> tuple[dict[str, Sequence[ConfigEntry]], dict[str, Refused]]:
+) -> tuple[dict[str, Sequence[ConfigEntry]], dict[str, BrokerError]]:
     """The configs of the topics, and the error for each topic whose configs could not be read."""
     resources = [ConfigResource("topic", topic.name) for topic in topics]
     try:
         responses = admin.describe_configs(resources, defaults=[plan.MIN_ISR]) if resources else {}
-    except Refused as error:
+    except BrokerError as error:
         return {}, {topic.name: error for topic in topics}
     configs: dict[str, Sequence[ConfigEntry]] = {}
-    errors: dict[str, Refused] = {}
+    errors: dict[str, BrokerError] = {}
     for resource, response in responses.items():
-        if isinstance(response, Refused):
+        if isinstance(response, BrokerError):
             errors[resource.name] = response
         else:
             configs[resource.name] = response
@@ -475,13 +475,13 @@ def _describe_details(
     return plan.combine_descriptions(topics, lambda name: configs.get(name, ()), reassignments), unknown_reason
 
 
-def _raise_first_refusal(errors: Mapping[str, Refused | None]) -> None:
-    refusals = {name: error for name in set_order(errors) if (error := errors[name])}
-    if refusals:
-        first, *others = refusals
+def _raise_first_rejection(errors: Mapping[str, BrokerError | None]) -> None:
+    rejections = {name: error for name in set_order(errors) if (error := errors[name])}
+    if rejections:
+        first, *others = rejections
         if others:
-            refusals[first].advice = f"These topics also failed: {render.few_names(others)}."
-        raise refusals[first]
+            rejections[first].advice = f"These topics also failed: {render.few_names(others)}."
+        raise rejections[first]
 
 
 def _as_configs(parsed: Given) -> tuple[str, ...]:

@@ -15,7 +15,7 @@ from kcli.client.model import CreatedTopic, NewTopic, Topic
 from kcli.command_line import prompts
 from kcli.command_line.confirmation import Prompt
 from kcli.command_line.kafka_scripts import is_script_call
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.printing import print_message
 from kcli.topics.changes import TopicCreation, TopicDeletion, TopicGrowth
 from kcli.topics.plan import internal_topics
@@ -40,7 +40,7 @@ class ChosenTopics(NamedTuple):
         return [internal_topics.warning(topic.name) for topic in internal]
 
 
-def create(admin: Admin, topic: NewTopic) -> CreatedTopic | Refused:
+def create(admin: Admin, topic: NewTopic) -> CreatedTopic | BrokerError:
     creation = TopicCreation(admin, [topic])
     return carry_out(creation.plan("create"), NoPrompt.NO_LOSS)[topic.name] or creation.created[topic.name]
 

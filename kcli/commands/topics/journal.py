@@ -19,7 +19,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import ZERO_ID, NewTopic
 from kcli.command_line import options
 from kcli.command_line.confirmation import Prompt
-from kcli.errors import Failure, Refused, few_of
+from kcli.errors import BrokerError, Failure, few_of
 from kcli.report import Report
 from kcli.text.units import count_of
 from kcli.topics.changes import (
@@ -178,7 +178,7 @@ def _require_reported(admin: Admin, missing: Sequence[str]) -> None:
     results = if_allowed(lambda: admin.create_topics(topics, validate_only=True) if topics else ())
     if not isinstance(results, Unknown):
         for name, result in zip(missing, results, strict=True):
-            if isinstance(result, Refused) and result.code == ErrorCode.TOPIC_ALREADY_EXISTS:
+            if isinstance(result, BrokerError) and result.code == ErrorCode.TOPIC_ALREADY_EXISTS:
                 raise Failure(
                     f"Topic {name} exists, but the broker does not report it yet, so its records cannot be counted",
                     f"{change_history.NOTHING_CHANGED.strip()} Run the command again.",

@@ -8,7 +8,7 @@ from kcli.clock import wall_clock_ms
 from kcli.commands.topics import size_cells, views
 from kcli.commands.topics.reassignments import query_reassignments
 from kcli.commands.topics.sizes import query_sizes
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.report import Report
 from kcli.text.tables import is_on_terminal
 from kcli.topics.plan.internal_topics import POLICY
@@ -90,7 +90,7 @@ def _uncompacted_topics(admin: Admin, topics: Iterable[Topic]) -> set[str]:
     return {
         resource.name
         for resource, configs in responses.items()
-        if not isinstance(configs, Refused)
+        if not isinstance(configs, BrokerError)
         and not any(config.name == POLICY and "compact" in (config.value or "") for config in configs)
     }
 

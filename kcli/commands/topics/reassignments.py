@@ -4,7 +4,7 @@ from collections.abc import Iterable
 
 from kcli.client.admin import Admin
 from kcli.client.model import Reassignment
-from kcli.errors import Refused, Unreachable
+from kcli.errors import BrokerError, Unreachable
 from kcli_protocol.errors import ErrorCode
 
 # Only the controller knows the reassignments; without one, brokers would wait for it to be elected.
@@ -19,7 +19,7 @@ def query_reassignments(admin: Admin) -> tuple[Iterable[Reassignment], str | Non
     try:
         with admin.within(TIMEOUT_MS):
             return admin.list_partition_reassignments(), None
-    except Refused as error:
+    except BrokerError as error:
         is_optional = error.code in (ErrorCode.CLUSTER_AUTHORIZATION_FAILED, ErrorCode.UNSUPPORTED_VERSION)
         return (), None if is_optional else error.message
     except Unreachable:

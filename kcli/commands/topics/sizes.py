@@ -9,7 +9,7 @@ from kcli.client.model.groups import FailedItem
 from kcli.client.model.offsets import LogPosition
 from kcli.command_line import unknown
 from kcli.commands.topics.size_cells import PartitionSize
-from kcli.errors import Refused, Unreachable
+from kcli.errors import BrokerError, Unreachable
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import EARLIEST, LATEST, MAX_TIMESTAMP
 
@@ -19,8 +19,10 @@ def query_sizes(
 ) -> tuple[dict[TopicPartition, PartitionSize], tuple[str, ...]]:
     """Return the sizes of these partitions, and error lines. A value that brokers do not support is just unknown."""
     led = [partition for partition, leader in leaders.items() if leader is not None]
-    failed: dict[FailedItem, Refused] = {
-        partition: Refused(ErrorCode.LEADER_NOT_AVAILABLE) for partition, leader in leaders.items() if leader is None
+    failed: dict[FailedItem, BrokerError] = {
+        partition: BrokerError(ErrorCode.LEADER_NOT_AVAILABLE)
+        for partition, leader in leaders.items()
+        if leader is None
     }
     starts, ends, newest = (_positions(admin, led, time, failed) for time in (EARLIEST, LATEST, MAX_TIMESTAMP))
     stored = _leader_bytes(admin, leaders, failed)
@@ -37,24 +39,24 @@ def query_sizes(
 
 
 def _positions(
-    admin: Admin, partitions: Sequence[TopicPartition], time: int, failed: dict[FailedItem, Refused]
+    admin: Admin, partitions: Sequence[TopicPartition], time: int, failed: dict[FailedItem, BrokerError]
 ) -> dict[TopicPartition, LogPosition]:
     results = admin.list_offsets(dict.fromkeys(partitions, time)) if partitions else {}
-    failed.update({partition: result for partition, result in results.items() if isinstance(result, Refused)})
-    return {partition: result for partition, result in results.items() if not isinstance(result, Refused)}
+    failed.update({partition: result for partition, result in results.items() if isinstance(result, BrokerError)})
+    return {partition: result for partition, result in results.items() if not isinstance(result, BrokerError)}
 
 
 def _leader_bytes(
-    admin: Admin, leaders: Mapping[TopicPartition, int | None], failed: dict[FailedItem, Refused]
+    admin: Admin, leaders: Mapping[TopicPartition, int | None], failed: dict[FailedItem, BrokerError]
 ) -> dict[TopicPartition, int]:
     stored: dict[TopicPartition, int] = {}
     for broker in sorted({leader for leader in leaders.values() if leader is not None}):
         try:
             directories = admin.describe_log_dirs(broker)
-        except Refused as refused:
-            failed[broker] = refused
+        except BrokerError as error:
+            failed[broker] = error
         except Unreachable as unreachable:
-            failed[broker] = Refused(ErrorCode.NETWORK_EXCEPTION, unreachable.message)
+            failed[broker] = BrokerError(ErrorCode.NETWORK_EXCEPTION, unreachable.message)
         else:
             replicas = (replica for directory in directories for replica in directory.replicas if not replica.future)
             sizes = {TopicPartition(replica.topic, replica.partition): replica.size for replica in replicas}

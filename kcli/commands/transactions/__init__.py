@@ -14,7 +14,7 @@ from kcli.client.model.transactions import ActiveProducer, Transaction, Transact
 from kcli.clock import wall_clock_ms
 from kcli.command_line import argparse4j, dry_runs, options, unknown
 from kcli.commands.transactions import render
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli.groups.plan.groups import incomplete_list_errors as why_missing
 from kcli.printing import print_message
 from kcli.report import Report
@@ -33,7 +33,7 @@ VERSION = f"{KAFKA_VERSION} (Commit:1156b2752aaa28ea)"
 TIMEOUT_MINUTES = 15
 IDS = "transactional ids"
 UNCERTAIN = "cannot determine whether open transactions are hanging, because their coordinator may be offline"
-Failed = dict[FailedItem, Refused]
+Failed = dict[FailedItem, BrokerError]
 IDENTIFIED = (
     "The transaction to abort must be identified either with --start-offset (for brokers on 3.0 or above) or with "
     "--producer-id, --producer-epoch, and --coordinator-epoch (for older brokers)"
@@ -81,7 +81,7 @@ def describe(admin: Admin, controllers: bool, transactional_id: str) -> Report:
     """Describe a transactional ID and its current transaction."""
     with _explain_failure(f"describe transaction state of transactional-id `{transactional_id}`"):
         transaction = admin.describe_transactions([transactional_id])[transactional_id]
-        if isinstance(transaction, Refused):
+        if isinstance(transaction, BrokerError):
             if transaction.code == ErrorCode.TRANSACTIONAL_ID_NOT_FOUND:
                 transaction.message = (
                     f"DescribeTransactions request for transactionalId `{transactional_id}` failed because the ID "
@@ -179,8 +179,8 @@ def find_hanging(
     if topic is None and partition is not None:
         raise Failure("The --partition argument requires --topic to be provided")
     results = admin.describe_producers(_partitions(admin, broker_id, topic, partition), broker_id)
-    failed: Failed = {tp: result for tp, result in results.items() if isinstance(result, Refused)}
-    producers = {tp: result for tp, result in results.items() if not isinstance(result, Refused)}
+    failed: Failed = {tp: result for tp, result in results.items() if isinstance(result, BrokerError)}
+    producers = {tp: result for tp, result in results.items() if not isinstance(result, BrokerError)}
     now_ms = wall_clock_ms()
     candidates = plan.long_open_transactions(producers, now_ms, max_transaction_timeout)
     missing: Failed = {}
@@ -194,7 +194,7 @@ def find_hanging(
     ]
     failed |= why_missing(missing, IDS) if uncertain else {}
     failed |= {
-        TopicPartition(transaction.topic, transaction.partition): Refused(
+        TopicPartition(transaction.topic, transaction.partition): BrokerError(
             ErrorCode.COORDINATOR_NOT_AVAILABLE, UNCERTAIN
         )
         for transaction in uncertain
@@ -214,7 +214,7 @@ def _describe_transactions(
     descriptions = admin.describe_transactions([listing.id for listing in listed]) if listed else {}
     for listing in listed:
         description = descriptions[listing.id]
-        if not isinstance(description, Refused):
+        if not isinstance(description, BrokerError):
             transactions[listing.id] = description
         elif description.code != ErrorCode.TRANSACTIONAL_ID_NOT_FOUND:
             unknown_producers.add(listing.producer_id)
@@ -252,7 +252,7 @@ def _producers(admin: Admin, partition: TopicPartition, broker: int | None) -> t
     replica = "leader" if broker is None else f"broker {broker}"
     with _explain_failure(f"describe producers for partition {partition} on {replica}"):
         result = admin.describe_producers([partition], broker)[partition]
-        if isinstance(result, Refused):
+        if isinstance(result, BrokerError):
             raise result
     return result
 

@@ -96,12 +96,12 @@ def under_min_isr(snapshot: Snapshot) -> Iterator[Finding]:
 
     `brokers` and `replication` report causes.
     """
-    refusing = {tp: partition for tp, partition in _refusing_writes(snapshot) if partition.leader is not None}
-    if refusing:
+    rejecting = {tp: partition for tp, partition in _rejecting_writes(snapshot) if partition.leader is not None}
+    if rejecting:
         missing = sorted(
-            {broker for partition in refusing.values() for broker in {*partition.replicas} - {*partition.isr}}
+            {broker for partition in rejecting.values() for broker in {*partition.replicas} - {*partition.isr}}
         )
-        facts: dict[str, Fact] = {"partitions": partition_names(refusing), "missing": missing}
+        facts: dict[str, Fact] = {"partitions": partition_names(rejecting), "missing": missing}
         message = "Writes with acks=all fail because fewer replicas than min.insync.replicas are in sync: {partitions}."
         yield Finding("min-isr", CRITICAL, message, facts, "Bring the replicas on {missing broker} back into sync.")
 
@@ -115,11 +115,11 @@ def brokers_blocking_partitions(snapshot: Snapshot) -> frozenset[int]:
         for broker in partition.isr or partition.elr or partition.last_known_elr or partition.replicas
     }
     return frozenset(brokers).union(
-        *({*partition.replicas} - {*partition.isr} for _, partition in _refusing_writes(snapshot))
+        *({*partition.replicas} - {*partition.isr} for _, partition in _rejecting_writes(snapshot))
     )
 
 
-def _refusing_writes(snapshot: Snapshot) -> Iterator[tuple[TopicPartition, Partition]]:
+def _rejecting_writes(snapshot: Snapshot) -> Iterator[tuple[TopicPartition, Partition]]:
     """Partitions with fewer replicas in sync than writes with acks=all need."""
     min_isr = {topic.topic.name: topic.min_isr for topic in snapshot.topics or ()}
     for tp, partition in snapshot.partitions:

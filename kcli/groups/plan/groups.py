@@ -14,7 +14,7 @@ from kcli.client.model.groups import (
     GroupListing,
     PartitionProgress,
 )
-from kcli.errors import Refused, Usage
+from kcli.errors import BrokerError, Usage
 
 TYPES = ("Classic", "Consumer", "Share", "Streams")
 CONSUMER_TYPES = ("Consumer", "Classic")
@@ -25,11 +25,13 @@ REBALANCING = ("PreparingRebalance", "CompletingRebalance", "Assigning", "Reconc
 Scope = tuple[str, tuple[int, ...] | None]  # a topic and its partitions; None: all
 
 
-def incomplete_list_errors(errors: Mapping[FailedItem, Refused], what: str = "groups") -> dict[FailedItem, Refused]:
+def incomplete_list_errors(
+    errors: Mapping[FailedItem, BrokerError], what: str = "groups"
+) -> dict[FailedItem, BrokerError]:
     """Reword `errors` to say that a listing may lack groups (or `what`) whose coordinator is down or has no leader."""
     no_leader = f"{what} may be missing because their coordinator has no leader"
     return {
-        item: Refused(
+        item: BrokerError(
             error.code, no_leader if isinstance(item, TopicPartition) else f"{what} may be missing. {error.message}"
         )
         for item, error in errors.items()

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset, FailedItem, Group, GroupLag, PartitionLag
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.groups.plan.unread_records import KnownLog, count_unread, is_plausible
 from kcli.text.units import count_with_s
 from kcli_protocol.errors import ErrorCode
@@ -47,18 +47,20 @@ def uncommitted_partitions(groups: Mapping[str, Group], snapshot: OffsetSnapshot
     }
 
 
-def offsets_beyond_end(snapshot: OffsetSnapshot) -> dict[FailedItem, Refused]:
+def offsets_beyond_end(snapshot: OffsetSnapshot) -> dict[FailedItem, BrokerError]:
     """Errors for partitions that end before a committed offset."""
     reason = "the committed offset is beyond the log end offset; the topic was recreated or has lost records"
     return {
-        partition: Refused(ErrorCode.OFFSET_OUT_OF_RANGE, reason)
+        partition: BrokerError(ErrorCode.OFFSET_OUT_OF_RANGE, reason)
         for committed in snapshot.committed.values()
         for partition, commit in committed.items()
         if partition in snapshot.ends and commit.offset > snapshot.ends[partition]
     }
 
 
-def wrong_timestamps(snapshot: OffsetSnapshot, logs: Mapping[TopicPartition, KnownLog]) -> dict[FailedItem, Refused]:
+def wrong_timestamps(
+    snapshot: OffsetSnapshot, logs: Mapping[TopicPartition, KnownLog]
+) -> dict[FailedItem, BrokerError]:
     """Errors for partitions whose unread records have impossible timestamps, so that their age is unknown."""
     reason = "its records have wrong timestamps: producers send seconds, but Kafka expects milliseconds"
     times = {
@@ -67,7 +69,7 @@ def wrong_timestamps(snapshot: OffsetSnapshot, logs: Mapping[TopicPartition, Kno
         if partition in logs
     }
     return {
-        partition: Refused(ErrorCode.INVALID_TIMESTAMP, reason)
+        partition: BrokerError(ErrorCode.INVALID_TIMESTAMP, reason)
         for partition, since in times.items()
         if any(ms is not None and not is_plausible(ms) for ms in since)
     }

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import Group, GroupListing, GroupMember, PartitionProgress
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.topics.render.offsets import java_exception
 from kcli_protocol.errors import ErrorCode
 
@@ -137,7 +137,7 @@ def state(group: Group, *, verbose: bool) -> str:
     return f"\n{heading}\n{row}\n"
 
 
-def deleted(results: Mapping[str, Refused | None]) -> str:
+def deleted(results: Mapping[str, BrokerError | None]) -> str:
     """Format the results of --delete."""
     failed = {name: error for name, error in results.items() if error is not None}
     successful = ", ".join(f"'{name}'" for name, error in results.items() if error is None)
@@ -172,9 +172,9 @@ GROUP_ERRORS = frozenset(
 
 def deleted_offsets(
     group: str,
-    results: Mapping[TopicPartition, Refused | None],
-    unknown: Mapping[str, Refused],
-    group_error: Refused | None,
+    results: Mapping[TopicPartition, BrokerError | None],
+    unknown: Mapping[str, BrokerError],
+    group_error: BrokerError | None,
 ) -> str:
     """Format the results of --delete-offsets. `unknown` has the topics that do not exist, listed without partitions."""
     first_error = group_error or next((error for error in results.values() if error is not None), None)

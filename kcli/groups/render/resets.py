@@ -7,7 +7,7 @@ from kcli.changes.journal import ChangeEntry, Document
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset, OffsetReset
 from kcli.command_line import unknown
-from kcli.errors import Refused, few_of
+from kcli.errors import BrokerError, few_of
 from kcli.text.tables import table_lines
 from kcli.text.units import count_with_s
 
@@ -230,11 +230,11 @@ def parse_offset_rows(entries: Iterable[Document]) -> Offsets:
     return offsets
 
 
-def failures(results: Mapping[str, Mapping[TopicPartition, Refused | None]]) -> tuple[str, ...]:
+def failures(results: Mapping[str, Mapping[TopicPartition, BrokerError | None]]) -> tuple[str, ...]:
     """The errors, with a line for each group and reason."""
     lines = []
     for group, group_results in results.items():
         errors = {partition: group_results[partition] for partition in sorted(group_results)}
-        refused = {partition: error for partition, error in errors.items() if error is not None}
-        lines += [f"{group}  {line}" for line in unknown.error_lines(refused)]
+        rejected = {partition: error for partition, error in errors.items() if error is not None}
+        lines += [f"{group}  {line}" for line in unknown.error_lines(rejected)]
     return tuple(lines)

@@ -10,8 +10,8 @@ from typing import ClassVar
 from kcli.access.plan.principals import address
 from kcli.client.admin import Admin
 from kcli.client.model.acls import EVERY, OPERATIONS, Acl, AclRemoval
-from kcli.errors import Refused
-from kcli.manifests.kinds.kind import Batch, Kind, Query, Refusals
+from kcli.errors import BrokerError
+from kcli.manifests.kinds.kind import Batch, Kind, Query, Rejections
 from kcli.manifests.model import ACLS, GRANTED, USERS, Node, Path, Severity, Step, Values
 from kcli.manifests.notation import acl_sentences, names
 from kcli.manifests.notation.node_reader import NodeReader
@@ -72,7 +72,7 @@ class Acls(Kind):
             return Step.REMOVE_DENIALS if new is None else Step.DENY
         return Step.REVOKE if new is None else Step.GRANT
 
-    def send(self, admin: Admin, batch: Batch) -> Refusals:
+    def send(self, admin: Admin, batch: Batch) -> Rejections:
         acls = {
             acl: (change, sentence)
             for change in batch.changes
@@ -89,7 +89,7 @@ class Acls(Kind):
         return [
             (change.part([sentence]), response)
             for (change, sentence), response in zip(acls.values(), responses, strict=True)
-            if isinstance(response, Refused)
+            if isinstance(response, BrokerError)
         ]
 
 

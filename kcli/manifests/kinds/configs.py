@@ -7,8 +7,8 @@ from typing import ClassVar
 
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigChange, ConfigEntry, ConfigResource
-from kcli.errors import Refused
-from kcli.manifests.kinds.kind import Batch, Kind, Query, Refusals, refusals_of
+from kcli.errors import BrokerError
+from kcli.manifests.kinds.kind import Batch, Kind, Query, Rejections, rejections_of
 from kcli.manifests.model import ID, Catalog, Node, Path, Severity, Step, Values
 from kcli.manifests.notation import values
 from kcli.manifests.notation.node_reader import NodeReader
@@ -54,8 +54,8 @@ class ConfigsKind(Kind):
         children = node.value if isinstance(node.value, Mapping) else {}
         for name, value in configs.items():
             if name in reader.catalog.types[self.section]:
-                if refusal := reader.catalog.refusal(self.section, name, value):
-                    reader.report(children[name], (*path, name), refusal, Severity.DOUBT)
+                if rejection := reader.catalog.rejection(self.section, name, value):
+                    reader.report(children[name], (*path, name), rejection, Severity.DOUBT)
             elif name not in self.other_fields and not name.startswith(FOREIGN_CONFIGS):
                 reader.report(children[name], (*path, name), *self.unknown_config(reader.catalog, name))
         return configs
@@ -83,10 +83,10 @@ class ConfigsKind(Kind):
         configs = {}
         for name in names:
             response = responses[self.config_resource(name)]
-            if not isinstance(response, Refused):
+            if not isinstance(response, BrokerError):
                 configs[name] = self._own_configs(query, name, response)
             elif response.code != ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
-                raise Refused(response.code, f"{self.title(name)}: {response.message}")
+                raise BrokerError(response.code, f"{self.title(name)}: {response.message}")
         return configs
 
     def _own_configs(self, query: Query, name: str, configs: Iterable[ConfigEntry]) -> dict[str, str]:
@@ -108,7 +108,7 @@ class ConfigsKind(Kind):
     def step(self, field: str, old: str | None, new: str | None) -> Step:
         return self.configs_step
 
-    def send(self, admin: Admin, batch: Batch) -> Refusals:
+    def send(self, admin: Admin, batch: Batch) -> Rejections:
         configs = {
             self.config_resource(change.resource.name): [
                 ConfigChange(name, value, "delete" if value is None else "set") for name, value in change.new.items()
@@ -116,4 +116,4 @@ class ConfigsKind(Kind):
             for change in batch.changes
         }
         responses = admin.incremental_alter_configs(configs, validate_only=batch.validate_only)
-        return refusals_of(batch.changes, [responses[resource] for resource in configs])
+        return rejections_of(batch.changes, [responses[resource] for resource in configs])

@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import ClassVar
 
 from kcli.client.admin import Admin
-from kcli.manifests.kinds.kind import Batch, Kind, Query, Refusals, replaced_values
+from kcli.manifests.kinds.kind import Batch, Kind, Query, Rejections, replaced_values
 from kcli.manifests.model import FEATURES, Change, Edit, Node, Path, Resource, Scope, State, Step, Values
 from kcli.manifests.notation import values
 from kcli.manifests.notation.node_reader import NodeReader
@@ -48,7 +48,7 @@ class Features(Kind):
     def step(self, field: str, old: str | None, new: str | None) -> Step:
         return Step.FEATURES
 
-    def why_refused(self, change: Change, *, set_passwords: bool) -> Iterator[str]:
+    def why_rejected(self, change: Change, *, set_passwords: bool) -> Iterator[str]:
         for feature, old, new in replaced_values(change):
             if int(new) < int(old):
                 yield (f"{feature} is at level {old}; level {new} may lose metadata. Use kcli features downgrade.")
@@ -56,8 +56,8 @@ class Features(Kind):
     def why_permanent(self, field: str, old: str | None) -> str:
         return f"level {old} of {field}; a downgrade may lose metadata and requires kcli features downgrade"
 
-    def send(self, admin: Admin, batch: Batch) -> Refusals:
+    def send(self, admin: Admin, batch: Batch) -> Rejections:
         (change,) = batch.changes
         levels = {name: int(str(level)) for name, level in change.new.items()}
         responses = admin.update_features(levels, "upgrade", validate_only=batch.validate_only)
-        return [(change.part([name]), refused) for name, refused in responses.items() if refused is not None]
+        return [(change.part([name]), rejected) for name, rejected in responses.items() if rejected is not None]

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping
 from typing import ClassVar
 
 from kcli.client.admin import Admin
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.manifests.kinds.configs import ConfigsKind
 from kcli.manifests.kinds.kind import Query
 from kcli.manifests.model import GROUPS, Step, Values
@@ -23,8 +23,8 @@ class Groups(ConfigsKind):
         def groups_with_configs() -> Iterable[str]:
             try:
                 return admin.list_config_resources(self.noun)
-            except Refused as refused:
-                if refused.code != ErrorCode.UNSUPPORTED_VERSION:
+            except BrokerError as error:
+                if error.code != ErrorCode.UNSUPPORTED_VERSION:
                     raise
             query.omitted.append("these brokers cannot list the groups that have configs")
             return ()

@@ -6,14 +6,14 @@ from typing import ClassVar, NamedTuple
 
 from kcli.client.admin import Admin
 from kcli.client.model.quotas import NewScram
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.manifests.model import TOPICS, USERS, Catalog, Change, Edit, Node, Path, Resource, Scope, State, Step, Values
 from kcli.manifests.notation import names, values
 from kcli.manifests.notation.node_reader import MAX_NAME_BYTES, NodeReader
 from kcli.report import printable
 
 # Each rejection comes with the part of a change that was not made.
-Refusals = list[tuple[Change, Refused]]
+Rejections = list[tuple[Change, BrokerError]]
 # New credentials, by user and mechanism.
 Credentials = Mapping[tuple[str, str], NewScram]
 
@@ -78,7 +78,7 @@ class Kind(ABC):
         """Return the step in which a field changes from `old` to `new`. None stands for a field that is not set."""
 
     @abstractmethod
-    def send(self, admin: Admin, batch: Batch) -> Refusals:
+    def send(self, admin: Admin, batch: Batch) -> Rejections:
         """Send changes in as few requests as possible. Raises Failure: their outcome is unknown."""
 
     # Names
@@ -187,7 +187,7 @@ class Kind(ABC):
             steps.setdefault(self.step(field, current.get(field), value), {})[field] = value
         return steps
 
-    def why_refused(self, change: Change, *, set_passwords: bool) -> Iterable[str]:
+    def why_rejected(self, change: Change, *, set_passwords: bool) -> Iterable[str]:
         """Return the reasons why kcli will not make a change, as whole sentences."""
         return ()
 
@@ -205,17 +205,17 @@ def replaced_values(change: Change) -> Iterator[tuple[str, str, str]]:
             yield field, old, new
 
 
-def refusals_of(changes: Sequence[Change], responses: Sequence[object]) -> Refusals:
+def rejections_of(changes: Sequence[Change], responses: Sequence[object]) -> Rejections:
     """Return (change, error) for each change whose response is an error. Both sequences have the same order."""
     results = zip(changes, responses, strict=True)
-    return [(change, response) for change, response in results if isinstance(response, Refused)]
+    return [(change, response) for change, response in results if isinstance(response, BrokerError)]
 
 
-def send_one_by_one(changes: Sequence[Change], send: Callable[[Change], None]) -> Refusals:
-    refusals = Refusals()
+def send_one_by_one(changes: Sequence[Change], send: Callable[[Change], None]) -> Rejections:
+    rejections = Rejections()
     for change in changes:
         try:
             send(change)
-        except Refused as refused:
-            refusals.append((change, refused))
-    return refusals
+        except BrokerError as error:
+            rejections.append((change, error))
+    return rejections

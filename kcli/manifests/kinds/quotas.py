@@ -7,7 +7,7 @@ from typing import ClassVar
 
 from kcli.client.admin import Admin
 from kcli.client.model.quotas import CLIENT, CLIENT_QUOTAS, IP, IP_QUOTAS, USER, Entity
-from kcli.manifests.kinds.kind import Batch, Kind, Query, Refusals, send_one_by_one
+from kcli.manifests.kinds.kind import Batch, Kind, Query, Rejections, send_one_by_one
 from kcli.manifests.model import QUOTAS, USERS, Change, Node, Path, Step, Values
 from kcli.manifests.notation import values
 from kcli.manifests.notation.names import QUOTED, quote, unquote
@@ -75,7 +75,7 @@ class Quotas(Kind):
     def step(self, field: str, old: str | None, new: str | None) -> Step:
         return Step.REMOVE_QUOTAS if new is None else Step.SET_QUOTAS
 
-    def send(self, admin: Admin, batch: Batch) -> Refusals:
+    def send(self, admin: Admin, batch: Batch) -> Rejections:
         def alter(change: Change) -> None:
             quotas = {name: None if value is None else float(value) for name, value in change.new.items()}
             admin.alter_client_quotas(parse_entity(change.resource.name), quotas, validate_only=batch.validate_only)

@@ -9,9 +9,9 @@ from typing import ClassVar
 
 from kcli.client.admin import Admin
 from kcli.client.model import NewTopic, Reassignment, Topic, TopicPartition
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.manifests.kinds.configs import ConfigsKind
-from kcli.manifests.kinds.kind import Batch, Query, Refusals, refusals_of, replaced_values
+from kcli.manifests.kinds.kind import Batch, Query, Rejections, rejections_of, replaced_values
 from kcli.manifests.model import (
     ID,
     PARTITIONS,
@@ -151,7 +151,7 @@ class Topics(ConfigsKind):
             return Step.ADD_REPLICAS if int(str(new)) > fewest else Step.REMOVE_REPLICAS
         return self.configs_step
 
-    def why_refused(self, change: Change, *, set_passwords: bool) -> Iterator[str]:
+    def why_rejected(self, change: Change, *, set_passwords: bool) -> Iterator[str]:
         for field, old, new in replaced_values(change):
             if field == PARTITIONS and int(new) < int(old):
                 yield (
@@ -166,7 +166,7 @@ class Topics(ConfigsKind):
             return f"its partitions had different numbers of replicas, {old}; see kcli reassign rollback"
         return None
 
-    def send(self, admin: Admin, batch: Batch) -> Refusals:
+    def send(self, admin: Admin, batch: Batch) -> Rejections:
         """Send a batch of topic changes.
 
         Replica changes are not sent here: `replicas.py` runs a reassignment for them.
@@ -174,14 +174,14 @@ class Topics(ConfigsKind):
         changes = batch.changes
         validate_only = batch.validate_only
         if batch.step == Step.CREATE_TOPICS:
-            return refusals_of(changes, admin.create_topics([*map(_new_topic, changes)], validate_only=validate_only))
+            return rejections_of(changes, admin.create_topics([*map(_new_topic, changes)], validate_only=validate_only))
         if batch.step == Step.ADD_PARTITIONS:
             counts = {change.resource.name: int(str(change.new[PARTITIONS])) for change in changes}
             responses = admin.create_partitions(counts, validate_only=validate_only)
-            return refusals_of(changes, [responses[name] for name in counts])
+            return rejections_of(changes, [responses[name] for name in counts])
         if batch.step == Step.DELETE_TOPICS:
             deletions = admin.delete_topics([change.resource.name for change in changes])
-            return refusals_of(changes, [deletions[change.resource.name] for change in changes])
+            return rejections_of(changes, [deletions[change.resource.name] for change in changes])
         assert batch.step == Step.TOPIC_CONFIGS, batch.step
         return super().send(admin, batch)
 
@@ -193,8 +193,8 @@ def moves_in_progress(admin: Admin) -> dict[TopicPartition, Reassignment]:
     """
     try:
         return {move.key: move for move in admin.list_partition_reassignments()}
-    except Refused as refused:
-        if refused.code not in (ErrorCode.CLUSTER_AUTHORIZATION_FAILED, ErrorCode.UNSUPPORTED_VERSION):
+    except BrokerError as error:
+        if error.code not in (ErrorCode.CLUSTER_AUTHORIZATION_FAILED, ErrorCode.UNSUPPORTED_VERSION):
             raise
         return {}
 

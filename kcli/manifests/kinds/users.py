@@ -4,8 +4,8 @@ from collections.abc import Iterator, Mapping
 from typing import ClassVar
 
 from kcli.client.admin import Admin
-from kcli.errors import Refused
-from kcli.manifests.kinds.kind import Batch, Kind, Query, Refusals, replaced_values, send_one_by_one
+from kcli.errors import BrokerError
+from kcli.manifests.kinds.kind import Batch, Kind, Query, Rejections, replaced_values, send_one_by_one
 from kcli.manifests.model import UNSPECIFIED, USERS, Change, Edit, Node, Path, Severity, Step, Values
 from kcli.manifests.notation import values
 from kcli.manifests.notation.node_reader import NodeReader
@@ -56,7 +56,7 @@ class Users(Kind):
     def read_cluster(self, admin: Admin, query: Query) -> Mapping[str, Values]:
         users = {}
         for user, credentials in admin.describe_user_scram_credentials().items():
-            if isinstance(credentials, Refused):
+            if isinstance(credentials, BrokerError):
                 raise credentials
             users[user] = {scram.mechanism: str(scram.iterations) for scram in credentials}
         return users
@@ -76,14 +76,14 @@ class Users(Kind):
     def step(self, field: str, old: str | None, new: str | None) -> Step:
         return Step.DELETE_PASSWORDS if new is None else Step.SET_PASSWORDS
 
-    def why_refused(self, change: Change, *, set_passwords: bool) -> Iterator[str]:
+    def why_rejected(self, change: Change, *, set_passwords: bool) -> Iterator[str]:
         for mechanism, old, new in () if set_passwords else replaced_values(change):
             yield (
                 f"{self.title(change.resource.name)} has {old} iterations for {mechanism}, not {new}. Changing "
                 "them resets the password, so add --set-passwords."
             )
 
-    def send(self, admin: Admin, batch: Batch) -> Refusals:
+    def send(self, admin: Admin, batch: Batch) -> Rejections:
         """Send one request per user and mechanism, since Kafka rejects a request that has the same user twice."""
 
         def alter(change: Change) -> None:

@@ -52,15 +52,15 @@ def make_plan(manifest: Manifest, state: State, *, prune: bool = False, set_pass
     if prune:
         edits |= {resource: {**edits.get(resource, {}), **removal} for resource, removal in extras.items()}
     changes = ordered_changes(state, edits)
-    refusals = list[str]()
+    rejections = list[str]()
     for change in changes:
-        refusals += KINDS[change.resource.section].why_refused(change, set_passwords=set_passwords)
+        rejections += KINDS[change.resource.section].why_rejected(change, set_passwords=set_passwords)
     return Plan(
         seen=state,
         changes=changes,
         extras=() if prune else ordered_changes(state, extras),
         unowned=ordered_changes(state, unowned),
-        refusals=tuple(refusals),
+        rejections=tuple(rejections),
         notes=tuple(_notes(manifest, state, set_passwords)),
     )
 

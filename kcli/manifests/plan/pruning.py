@@ -57,13 +57,13 @@ def with_safeguards(plan: Plan, manifest: Manifest, own: Authentication, brokers
     """Return the plan of a prune, with a rejection for each deletion that the user cannot have meant."""
     removals = [change for change in plan.changes if None in change.new.values()]
     sections = {change.resource.section for change in removals}
-    refusals = [gap.message for gap in manifest.gaps if removals and gap.section in (None, *sections)]
-    refusals = refusals or [*_emptied_sections(manifest, removals)]
-    refusals += _lost_passwords(removals, own, brokers)
-    refusals += _lost_rights(plan, own.principal)
+    rejections = [gap.message for gap in manifest.gaps if removals and gap.section in (None, *sections)]
+    rejections = rejections or [*_emptied_sections(manifest, removals)]
+    rejections += _lost_passwords(removals, own, brokers)
+    rejections += _lost_rights(plan, own.principal)
     deletes_topics = any(change.step == Step.DELETE_TOPICS for change in removals)
     notes = (MAY_BE_CUT,) if deletes_topics and not manifest.ends_with_scope else ()
-    return plan._replace(refusals=(*plan.refusals, *map(printable, refusals)), notes=(*plan.notes, *notes))
+    return plan._replace(rejections=(*plan.rejections, *map(printable, rejections)), notes=(*plan.notes, *notes))
 
 
 def _emptied_sections(manifest: Manifest, removals: Sequence[Change]) -> Iterator[str]:

@@ -9,7 +9,7 @@ from kcli.errors import Failure, Usage
 from kcli.monitor.forms.command import LATEST_SCHEMA, OutgoingRecord
 from kcli.monitor.records.examples import AvroExample, json_schema_example
 from kcli.records.plan.json_records import InvalidLine, JsonRecordParser
-from kcli.records.registry import AVRO, PROTOBUF, RegistryRefused, SchemaSource, SchemaVersion, discovery
+from kcli.records.registry import AVRO, PROTOBUF, RegistryError, SchemaSource, SchemaVersion, discovery
 from kcli.records.serialization import KEY, VALUE, InvalidValue, framing
 from kcli.records.serialization.encoder import UnknownSchema, schema_encoder
 from kcli.text import exact_json
@@ -21,8 +21,8 @@ NULL = b"null"
 def latest_schema(source: SchemaSource, subject: str) -> SchemaVersion | None:
     try:
         return source.version(subject)
-    except RegistryRefused as refused:
-        if refused.status != HTTPStatus.NOT_FOUND:
+    except RegistryError as error:
+        if error.status != HTTPStatus.NOT_FOUND:
             raise
         return None
 

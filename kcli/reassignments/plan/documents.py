@@ -19,7 +19,7 @@ def parse_topics(document: Mapping[str, Any]) -> tuple[str, ...]:
     """The topics of a topics-to-move document. Raises Failure: a topic is repeated, or the version is not supported."""
     _check_version(document)
     topics = tuple(entry["topic"] for entry in document.get("topics", ()))
-    refuse_duplicates("List of topics to reassign", topics)
+    reject_duplicates("List of topics to reassign", topics)
     return topics
 
 
@@ -68,7 +68,7 @@ def _check_version(document: Mapping[str, Any]) -> None:
         raise Failure(f"Not supported version field value {version}", f"This kcli supports version {VERSION}.")
 
 
-def refuse_duplicates(label: str, values: Iterable[int | str]) -> None:
+def reject_duplicates(label: str, values: Iterable[int | str]) -> None:
     """Raise Failure if a value is repeated."""
     repeated = sorted(str(value) for value, count in Counter(values).items() if count > 1)
     if repeated:

@@ -71,14 +71,14 @@ def drain(layout: ReplicaLayout, leaving: Collection[int], successor: int | None
 
 def _replace(layout: ReplicaLayout, leaving: frozenset[int], successor: int) -> Moves:
     check_brokers(layout, [successor])
-    refusal = f"Broker {successor} cannot take the replicas"
+    rejection = f"Broker {successor} cannot take the replicas"
     if successor in leaving:
-        raise Failure(f"{refusal}: it is being drained too", "Specify a different broker with --to.")
+        raise Failure(f"{rejection}: it is being drained too", "Specify a different broker with --to.")
     if successor not in layout.brokers:
-        raise Failure(f"{refusal}: it is not alive", "Start it, or specify a different broker with --to.")
+        raise Failure(f"{rejection}: it is not alive", "Start it, or specify a different broker with --to.")
     if successor in layout.cordoned | layout.policy.drained:
         state = "cordoned" if successor in layout.cordoned else "drained"
-        raise Failure(f"{refusal}: it is {state}", "To let it have replicas again:", command=_end_drain(successor))
+        raise Failure(f"{rejection}: it is {state}", "To let it have replicas again:", command=_end_drain(successor))
     moves = Moves()
     for partition, replicas in layout.partitions.items():
         is_allowed = layout.allowed_brokers(partition.topic, frozenset({successor}))

@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from kcli.client.model import ConfigChange, ConfigEntry, ConfigResource, Reassignment, TopicPartition
 from kcli.client.model.moves import ConfigKey, LeftoverThrottles, TargetReplicas
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 
 LEADER_RATE = "leader.replication.throttled.rate"
 FOLLOWER_RATE = "follower.replication.throttled.rate"
@@ -113,12 +113,12 @@ def rate_keys(brokers: Iterable[int], configs: Collection[str] = RATE_CONFIGS) -
 
 
 def throttle_configs(
-    config_values: Mapping[ConfigResource, tuple[ConfigEntry, ...] | Refused],
+    config_values: Mapping[ConfigResource, tuple[ConfigEntry, ...] | BrokerError],
 ) -> dict[ConfigKey, str | None]:
     """Return the throttles in a DescribeConfigs result, omitting resources that failed and values that are hidden."""
     configs = dict[ConfigKey, str | None]()
     for resource, entries in config_values.items():
-        if isinstance(entries, Refused):
+        if isinstance(entries, BrokerError):
             continue
         values = {
             config_entry.name: config_entry.value for config_entry in entries if config_entry.source in DYNAMIC_SOURCES
@@ -141,24 +141,24 @@ def _delete(names: Iterable[str]) -> list[ConfigChange]:
     return [ConfigChange(name, None, "delete") for name in names]
 
 
-def throttled_brokers(configs: Mapping[ConfigResource, tuple[ConfigEntry, ...] | Refused]) -> set[int]:
+def throttled_brokers(configs: Mapping[ConfigResource, tuple[ConfigEntry, ...] | BrokerError]) -> set[int]:
     """The brokers in the lists of throttled replicas of topics."""
     lists = {
         config.value
         for entries in configs.values()
-        if not isinstance(entries, Refused)
+        if not isinstance(entries, BrokerError)
         for config in entries
         if config.name in TOPIC_CONFIGS and config.value
     }
     return {int(broker) for text in lists for broker in re.findall(r"\d+:(\d+)", text)}
 
 
-def find_leftover(configs: Mapping[ConfigResource, tuple[ConfigEntry, ...] | Refused]) -> LeftoverThrottles:
+def find_leftover(configs: Mapping[ConfigResource, tuple[ConfigEntry, ...] | BrokerError]) -> LeftoverThrottles:
     """The brokers and topics with throttles, from their configs. An empty list of replicas is not a throttle."""
     brokers = set()
     topics = set()
     for resource, entries in configs.items():
-        if isinstance(entries, Refused):
+        if isinstance(entries, BrokerError):
             continue
         names = {
             config_entry.name

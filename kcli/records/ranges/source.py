@@ -16,7 +16,7 @@ from kcli.client.pipeline.client_configs import FetchConfig
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.topology import TopicView
 from kcli.command_line import suggestions
-from kcli.errors import Failure, Refused, Unreachable, few_of
+from kcli.errors import BrokerError, Failure, Unreachable, few_of
 from kcli.records.ranges.identity import TopicIdentities
 from kcli.records.ranges.last_records import LastRecords
 from kcli.records.ranges.leaderless import LeaderlessPartitions, partition_names
@@ -266,11 +266,11 @@ class RangeSource:
                 network.keep_metadata_of(self._topics)
                 raise UnknownTopic(f"Topic {name} does not exist", suggestion)
             if view.error == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
-                raise Refused(view.error, f"Not authorized to access topics: [{name}]")
+                raise BrokerError(view.error, f"Not authorized to access topics: [{name}]")
             if view.error == ErrorCode.INVALID_TOPIC_EXCEPTION:
-                raise Refused(view.error, f"Invalid topics: [{name}]")
+                raise BrokerError(view.error, f"Invalid topics: [{name}]")
             if view.error:
-                raise Refused(view.error)
+                raise BrokerError(view.error)
         self._topics = topics
         return views
 

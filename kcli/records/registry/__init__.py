@@ -103,7 +103,7 @@ class SchemaVersion(NamedTuple):
     guid: str | None = None
 
 
-class RegistryRefused(Failure):
+class RegistryError(Failure):
     """A registry's response with an error: an HTTP status, and the registry's own code, such as 40401."""
 
     framed = False
@@ -119,7 +119,7 @@ class RegistryUnreachable(Unreachable):
 
 
 class SchemaSource(Protocol):
-    """What decoding needs of a registry. The methods raise RegistryRefused (404: unknown) and RegistryUnreachable."""
+    """What decoding needs of a registry. The methods raise RegistryError (404: unknown) and RegistryUnreachable."""
 
     def schema_by_id(self, schema_id: int, subject: str = "") -> Schema:
         """Return the schema with this id. Ids are per context, so the subject decides which schema is meant.

@@ -15,7 +15,7 @@ from urllib.parse import quote, urlencode
 from urllib.request import Request
 
 from kcli.client.connection.registry_configs import RegistryIdentity
-from kcli.records.registry import LATEST, NOT_FOUND, RegistryRefused, RegistryUnreachable, Schema, SchemaVersion
+from kcli.records.registry import LATEST, NOT_FOUND, RegistryError, RegistryUnreachable, Schema, SchemaVersion
 from kcli.records.registry.login import USER_INFO, RegistryLogin
 from kcli.records.registry.subjects import DEFAULT_CONTEXT, context_of, qualified
 from kcli.waits import Wait
@@ -46,7 +46,7 @@ class _UnknownPath(RegistryUnreachable):
 class RegistryClient:
     """A client for the registry at schema.registry.url. Raises Setup if a registry config is invalid.
 
-    All requests raise RegistryRefused and RegistryUnreachable. Several threads may use one client.
+    All requests raise RegistryError and RegistryUnreachable. Several threads may use one client.
 
     approve_change  is called with the registry's identity before each modifying request, and raises to prevent it
     """
@@ -65,14 +65,14 @@ class RegistryClient:
             schema, names_subject = self._read(
                 lambda fields: (Schema.from_json(fields, subject), "subject" in fields), "GET", path, subject=subject
             )
-        except RegistryRefused as refusal:
-            if refusal.status != FORBIDDEN or not subject or context_of(subject) != DEFAULT_CONTEXT:
+        except RegistryError as error:
+            if error.status != FORBIDDEN or not subject or context_of(subject) != DEFAULT_CONTEXT:
                 raise
             # The user may be authorized only for subjects that exist, such as subjects named after record types.
             return self.schema_by_id(schema_id)
         if schema.references and subject and not names_subject:
             # Older registries do not say in which context they have found the id.
-            with suppress(RegistryRefused, _UnknownPath):
+            with suppress(RegistryError, _UnknownPath):
                 for name, _ in self.subjects_of_id(schema_id, subject)[:1]:
                     return schema._replace(context=context_of(name))
         return schema
@@ -81,7 +81,7 @@ class RegistryClient:
         """See SchemaSource."""
         schema = self._read(Schema.from_json, "GET", f"/schemas/guids/{_segment(guid)}")._replace(guid=guid)
         if schema.references:
-            with suppress(RegistryRefused, _UnknownPath):
+            with suppress(RegistryError, _UnknownPath):
                 return schema._replace(context=self._context_of_guid(guid, subject))
         return schema
 
@@ -122,8 +122,8 @@ class RegistryClient:
         path = f"/subjects/{_segment(subject)}"
         try:
             return self._read(_schema_version, "POST", path, schema.to_json(), normalize=normalize)
-        except RegistryRefused as refusal:
-            if refusal.code in (SUBJECT_NOT_FOUND, SCHEMA_NOT_FOUND):
+        except RegistryError as error:
+            if error.code in (SUBJECT_NOT_FOUND, SCHEMA_NOT_FOUND):
                 return None
             raise
 
@@ -163,8 +163,8 @@ class RegistryClient:
         """
         try:
             self.request("DELETE", _config_path("config", subject))
-        except RegistryRefused as refusal:
-            if refusal.code not in (SUBJECT_NOT_FOUND, CONFIG_NOT_FOUND):
+        except RegistryError as error:
+            if error.code not in (SUBJECT_NOT_FOUND, CONFIG_NOT_FOUND):
                 raise
 
     def mode(self, subject: str | None = None) -> str:
@@ -175,14 +175,14 @@ class RegistryClient:
         self.request("PUT", _config_path("mode", subject), {"mode": mode})
 
     def approve_change(self) -> None:
-        """Raise ChangeRefused unless this registry may be changed."""
+        """Raise ChangeNotAllowed unless this registry may be changed."""
         self._approve_change(RegistryIdentity(self._login.urls, self.kafka_cluster_id))
 
     def kafka_cluster_id(self) -> str | None:
         """Return the id of the Kafka cluster that stores the schemas, or None if the registry does not reveal it."""
         try:
             return self._read(lambda ids: str(ids["scope"]["clusters"]["kafka-cluster"]), "GET", "/v1/metadata/id")
-        except (RegistryRefused, RegistryUnreachable):
+        except (RegistryError, RegistryUnreachable):
             return None
 
     def request(self, method: str, path: str, body: object = None, **query: str | int | bool) -> Any:
@@ -202,7 +202,7 @@ class RegistryClient:
                 time.sleep(pause_s)
                 response = self._exchange(method, target, data)
         if not 200 <= response.status < 300:
-            raise self._refusal(response)
+            raise self._rejection(response)
         try:
             return json.loads(response.body or b"null")
         except (ValueError, RecursionError) as error:
@@ -229,8 +229,8 @@ class RegistryClient:
         try:
             path = _config_path(kind, subject)
             return self._read(lambda fields: str(fields[field]), "GET", path, defaultToGlobal=subject is not None)
-        except RegistryRefused as refusal:
-            if subject is None or refusal.status != NOT_FOUND:
+        except RegistryError as error:
+            if subject is None or error.status != NOT_FOUND:
                 raise
         return self._config(kind, field, None)
 
@@ -271,7 +271,7 @@ class RegistryClient:
     def _tls_context(self) -> ssl.SSLContext:
         return self._login.tls_context()
 
-    def _refusal(self, response: http_exchange.Response) -> RegistryRefused | RegistryUnreachable:
+    def _rejection(self, response: http_exchange.Response) -> RegistryError | RegistryUnreachable:
         status = response.status
         try:
             fields = json.loads(response.body)
@@ -281,14 +281,14 @@ class RegistryClient:
             code = status
             message = ""
         if status in (401, FORBIDDEN):
-            refused = f"The schema registry at {self.url} denied access: {message or f'HTTP status {status}'}"
-            return RegistryRefused(status, code, refused[:MAX_MESSAGE_CHARACTERS], _LOGIN_ADVICE)
+            rejected = f"The schema registry at {self.url} denied access: {message or f'HTTP status {status}'}"
+            return RegistryError(status, code, rejected[:MAX_MESSAGE_CHARACTERS], _LOGIN_ADVICE)
         if status in BUSY:
             return RegistryUnreachable(f"The schema registry at {self.url} is not available: HTTP status {status}")
         if not message:
             failure = self._not_a_registry(f"HTTP status {status}")
             return _UnknownPath(failure.message, failure.advice) if status in (NOT_FOUND, 405) else failure
-        return RegistryRefused(status, code, message[:MAX_MESSAGE_CHARACTERS])
+        return RegistryError(status, code, message[:MAX_MESSAGE_CHARACTERS])
 
     def _not_a_registry(self, reason: str) -> RegistryUnreachable:
         advice = "Check schema.registry.url. Apicurio serves this API under /apis/ccompat/v7."

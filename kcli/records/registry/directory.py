@@ -11,7 +11,7 @@ from urllib.parse import unquote
 
 from kcli.errors import Failure, Setup
 from kcli.files import atomic_writes, documents
-from kcli.records.registry import LATEST, NOT_FOUND, RegistryRefused, Schema, SchemaSource, SchemaVersion
+from kcli.records.registry import LATEST, NOT_FOUND, RegistryError, Schema, SchemaSource, SchemaVersion
 from kcli.records.registry.subjects import DEFAULT_CONTEXT, context_of, qualified
 
 FILE = "schemas.json"
@@ -73,15 +73,15 @@ class SchemaDirectory:
         for context in (*contexts, *other_contexts):
             if (context, schema_id) in self.schemas:
                 return self.schemas[context, schema_id]
-        raise RegistryRefused(NOT_FOUND, SCHEMA_NOT_FOUND, f"{self.path} has no schema {schema_id}.")
+        raise RegistryError(NOT_FOUND, SCHEMA_NOT_FOUND, f"{self.path} has no schema {schema_id}.")
 
     def version(self, subject: str, version: int | str = LATEST, *, deleted: bool = False) -> SchemaVersion:
         of_subject = {str(number): entry for (name, number), entry in sorted(self.versions.items()) if name == subject}
         if not of_subject:
-            raise RegistryRefused(NOT_FOUND, SUBJECT_NOT_FOUND, f"{self.path} has no subject {subject}.")
+            raise RegistryError(NOT_FOUND, SUBJECT_NOT_FOUND, f"{self.path} has no subject {subject}.")
         number = next(reversed(of_subject)) if str(version) in (LATEST, "-1") else str(version)
         if number not in of_subject:
-            raise RegistryRefused(NOT_FOUND, VERSION_NOT_FOUND, f"{self.path} has no version {version} of {subject}.")
+            raise RegistryError(NOT_FOUND, VERSION_NOT_FOUND, f"{self.path} has no version {version} of {subject}.")
         return of_subject[number]
 
     def versions_of(self, schema_id: SchemaId, context: str) -> list[tuple[str, int]]:
@@ -142,12 +142,12 @@ class DirectoryWithRegistry(SchemaDirectory):
         self._registry = registry
 
     def schema_by_id(self, schema_id: int, subject: str = "") -> Schema:
-        with suppress(RegistryRefused):
+        with suppress(RegistryError):
             return super().schema_by_id(schema_id, subject)
         return self._registry.schema_by_id(schema_id, subject)
 
     def schema_by_guid(self, guid: str, subject: str = "") -> Schema:
-        with suppress(RegistryRefused):
+        with suppress(RegistryError):
             return super().schema_by_guid(guid, subject)
         return self._registry.schema_by_guid(guid, subject)
 
@@ -155,7 +155,7 @@ class DirectoryWithRegistry(SchemaDirectory):
         """Look up a numbered version in the directory first, and the latest version in the registry first."""
         sources = (super().version, self._registry.version)
         first, second = sources if isinstance(version, int) and version > 0 else reversed(sources)
-        with suppress(RegistryRefused):
+        with suppress(RegistryError):
             return first(subject, version, deleted=deleted)
         return second(subject, version, deleted=deleted)
 
@@ -174,7 +174,7 @@ class DirectoryReader:
         return sorted({subject for subject, _ in self._directory.versions})
 
     def versions(self, subject: str, *, deleted: bool = False) -> list[int]:
-        """The numbers of a subject's versions, in order. Raises RegistryRefused if there is no such subject."""
+        """The numbers of a subject's versions, in order. Raises RegistryError if there is no such subject."""
         self.version(subject)
         return sorted(number for name, number in self._directory.versions if name == subject)
 

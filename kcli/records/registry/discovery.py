@@ -15,7 +15,7 @@ from kcli.client import admin as admin_client
 from kcli.client.connection import Connection
 from kcli.client.connection.registry_configs import URL
 from kcli.client.model import ConfigResource
-from kcli.errors import Failure, Refused, Setup
+from kcli.errors import BrokerError, Failure, Setup
 from kcli.files.user_directories import CLONE_SCHEMAS
 from kcli.records.registry import SchemaSource
 
@@ -128,7 +128,7 @@ def _local_brokers(connection: Connection) -> list[_LocalBroker]:
     return [
         _LocalBroker(hosts[broker], {config.name: config.value for config in configs if config.value})
         for broker, configs in configs_by_broker.items()
-        if not isinstance(configs, Refused)
+        if not isinstance(configs, BrokerError)
     ]
 
 

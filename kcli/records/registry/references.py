@@ -9,7 +9,7 @@ MAX_REFERENCES = 1_000
 def referenced_schemas(source: SchemaSource, schema: Schema) -> dict[str, Schema]:
     """Return all schemas that `schema` references, directly or indirectly, by name and with dependencies first.
 
-    Raises RegistryRefused, RegistryUnreachable; Failure: there are more than MAX_REFERENCES.
+    Raises RegistryError, RegistryUnreachable; Failure: there are more than MAX_REFERENCES.
     """
     fetched: dict[str, Schema] = {}
     ordered: dict[str, Schema] = {}

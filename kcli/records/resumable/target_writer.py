@@ -8,7 +8,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.client.pipeline.encoding import Batch
-from kcli.client.producer.batch_producer import BatchProducer, Number, RefusedRecords
+from kcli.client.producer.batch_producer import BatchProducer, Number, RejectedRecords
 from kcli.errors import Setup
 from kcli.records.ranges.offset_range import OffsetRange
 from kcli.records.ranges.source import RangeSource
@@ -96,17 +96,17 @@ class TargetWriter:
         ends = self._cluster.offsets(dict.fromkeys(partitions, LATEST))
         return {tp: WriteStart(*self._producer.next_number(tp), ends[tp]) for tp in partitions}
 
-    def write_until_refused(
+    def write_until_rejected(
         self, batches: Mapping[TopicPartition, Sequence[Batch]]
-    ) -> dict[TopicPartition, RefusedRecords]:
+    ) -> dict[TopicPartition, RejectedRecords]:
         """Write batches until each partition has acknowledged them all or rejected records, and return the rejections.
 
         The next write may continue a partition that rejected records. After a Failure, some batches may have arrived.
         """
-        refusals = self._producer.write(batches)
+        rejections = self._producer.write(batches)
         self.check(batches)
         self.written |= self._cluster.log_positions(self._cluster.offsets(dict.fromkeys(batches, LATEST)))
-        return refusals
+        return rejections
 
     def continue_write(self, tp: TopicPartition, arrived: Arrived) -> None:
         """Continue the interrupted write's producer id and sequence numbers for the next batches.

@@ -14,7 +14,7 @@ from functools import lru_cache, partial
 from typing import Any, NamedTuple
 
 from kcli.records.serialization import InvalidValue, JsonValue, Notation, Undecodable, decimals, framing, json_values
-from kcli.records.serialization.json_values import BYTES_FIELD, refuse, to_uuid
+from kcli.records.serialization.json_values import BYTES_FIELD, reject, to_uuid
 
 DIGITS = {"millis": 3, "micros": 6, "nanos": 9}  # of the fraction of a second
 SECONDS_PER_DAY = 86_400
@@ -72,10 +72,10 @@ def _decimal(precision: object, scale: object, size: int | None, notation: Notat
         digits, value_scale = decimals.parse(value)
         unscaled, lost = divmod(digits * 10**scale, 10**value_scale)
         if lost:
-            refuse(f"at most {scale} digits after the point", value)
+            reject(f"at most {scale} digits after the point", value)
         data = decimals.shortest_bytes(unscaled)
         if abs(unscaled) >= 10**precision or len(data) > (size or len(data)):
-            refuse(f"at most {precision - scale} digits before the point", value)
+            reject(f"at most {precision - scale} digits before the point", value)
         return data if size is None else unscaled.to_bytes(size, signed=True)
 
     def to_json(data: bytes) -> JsonValue:
@@ -114,7 +114,7 @@ def _big_decimal_bytes(value: JsonValue) -> bytes:
 
 def _duration(value: JsonValue) -> bytes:
     if not isinstance(value, dict) or value.keys() - set(_DURATION_FIELDS):
-        refuse("an object with months, days and milliseconds", value)
+        reject("an object with months, days and milliseconds", value)
     try:
         return _DURATION.pack(*(value.get(name, 0) for name in _DURATION_FIELDS))
     except struct.error as error:
@@ -133,7 +133,7 @@ def _days(value: JsonValue) -> int:
     if isinstance(value, int):
         return json_values.to_integer(value, 32)
     if not isinstance(value, str) or not re.fullmatch(r"\d{4}-\d\d-\d\d", value):
-        refuse("a date such as 2026-01-31", value)
+        reject("a date such as 2026-01-31", value)
     return _parse_time(value, 0, "a date such as 2026-01-31", value)[0] // SECONDS_PER_DAY
 
 
@@ -148,7 +148,7 @@ def _time_units(digits: int, value: JsonValue) -> int:
         return json_values.to_integer(value, 32 if digits == DIGITS["millis"] else 64)
     units, has_zone = _parse_time(f"1970-01-01T{value}", digits, "a time such as 12:30:00", value)
     if has_zone:
-        refuse("a time without a zone", value)
+        reject("a time without a zone", value)
     return units
 
 
@@ -171,9 +171,9 @@ def _timestamp_units(digits: int, zone: str, value: JsonValue) -> int:
     expected = f"a time such as 2026-01-31T12:30:00{zone}"
     units, has_zone = _parse_time(str(value), digits, expected, value)
     if has_zone and not zone:
-        refuse("a local time, without a zone", value)
+        reject("a local time, without a zone", value)
     if not -(1 << 63) <= units < 1 << 63:
-        refuse("a time between the years 1678 and 2261", value)
+        reject("a time between the years 1678 and 2261", value)
     return units
 
 
@@ -182,10 +182,10 @@ def _parse_time(text: str, digits: int, expected: str, value: JsonValue) -> tupl
     match = _FRACTION.search(text)
     fraction = match[1].rstrip("0") if match else ""
     if len(fraction) > digits:
-        refuse(f"at most {digits} digits after the seconds", value)
+        reject(f"at most {digits} digits after the seconds", value)
     try:
         moment = datetime.fromisoformat(_FRACTION.sub("", text) if isinstance(value, str) else "")
     except ValueError:
-        refuse(expected, value)
+        reject(expected, value)
     seconds = (moment.replace(tzinfo=moment.tzinfo or UTC) - _EPOCH) // timedelta(seconds=1)
     return seconds * int(10**digits) + int(fraction.ljust(digits, "0") or 0), moment.tzinfo is not None

@@ -11,18 +11,18 @@ from kcli.records.serialization import JsonValue, Notation, avro_logical_types, 
 from kcli.records.serialization.avro_logical_types import Conversion
 from kcli.records.serialization.avro_types import Array, AvroType, Map, Record, Simple
 from kcli.records.serialization.avro_unions import Union, UnionInDefault
-from kcli.records.serialization.json_values import refuse
+from kcli.records.serialization.json_values import reject
 from kcli_schemas import InvalidSchema, without_comments
 
 
 def _exactly(python_type: type, expected: str, value: JsonValue) -> JsonValue:
-    return value if isinstance(value, python_type) else refuse(expected, value)
+    return value if isinstance(value, python_type) else reject(expected, value)
 
 
 def _latin_bytes(value: JsonValue) -> bytes:
     """Convert a string to bytes as in Avro's JSON encoding, with one character per byte."""
     if not isinstance(value, str) or max(value, default="") > "\xff":
-        refuse(r"bytes as characters from \u0000 to \u00ff", value)
+        reject(r"bytes as characters from \u0000 to \u00ff", value)
     return value.encode("latin-1")
 
 
@@ -140,9 +140,9 @@ class _SchemaOfDefaults(AvroSchema):
 
 
 def _symbol(symbols: list[str], value: JsonValue) -> JsonValue:
-    return value if value in symbols else refuse(f"one of {few_of(symbols, most=10)}", value)
+    return value if value in symbols else reject(f"one of {few_of(symbols, most=10)}", value)
 
 
 def _fixed(as_bytes: Conversion, size: int, value: JsonValue) -> object:
     data = as_bytes.from_json(value)
-    return data if isinstance(data, bytes) and len(data) == size else refuse(f"{size} bytes", value)
+    return data if isinstance(data, bytes) and len(data) == size else reject(f"{size} bytes", value)

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 from kcli.errors import few_of
 from kcli.records.serialization import InvalidValue, JsonValue
 from kcli.records.serialization.avro_logical_types import Conversion
-from kcli.records.serialization.json_values import refuse
+from kcli.records.serialization.json_values import reject
 from kcli.text.spelling import did_you_mean
 
 NULL = "null"
@@ -103,7 +103,7 @@ class Array(AvroType):
 
     def from_json(self, value: JsonValue, choices: Choices) -> object:
         if not isinstance(value, list):
-            refuse("an array", value)
+            reject("an array", value)
         return [_part(self._items, item, index, choices) for index, item in enumerate(value)]
 
 
@@ -121,7 +121,7 @@ class Map(AvroType):
 
     def from_json(self, value: JsonValue, choices: Choices) -> object:
         if not isinstance(value, dict):
-            refuse("an object", value)
+            reject("an object", value)
         return {key: _part(self._values, item, key, choices) for key, item in value.items()}
 
 
@@ -159,7 +159,7 @@ class Record(AvroType):
 
     def from_json(self, value: JsonValue, choices: Choices) -> object:
         if not isinstance(value, dict):
-            refuse(f"an object ({self.name})", value)
+            reject(f"an object ({self.name})", value)
         for name in value:
             if name not in self.fields:
                 suggestion = did_you_mean(name, self.fields) or f"It has {few_of(self.fields)}."

@@ -12,7 +12,7 @@ from typing import Any
 
 from kcli.records.serialization import InvalidValue, JsonValue, Notation
 from kcli.records.serialization.avro_types import NULL, AvroType, BareSchema, Choice, Choices, Record
-from kcli.records.serialization.json_values import refuse
+from kcli.records.serialization.json_values import reject
 
 TYPE_FIELD = "@type"
 # If several branches accept a value, the most permissive or lossy branches are tried last.
@@ -153,7 +153,7 @@ class Union(AvroType):
                 return fitting[0]
         nearest = max(errors, key=lambda error: len(error.path), default=None)
         if nearest is None or not (nearest.path or len(indexes) == 1):
-            refuse(" or ".join(branch.name for branch in self._branches), value)
+            reject(" or ".join(branch.name for branch in self._branches), value)
         raise nearest
 
     def _fitting_branches(

@@ -35,14 +35,14 @@ def _to_text(unscaled: bytes, scale: int) -> str:
 def parse(value: JsonValue) -> tuple[int, int]:
     """The unscaled integer and the scale of a number, or of its text. Raises InvalidValue."""
     if isinstance(value, bool) or not isinstance(value, str | int | float):
-        json_values.refuse("a decimal number", value)
+        json_values.reject("a decimal number", value)
     try:
         number = Decimal(value.text if isinstance(value, exact_json.LongFraction) else str(value))
     except InvalidOperation:
-        json_values.refuse("a decimal number", value)
+        json_values.reject("a decimal number", value)
     sign, digits, exponent = number.as_tuple()
     if not isinstance(exponent, int) or max(len(digits), abs(exponent)) > MAX_DIGITS:
-        json_values.refuse("a decimal number", value)
+        json_values.reject("a decimal number", value)
     unscaled = int(Decimal((sign, digits, max(exponent, 0))))
     return unscaled, max(-exponent, 0)
 
@@ -52,9 +52,9 @@ def to_whole_number(value: JsonValue) -> int:
     try:
         unscaled, scale = parse(value)
     except InvalidValue:
-        json_values.refuse("a whole number", value)
+        json_values.reject("a whole number", value)
     number, fraction = divmod(unscaled, int(10**scale))
-    return json_values.refuse("a whole number", value) if fraction else number
+    return json_values.reject("a whole number", value) if fraction else number
 
 
 def shortest_bytes(unscaled: int) -> bytes:

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, NamedTuple
 
 from kcli.errors import Setup, few_of
-from kcli.records.registry import LATEST, NOT_FOUND, PROTOBUF, RegistryRefused, Schema, SchemaSource
+from kcli.records.registry import LATEST, NOT_FOUND, PROTOBUF, RegistryError, Schema, SchemaSource
 from kcli.records.serialization import (
     INVALID_TEXT,
     UNKNOWN_FIELDS,
@@ -167,7 +167,7 @@ def _protobuf_encoder(messages: "ProtobufSchema", message_type: str | None, sche
 
 
 def find_schema(source: SchemaSource, name: str, message_type: str | None, subject: str = "") -> FoundSchema:
-    """Fetch the schema with which records are to be written. Raises Setup, RegistryRefused, RegistryUnreachable.
+    """Fetch the schema with which records are to be written. Raises Setup, RegistryError, RegistryUnreachable.
 
     name          SUBJECT, SUBJECT@VERSION, or an id
     message_type  the name of a Protobuf message; None: the first of its file
@@ -185,9 +185,9 @@ def _fetch(source: SchemaSource, name: str, subject: str) -> FoundSchema:
         if re.fullmatch(r"[0-9]{1,10}", name) and int(name) <= MAX_SCHEMA_ID:
             return FoundSchema(int(name), source.schema_by_id(int(name), subject))
         registered = source.version(*with_version.groups()) if with_version else source.version(name)
-    except RegistryRefused as refusal:
-        if refusal.status != NOT_FOUND:
+    except RegistryError as error:
+        if error.status != NOT_FOUND:
             raise
-        message = f"The schema registry has no schema {name}: {refusal.message}"
-        raise UnknownSchema(message, "List the subjects:", command=("schemas", "list")) from refusal
+        message = f"The schema registry has no schema {name}: {error.message}"
+        raise UnknownSchema(message, "List the subjects:", command=("schemas", "list")) from error
     return FoundSchema(registered.id, registered.schema, registered.version)

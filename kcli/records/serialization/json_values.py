@@ -39,11 +39,11 @@ def to_double(value: JsonValue) -> float:
     if isinstance(value, str) and value in NOT_FINITE:
         return NOT_FINITE[value]
     if isinstance(value, bool) or not isinstance(value, int | float):
-        refuse("a number", value)
+        reject("a number", value)
     try:
         return float(value)
     except OverflowError:
-        refuse("a number that a double can hold", value)
+        reject("a number that a double can hold", value)
 
 
 def to_float(value: JsonValue) -> float:
@@ -52,16 +52,16 @@ def to_float(value: JsonValue) -> float:
     try:
         struct.pack(">f", number)
     except OverflowError:
-        refuse("a number that a float can hold", value)
+        reject("a number that a float can hold", value)
     return number
 
 
 def to_integer(value: JsonValue, bits: int) -> int:
     """Convert a JSON integer that fits into a signed integer of `bits` bits. Raises InvalidValue."""
     if type(value) is not int:
-        refuse("a whole number", value)
+        reject("a whole number", value)
     if not -(1 << bits - 1) <= value < 1 << bits - 1:
-        refuse(f"a whole number of {bits} bits", value)
+        reject(f"a whole number of {bits} bits", value)
     return value
 
 
@@ -72,11 +72,11 @@ def from_bytes(data: bytes) -> str:
 def to_bytes(value: JsonValue) -> bytes:
     """Convert a JSON string in base64. Raises InvalidValue."""
     if not isinstance(value, str):
-        refuse("bytes in base64", value)
+        reject("bytes in base64", value)
     try:
         return binascii.a2b_base64(value, strict_mode=True)
     except ValueError:
-        refuse("bytes in base64", value)
+        reject("bytes in base64", value)
 
 
 def to_uuid(value: JsonValue) -> uuid.UUID:
@@ -84,7 +84,7 @@ def to_uuid(value: JsonValue) -> uuid.UUID:
     try:
         return uuid.UUID(value if isinstance(value, str) else "")
     except ValueError:
-        refuse("a UUID", value)
+        reject("a UUID", value)
 
 
 def to_uuid_text(value: JsonValue) -> str:
@@ -93,7 +93,7 @@ def to_uuid_text(value: JsonValue) -> str:
     return str(value)
 
 
-def refuse(expected: str, value: JsonValue) -> NoReturn:
+def reject(expected: str, value: JsonValue) -> NoReturn:
     """Raise InvalidValue for a value that is not what was expected."""
     shown = "an object" if isinstance(value, dict) else "an array" if isinstance(value, list) else dumps(value).decode()
     raise InvalidValue(f"expected {expected}, not {shown[:MAX_SHOWN]}{'...' * (len(shown) > MAX_SHOWN)}")

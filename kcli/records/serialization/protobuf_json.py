@@ -252,7 +252,7 @@ def _fill(message: Any, value: JsonValue) -> None:
         _parse(message, value)
         _restore_numbers(message, value)
     elif not isinstance(value, dict):
-        json_values.refuse(f"an object ({descriptor.full_name})", value)
+        json_values.reject(f"an object ({descriptor.full_name})", value)
     else:
         for name, content in value.items():
             try:
@@ -341,7 +341,7 @@ def _exact_scalars(field: FieldDescriptor, content: JsonValue) -> JsonValue:
     if isinstance(content, list):
         return [_exact_scalars(field, item) for item in content]
     if isinstance(content, bool) and field.type != field.TYPE_BOOL:
-        json_values.refuse("a value of the field's type", content)
+        json_values.reject("a value of the field's type", content)
     if field.type == field.TYPE_FLOAT and isinstance(content, int | float):
         # The shortest text of the largest float is slightly above it.
         nearest: float = struct.unpack("f", struct.pack("f", json_values.to_float(content)))[0]
@@ -350,7 +350,7 @@ def _exact_scalars(field: FieldDescriptor, content: JsonValue) -> JsonValue:
         # json_format would round 9007199254740993.0 to a double.
         return decimals.to_whole_number(content)
     if field.type == field.TYPE_BYTES and isinstance(content, str) and not _BASE64.fullmatch(content):
-        json_values.refuse("bytes in base64", content)
+        json_values.reject("bytes in base64", content)
     return content
 
 
@@ -363,10 +363,10 @@ def _parts(
         yield None, container, content
     elif _map_value(field) is None:
         if not isinstance(content, list):
-            json_values.refuse("an array", content)
+            json_values.reject("an array", content)
         yield from ((index, container.add(), item) for index, item in enumerate(content))
     elif not isinstance(content, dict):
-        json_values.refuse("an object", content)
+        json_values.reject("an object", content)
     else:
         for key, item in content.items():
             entry = container.GetEntryClass()()

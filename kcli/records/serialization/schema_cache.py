@@ -7,7 +7,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 from kcli.errors import Failure
-from kcli.records.registry import JSON, NOT_FOUND, PROTOBUF, RegistryRefused, Schema, SchemaSource, subjects
+from kcli.records.registry import JSON, NOT_FOUND, PROTOBUF, RegistryError, Schema, SchemaSource, subjects
 from kcli.records.serialization import Codec, JsonValue, Notation, Undecodable, formats
 from kcli.records.serialization.framing import Frame
 from kcli_schemas import InvalidSchema
@@ -106,7 +106,7 @@ class SchemaCache:
         raise Undecodable(unusable[schema_id])
 
     def _reason(self, schema_id: SchemaId, failure: Failure) -> str:
-        if isinstance(failure, RegistryRefused) and failure.status != UNAUTHORIZED:
+        if isinstance(failure, RegistryError) and failure.status != UNAUTHORIZED:
             if failure.status == NOT_FOUND:
                 return f"the schema registry has no schema {schema_id}"
             return f"schema {schema_id} cannot be fetched: {failure.message}"
@@ -130,8 +130,8 @@ class SchemaCache:
             return self._compiled[schema_id, schema]
         try:
             unframe = self._unframer(source, schema, {"type": schema.type, id_name: schema_id})
-        except RegistryRefused as refusal:
-            raise InvalidSchema(f"one of its references cannot be fetched: {refusal.message}") from refusal
+        except RegistryError as error:
+            raise InvalidSchema(f"one of its references cannot be fetched: {error.message}") from error
         return _remember(self._compiled, (schema_id, schema), unframe)
 
     def _unframer(self, source: SchemaSource, schema: Schema, facts: SchemaFacts) -> Unframe:

@@ -4,24 +4,24 @@ from collections.abc import Mapping, Sequence
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.offsets import LogPosition, RecordDeletion
-from kcli.errors import Refused, exception_class
+from kcli.errors import BrokerError, exception_class
 from kcli.text.java import partition_order
 from kcli.text.units import count_with_s
 
-LowWatermarks = Mapping[TopicPartition, int | Refused]
+LowWatermarks = Mapping[TopicPartition, int | BrokerError]
 
 
 def offsets(positions: Sequence[tuple[TopicPartition, LogPosition]]) -> str:
     return "".join(f"{topic}:{index}:{position.offset}\n" for (topic, index), position in positions)
 
 
-def skipped_partition(partition: TopicPartition, error: Refused) -> str:
+def skipped_partition(partition: TopicPartition, error: BrokerError) -> str:
     name = str(partition)
     return f"Skip getting offsets for topic-partition {name} due to error: {java_exception(error)}"
 
 
 def offsets_data(
-    positions: Sequence[tuple[TopicPartition, LogPosition]], failed: Mapping[TopicPartition, Refused]
+    positions: Sequence[tuple[TopicPartition, LogPosition]], failed: Mapping[TopicPartition, BrokerError]
 ) -> dict[str, object]:
     """Return the offsets and errors of get-offsets for --output json."""
     return {
@@ -42,7 +42,7 @@ def deleted(low_watermarks: LowWatermarks) -> str:
     lines = ["Executing records delete operation", "Records delete operation completed:"]
     for partition in partition_order(low_watermarks):
         result = low_watermarks[partition]
-        text = f"error: {java_exception(result)}" if isinstance(result, Refused) else f"low_watermark: {result}"
+        text = f"error: {java_exception(result)}" if isinstance(result, BrokerError) else f"low_watermark: {result}"
         lines.append(f"partition: {partition[0]}-{partition[1]}\t{text}")
     return "".join(f"{line}\n" for line in lines)
 
@@ -55,7 +55,7 @@ def compacted_topic_error(topic: str) -> str:
     )
 
 
-def deletion_preview(deletions: Sequence[RecordDeletion], failed: Mapping[TopicPartition, Refused]) -> list[str]:
+def deletion_preview(deletions: Sequence[RecordDeletion], failed: Mapping[TopicPartition, BrokerError]) -> list[str]:
     """What delete-records would do: a line for each partition, and the total."""
     lines = [
         f"partition: {partition}\tlow_watermark: {start} -> {until}\t"
@@ -79,10 +79,10 @@ def deleted_data(
         "partitions": [
             {**_partition_data(partition), "lowWatermark": result}
             for partition, result in sorted(low_watermarks.items())
-            if not isinstance(result, Refused)
+            if not isinstance(result, BrokerError)
         ],
         "failed": _errors_data(
-            {partition: result for partition, result in low_watermarks.items() if isinstance(result, Refused)}
+            {partition: result for partition, result in low_watermarks.items() if isinstance(result, BrokerError)}
         ),
         "wouldDelete": [
             {
@@ -96,12 +96,12 @@ def deleted_data(
     }
 
 
-def java_exception(error: Refused) -> str:
+def java_exception(error: BrokerError) -> str:
     """An error as Java prints an exception."""
     return f"{exception_class(error.code)}: {error.message}"
 
 
-def _errors_data(failed: Mapping[TopicPartition, Refused]) -> list[dict[str, object]]:
+def _errors_data(failed: Mapping[TopicPartition, BrokerError]) -> list[dict[str, object]]:
     return [
         {**_partition_data(partition), "error": error.name, "message": error.message}
         for partition, error in sorted(failed.items())

@@ -92,9 +92,9 @@ class ActiveController:
         """The level of kraft.version, which is 1 if the voters are in the metadata log and 0 if they are configured."""
         return self._quorum.core.history.kraft_version
 
-    def upgrade_refusal(self, version: int) -> str | None:
+    def upgrade_rejection(self, version: int) -> str | None:
         """Return Kafka's message for why kraft.version cannot be upgraded to `version`, or None if it can."""
-        return self._quorum.core.upgrade_refusal(version)
+        return self._quorum.core.upgrade_rejection(version)
 
     def upgrade(self, version: int) -> None:
         """Upgrade kraft.version from within a decision.

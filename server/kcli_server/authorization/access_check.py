@@ -36,7 +36,7 @@ WITHOUT_MESSAGE = (
 )
 
 
-def refusal_message(code: ErrorCode, api_key: int) -> str | None:
+def rejection_message(code: ErrorCode, api_key: int) -> str | None:
     """Kafka's message for an authorization error, in responses that have a field for it."""
     if api_key in WITHOUT_MESSAGE or (api_key in ALTER_CONFIGS and code is ErrorCode.CLUSTER_AUTHORIZATION_FAILED):
         return None
@@ -78,7 +78,7 @@ class AccessCheck:
     def require(self, operation: Operation, resource: Resource, name: str) -> None:
         """Raise Rejected for the whole request unless the client may perform this operation on the resource."""
         if not self.authorize(operation, resource, name):
-            raise Rejected(ERROR_CODES[resource], refusal_message(ERROR_CODES[resource], self.api_key))
+            raise Rejected(ERROR_CODES[resource], rejection_message(ERROR_CODES[resource], self.api_key))
 
     def allows_on_cluster(self, *operations: Operation) -> bool:
         """Whether one of these operations is allowed on the cluster. Not logged."""
@@ -90,7 +90,7 @@ class AccessCheck:
             operations[0], Resource.CLUSTER, CLUSTER_NAME
         ):
             code = ErrorCode.CLUSTER_AUTHORIZATION_FAILED
-            raise Rejected(code, refusal_message(code, self.api_key))
+            raise Rejected(code, rejection_message(code, self.api_key))
 
     def allowed_operations(self, operation_bits: int, resource: Resource, name: str) -> int:
         """Filter an authorized-operations bit field by the client's ACLs. A negative value (not requested) is kept."""

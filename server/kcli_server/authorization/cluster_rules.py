@@ -14,7 +14,7 @@ from kcli_server.authorization.filtered_request import (
     AuthorizationRule,
     FilteredRequest,
     append_entries,
-    remove_refused_rows,
+    remove_rejected_rows,
 )
 from kcli_server.model.configs.definition import ResourceType
 
@@ -66,7 +66,7 @@ def require_on_configs(operation: Operation) -> AuthorizationRule:
             name = CLUSTER_NAME if resource is Resource.CLUSTER else row.resource_name
             return None if access.authorize(operation, resource, name) else ERROR_CODES[resource]
 
-        return remove_refused_rows(access, request, "resources", check)
+        return remove_rejected_rows(access, request, "resources", check)
 
     return rule
 

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.error_response import error_entries
 from kcli_protocol.errors import ErrorCode
-from kcli_server.authorization.access_check import AccessCheck, refusal_message
+from kcli_server.authorization.access_check import AccessCheck, rejection_message
 
 
 class FilteredRequest(NamedTuple):
@@ -28,29 +28,29 @@ class FilteredRequest(NamedTuple):
 AuthorizationRule = Callable[[AccessCheck, Any], FilteredRequest | None]
 RowCheck = Callable[[Any], ErrorCode | None]  # None: the request's entry is allowed
 # In the responses of all other APIs, the rejected entries come last.
-REFUSED_FIRST = (ApiKey.OFFSET_COMMIT, ApiKey.TXN_OFFSET_COMMIT)
+REJECTED_FIRST = (ApiKey.OFFSET_COMMIT, ApiKey.TXN_OFFSET_COMMIT)
 
 
-def remove_refused_rows(access: AccessCheck, request: Any, field: str, check: RowCheck) -> FilteredRequest | None:
+def remove_rejected_rows(access: AccessCheck, request: Any, field: str, check: RowCheck) -> FilteredRequest | None:
     """Remove unauthorized entries from a request's array `field`, and give each an error in the response."""
     allowed = []
-    refused = dict[ErrorCode, list[Any]]()
+    rejected = dict[ErrorCode, list[Any]]()
     for entry in getattr(request, field) or ():
         code = check(entry)
         if code is None:
             allowed.append(entry)
         else:
-            refused.setdefault(code, []).append(entry)
-    if not refused:
+            rejected.setdefault(code, []).append(entry)
+    if not rejected:
         return None
     array = ""
     error_rows = list[Any]()
-    for code, entries in refused.items():
-        message = refusal_message(code, access.api_key)
-        refused_request = replace(request, **{field: entries})
-        array, new_entries = error_entries(access.api_key, access.api_version, refused_request, code, message)
+    for code, entries in rejected.items():
+        message = rejection_message(code, access.api_key)
+        rejected_request = replace(request, **{field: entries})
+        array, new_entries = error_entries(access.api_key, access.api_version, rejected_request, code, message)
         error_rows += new_entries
-    is_first = access.api_key in REFUSED_FIRST
+    is_first = access.api_key in REJECTED_FIRST
     return FilteredRequest(
         replace(request, **{field: allowed}) if allowed else None, append_entries(array, error_rows, first=is_first)
     )

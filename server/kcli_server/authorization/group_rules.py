@@ -31,12 +31,12 @@ from kcli_server.authorization.filtered_request import (
     append_entries,
     filter_response,
     keep_visible_entries,
-    remove_refused_rows,
+    remove_rejected_rows,
 )
-from kcli_server.authorization.topic_rules import TOPIC_REFUSED, topic_check, topic_name_of
+from kcli_server.authorization.topic_rules import TOPIC_REJECTED, topic_check, topic_name_of
 from kcli_server.groups.streams.topology import topics_in
 
-GROUP_REFUSED = ErrorCode.GROUP_AUTHORIZATION_FAILED
+GROUP_REJECTED = ErrorCode.GROUP_AUTHORIZATION_FAILED
 HIDDEN_TOPICS = "The group has described topic(s) that the client is not authorized to describe."
 HIDDEN_STREAMS_TOPICS = "The described group uses topics that the client is not authorized to describe."
 FIRST_GROUPS_VERSION = 8  # from this OffsetFetch version on, a request may list several groups
@@ -49,7 +49,7 @@ def require_on_group(operation: Operation, topics: Operation | None = None) -> A
 
     def rule(access: AccessCheck, request: Any) -> FilteredRequest | None:
         access.require(operation, Resource.GROUP, request.group_id)
-        return None if topics is None else remove_refused_rows(access, request, "topics", topic_check(access, topics))
+        return None if topics is None else remove_rejected_rows(access, request, "topics", topic_check(access, topics))
 
     return rule
 
@@ -95,8 +95,8 @@ def _filter_groups(
     allowed = [group_id for group_id in group_ids if access.authorize(operation, Resource.GROUP, group_id)]
     if len(allowed) == len(group_ids):
         return None
-    refused = set(group_ids) - set(allowed)
-    entries = [error_entry(group_id) for group_id in group_ids if group_id in refused]
+    rejected = set(group_ids) - set(allowed)
+    entries = [error_entry(group_id) for group_id in group_ids if group_id in rejected]
     return FilteredRequest(replace(request, **{field: allowed}) if allowed else None, append_entries(array, entries))
 
 
@@ -107,7 +107,7 @@ def _with_allowed_operations(access: AccessCheck, group: Any) -> Any:
 
 def describe_classic(access: AccessCheck, request: Any) -> FilteredRequest:
     def error_entry(group_id: str) -> describe_groups.DescribedGroup:
-        return describe_groups.DescribedGroup(GROUP_REFUSED, group_id=group_id)
+        return describe_groups.DescribedGroup(GROUP_REJECTED, group_id=group_id)
 
     def complete(response: Any) -> Any:
         return replace(response, groups=[_with_allowed_operations(access, group) for group in response.groups])
@@ -129,10 +129,10 @@ def _describe_modern(
         names = sorted(set(topics_of(group)))
         if all(access.authorize(Operation.DESCRIBE, Resource.TOPIC, name) for name in names):
             return _with_allowed_operations(access, group)
-        return group_class(TOPIC_REFUSED, hidden, group.group_id)
+        return group_class(TOPIC_REJECTED, hidden, group.group_id)
 
     def error_entry(group_id: str) -> Any:
-        return group_class(GROUP_REFUSED, None, group_id=group_id)
+        return group_class(GROUP_REJECTED, None, group_id=group_id)
 
     filtered = _filter_groups(access, request, "group_ids", Operation.DESCRIBE, error_entry)
     return filter_response(
@@ -166,7 +166,7 @@ def describe_streams(access: AccessCheck, request: Any) -> FilteredRequest:
 
 def delete_groups(access: AccessCheck, request: Any) -> FilteredRequest | None:
     def error_entry(group_id: str) -> DeletableGroupResult:
-        return DeletableGroupResult(group_id, GROUP_REFUSED)
+        return DeletableGroupResult(group_id, GROUP_REJECTED)
 
     return _filter_groups(
         access, request, field="groups_names", operation=Operation.DELETE, error_entry=error_entry, array="results"
@@ -187,32 +187,32 @@ def list_groups(access: AccessCheck, request: Any) -> FilteredRequest | None:
 
 
 def _filter_group_topics(
-    access: AccessCheck, request: Any, refused_group: Callable[[str], Any], refused_topic: Callable[[Any], Any]
+    access: AccessCheck, request: Any, rejected_group: Callable[[str], Any], rejected_topic: Callable[[Any], Any]
 ) -> FilteredRequest:
     """Filter a request that lists groups, each with specific topics or with none, meaning all topics.
 
     A listed topic that the client may not describe gets an error; in a request for all topics it is omitted. The two
     callbacks build the response entries for an unauthorized group and an unauthorized topic.
     """
-    groups, refused_groups, refused_topics = [], [], dict[str, list[Any]]()
+    groups, rejected_groups, rejected_topics = [], [], dict[str, list[Any]]()
     check = topic_check(access, Operation.DESCRIBE)
     for group in request.groups:
         if not access.authorize(Operation.DESCRIBE, Resource.GROUP, group.group_id):
-            refused_groups.append(refused_group(group.group_id))
+            rejected_groups.append(rejected_group(group.group_id))
             continue
         codes = [(topic, check(topic)) for topic in group.topics or ()]
-        refused_topics[group.group_id] = [refused_topic(topic) for topic, code in codes if code is not None]
-        if refused_topics[group.group_id]:
+        rejected_topics[group.group_id] = [rejected_topic(topic) for topic, code in codes if code is not None]
+        if rejected_topics[group.group_id]:
             group = replace(group, topics=[topic for topic, code in codes if code is None])
         groups.append(group)
 
     def complete_group(group: Any) -> Any:
         visible = [topic for topic in group.topics if _is_visible(access, topic)]
-        return replace(group, topics=[*visible, *refused_topics.get(group.group_id, ())])
+        return replace(group, topics=[*visible, *rejected_topics.get(group.group_id, ())])
 
     return FilteredRequest(
         replace(request, groups=groups) if groups else None,
-        lambda response: replace(response, groups=[*map(complete_group, response.groups), *refused_groups]),
+        lambda response: replace(response, groups=[*map(complete_group, response.groups), *rejected_groups]),
     )
 
 
@@ -226,39 +226,39 @@ def offset_fetch(access: AccessCheck, request: Any) -> FilteredRequest | None:
         access.require(Operation.DESCRIBE, Resource.GROUP, request.group_id)
         if request.topics is None:
             return FilteredRequest(request, keep_visible_entries("topics", lambda topic: _is_visible(access, topic)))
-        return remove_refused_rows(access, request, "topics", topic_check(access, Operation.DESCRIBE))
+        return remove_rejected_rows(access, request, "topics", topic_check(access, Operation.DESCRIBE))
 
-    def refused_group(group_id: str) -> OffsetFetchResponseGroup:
-        return OffsetFetchResponseGroup(group_id, error_code=GROUP_REFUSED)
+    def rejected_group(group_id: str) -> OffsetFetchResponseGroup:
+        return OffsetFetchResponseGroup(group_id, error_code=GROUP_REJECTED)
 
-    def refused_topic(topic: Any) -> OffsetFetchResponseTopics:
+    def rejected_topic(topic: Any) -> OffsetFetchResponseTopics:
         partitions = [
-            OffsetFetchResponsePartitions(index, -1, -1, "", TOPIC_REFUSED) for index in topic.partition_indexes
+            OffsetFetchResponsePartitions(index, -1, -1, "", TOPIC_REJECTED) for index in topic.partition_indexes
         ]
         return OffsetFetchResponseTopics(topic.name, topic.topic_id, partitions)
 
-    return _filter_group_topics(access, request, refused_group, refused_topic)
+    return _filter_group_topics(access, request, rejected_group, rejected_topic)
 
 
 def describe_share_offsets(access: AccessCheck, request: Any) -> FilteredRequest:
-    def refused_group(group_id: str) -> DescribeShareGroupOffsetsResponseGroup:
-        return DescribeShareGroupOffsetsResponseGroup(group_id, error_code=GROUP_REFUSED)
+    def rejected_group(group_id: str) -> DescribeShareGroupOffsetsResponseGroup:
+        return DescribeShareGroupOffsetsResponseGroup(group_id, error_code=GROUP_REJECTED)
 
-    def refused_topic(topic: Any) -> DescribeShareGroupOffsetsResponseTopic:
+    def rejected_topic(topic: Any) -> DescribeShareGroupOffsetsResponseTopic:
         partitions = [
             DescribeShareGroupOffsetsResponsePartition(
                 partition_index=index,
                 start_offset=-1,
                 leader_epoch=0,
                 lag=-1,
-                error_code=TOPIC_REFUSED,
-                error_message=TOPIC_REFUSED.words,
+                error_code=TOPIC_REJECTED,
+                error_message=TOPIC_REJECTED.words,
             )
             for index in topic.partitions
         ]
         return DescribeShareGroupOffsetsResponseTopic(topic.topic_name, partitions=partitions)
 
-    return _filter_group_topics(access, request, refused_group, refused_topic)
+    return _filter_group_topics(access, request, rejected_group, rejected_topic)
 
 
 def alter_share_offsets(access: AccessCheck, request: Any) -> FilteredRequest | None:
@@ -301,14 +301,14 @@ def find_coordinator(access: AccessCheck, request: Any) -> FilteredRequest | Non
     if access.api_version < FIRST_KEYS_VERSION:
         access.require(Operation.DESCRIBE, resource, request.key)
         return None
-    code = GROUP_REFUSED if resource is Resource.GROUP else ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
-    allowed, refused = [], []
+    code = GROUP_REJECTED if resource is Resource.GROUP else ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
+    allowed, rejected = [], []
     for key in request.coordinator_keys:
         if access.authorize(Operation.DESCRIBE, resource, key):
             allowed.append(key)
         else:
-            refused.append(Coordinator(key=key, node_id=-1, host="", port=-1, error_code=code, error_message=""))
-    if not refused:
+            rejected.append(Coordinator(key=key, node_id=-1, host="", port=-1, error_code=code, error_message=""))
+    if not rejected:
         return None
     filtered_request = replace(request, coordinator_keys=allowed) if allowed else None
-    return FilteredRequest(filtered_request, append_entries("coordinators", refused))
+    return FilteredRequest(filtered_request, append_entries("coordinators", rejected))

@@ -17,10 +17,10 @@ from kcli_server.authorization.filtered_request import (
     append_entries,
     filter_response,
     keep_visible_entries,
-    remove_refused_rows,
+    remove_rejected_rows,
 )
 
-TOPIC_REFUSED = ErrorCode.TOPIC_AUTHORIZATION_FAILED
+TOPIC_REJECTED = ErrorCode.TOPIC_AUTHORIZATION_FAILED
 NAME_FIELDS = ("name", "topic", "topic_name")  # the field with the topic's name, which varies by request
 FIRST_EMPTY_LIST_VERSION = 1  # of Metadata: an empty list requests no topics; before, it requested all
 ATTRIBUTES_POSITION = 22  # the low byte of the attributes in a record batch
@@ -49,7 +49,7 @@ def topic_check(access: AccessCheck, operation: Operation) -> RowCheck:
     def check(row: Any) -> ErrorCode | None:
         name = topic_name_of(access, row)
         count = len(getattr(row, partitions_field)) if partitions_field else 1
-        return None if name is None or access.authorize(operation, Resource.TOPIC, name, count) else TOPIC_REFUSED
+        return None if name is None or access.authorize(operation, Resource.TOPIC, name, count) else TOPIC_REJECTED
 
     return check
 
@@ -60,7 +60,7 @@ def require_on_topics(field: str, operation: Operation, *cluster_operations: Ope
     def rule(access: AccessCheck, request: Any) -> FilteredRequest | None:
         if cluster_operations and access.allows_on_cluster(*cluster_operations):
             return None
-        return remove_refused_rows(access, request, field, topic_check(access, operation))
+        return remove_rejected_rows(access, request, field, topic_check(access, operation))
 
     return rule
 
@@ -70,7 +70,7 @@ def produce(access: AccessCheck, request: Any) -> FilteredRequest | None:
         if request.transactional_id is None:
             raise Rejected(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
         access.require(Operation.WRITE, Resource.TRANSACTIONAL_ID, request.transactional_id)
-    return remove_refused_rows(access, request, "topic_data", topic_check(access, Operation.WRITE))
+    return remove_rejected_rows(access, request, "topic_data", topic_check(access, Operation.WRITE))
 
 
 def _is_transactional(records: Buffer | None) -> bool:
@@ -91,11 +91,11 @@ def fetch(access: AccessCheck, request: Any) -> FilteredRequest | None:
             return None
         access.authorize(Operation.CLUSTER_ACTION, Resource.CLUSTER, CLUSTER_NAME)
         return FilteredRequest(
-            None, append_entries(*error_entries(access.api_key, access.api_version, request, TOPIC_REFUSED))
+            None, append_entries(*error_entries(access.api_key, access.api_version, request, TOPIC_REJECTED))
         )
     if request.session_epoch != FINAL_EPOCH:
         return None
-    return remove_refused_rows(access, request, "topics", topic_check(access, Operation.READ))
+    return remove_rejected_rows(access, request, "topics", topic_check(access, Operation.READ))
 
 
 def metadata(access: AccessCheck, request: Any) -> FilteredRequest | None:
@@ -107,12 +107,12 @@ def metadata(access: AccessCheck, request: Any) -> FilteredRequest | None:
         if name is None:
             return None
         if not access.authorize(Operation.DESCRIBE, Resource.TOPIC, name):
-            return TOPIC_REFUSED
+            return TOPIC_REJECTED
         if may_create and name not in access.image.topics and not access.allows_on_cluster(Operation.CREATE):
-            return None if access.authorize(Operation.CREATE, Resource.TOPIC, name) else TOPIC_REFUSED
+            return None if access.authorize(Operation.CREATE, Resource.TOPIC, name) else TOPIC_REJECTED
         return None
 
-    filtered = None if is_for_all_topics else remove_refused_rows(access, request, "topics", check)
+    filtered = None if is_for_all_topics else remove_rejected_rows(access, request, "topics", check)
     is_empty = filtered is not None and filtered.request is None
 
     def filter_topics(response: Any) -> Any:
@@ -132,7 +132,7 @@ def metadata(access: AccessCheck, request: Any) -> FilteredRequest | None:
 
 
 def describe_topic_partitions(access: AccessCheck, request: Any) -> FilteredRequest:
-    filtered = remove_refused_rows(access, request, "topics", topic_check(access, Operation.DESCRIBE))
+    filtered = remove_rejected_rows(access, request, "topics", topic_check(access, Operation.DESCRIBE))
     return filter_response(
         filtered, request, lambda response: replace(response, topics=_visible_topics(access, response))
     )
@@ -159,7 +159,7 @@ def create_topics(access: AccessCheck, request: Any) -> FilteredRequest:
         if topic.error_code or access.allows(Operation.DESCRIBE_CONFIGS, Resource.TOPIC, topic.name):
             return topic
         return replace(
-            topic, topic_config_error_code=TOPIC_REFUSED, num_partitions=-1, replication_factor=-1, configs=[]
+            topic, topic_config_error_code=TOPIC_REJECTED, num_partitions=-1, replication_factor=-1, configs=[]
         )
 
     filtered = require_on_topics("topics", Operation.CREATE, Operation.CREATE)(access, request)
@@ -178,9 +178,9 @@ def delete_topics(access: AccessCheck, request: Any) -> FilteredRequest | None:
             return None
         if name not in access.image.topics and access.allows(Operation.DESCRIBE, Resource.TOPIC, name):
             return None  # the handler reports that there is no such topic, which the client may know
-        return None if access.authorize(Operation.DELETE, Resource.TOPIC, name) else TOPIC_REFUSED
+        return None if access.authorize(Operation.DELETE, Resource.TOPIC, name) else TOPIC_REJECTED
 
-    return remove_refused_rows(access, request, "topics" if request.topics else "topic_names", check)
+    return remove_rejected_rows(access, request, "topics" if request.topics else "topic_names", check)
 
 
 def list_transactions(access: AccessCheck, request: Any) -> FilteredRequest:

@@ -12,7 +12,7 @@ from kcli_server.authorization.filtered_request import (
     FilteredRequest,
     append_entries,
     filter_response,
-    remove_refused_rows,
+    remove_rejected_rows,
 )
 from kcli_server.authorization.topic_rules import topic_check
 
@@ -32,7 +32,7 @@ def add_partitions(access: AccessCheck, request: Any) -> FilteredRequest | None:
         access.require_on_cluster(Operation.CLUSTER_ACTION)
         return None
     access.require(Operation.WRITE, Resource.TRANSACTIONAL_ID, request.v3_and_below_transactional_id)
-    filtered = remove_refused_rows(access, request, "v3_and_below_topics", topic_check(access, Operation.WRITE))
+    filtered = remove_rejected_rows(access, request, "v3_and_below_topics", topic_check(access, Operation.WRITE))
     if filtered is None or filtered.request is None:
         return filtered
     array, entries = error_entries(
@@ -52,18 +52,18 @@ def end_transaction(access: AccessCheck, request: Any) -> None:
 
 def commit_offsets(access: AccessCheck, request: Any) -> FilteredRequest | None:
     add_offsets(access, request)
-    return remove_refused_rows(access, request, "topics", topic_check(access, Operation.READ))
+    return remove_rejected_rows(access, request, "topics", topic_check(access, Operation.READ))
 
 
 def describe_transactions(access: AccessCheck, request: Any) -> FilteredRequest:
     """Authorize DescribeTransactions. The response lists only the topics that the client may describe."""
-    allowed, refused = [], []
+    allowed, rejected = [], []
     for transactional_id in request.transactional_ids:
         if access.authorize(Operation.DESCRIBE, Resource.TRANSACTIONAL_ID, transactional_id):
             allowed.append(transactional_id)
         else:
             code = ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
-            refused.append(TransactionState(code, transactional_id))
+            rejected.append(TransactionState(code, transactional_id))
 
     def filter_topics(response: Any) -> Any:
         transactions = [
@@ -80,6 +80,6 @@ def describe_transactions(access: AccessCheck, request: Any) -> FilteredRequest:
         return replace(response, transaction_states=transactions)
 
     filtered = FilteredRequest(
-        replace(request, transactional_ids=allowed) if allowed else None, append_entries("transaction_states", refused)
+        replace(request, transactional_ids=allowed) if allowed else None, append_entries("transaction_states", rejected)
     )
     return filter_response(filtered, request, filter_topics)

@@ -50,9 +50,9 @@ async def _check_regex(broker: Broker, regex: str) -> None:
     """Validate a subscription's regex. Raises Rejected(INVALID_REGULAR_EXPRESSION) with Kafka's message."""
     try:
         await broker.regex_matcher.validate(regex)
-    except Rejected as refused:
-        message = f"SubscribedTopicRegex `{regex[:MAX_SHOWN]}` is not a valid regular expression: {refused.message}."
-        raise Rejected(refused.code, message) from refused
+    except Rejected as error:
+        message = f"SubscribedTopicRegex `{regex[:MAX_SHOWN]}` is not a valid regular expression: {error.message}."
+        raise Rejected(error.code, message) from error
 
 
 def _validation_errors(request: ConsumerGroupHeartbeatRequest, api_version: int) -> Iterator[str]:

@@ -82,11 +82,11 @@ def handle(broker: Broker, ctx: RequestContext, request: FetchRequest) -> FetchR
     meter = None if follows else ctx.meter
     if meter is not None:
         limit = min(limit, meter.max_fetch_bytes)  # the quota never allows more
-    refused = (
+    rejected = (
         _unauthorized_topics(broker, ctx, plan, by_id) if request.session_epoch != FINAL_EPOCH and not follows else NONE
     )
-    if refused:
-        plan = plan.without(refused, by_id=by_id)
+    if rejected:
+        plan = plan.without(rejected, by_id=by_id)
     reader = FetchReader(broker, request, limit, by_id=by_id, name_leaders=ctx.api_version >= FIRST_HINTS_VERSION)
     fetch = _Fetch(broker, ctx, request, plan, reader, limit, by_id, any_replica, meter)
     if not follows and len(plan.partitions) > PARTITIONS_A_TURN:
@@ -123,12 +123,12 @@ def _unauthorized_topics(broker: Broker, ctx: RequestContext, plan: FetchPlan, b
         else:
             topics[partition.topic] = partition.topic
     client = ctx.principal, ctx.client_host, ApiKey.FETCH, ctx.api_version, "fetch"
-    refused = frozenset(
+    rejected = frozenset(
         topic for topic, name in topics.items() if name is not None and not authorizer.can_read_topic(*client, name)
     )
-    if session is not None and not refused and None not in topics.values():
+    if session is not None and not rejected and None not in topics.values():
         session.is_authorized = True
-    return refused
+    return rejected
 
 
 @dataclass(slots=True)

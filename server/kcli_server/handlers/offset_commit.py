@@ -36,7 +36,7 @@ def handle(
     broker: Broker, ctx: RequestContext, request: OffsetCommitRequest
 ) -> OffsetCommitResponse | StagedDecision[Any, OffsetCommitResponse] | Awaitable[OffsetCommitResponse]:
     by_id = ctx.api_version >= FIRST_ID_VERSION
-    refused: list[OffsetCommitResponseTopic] = []
+    rejected: list[OffsetCommitResponseTopic] = []
     existing: list[OffsetCommitRequestTopic] = []
     for topic in request.topics:
         topic_image = broker.image.topic_of(TopicId(topic.topic_id)) if by_id else broker.image.topics.get(topic.name)
@@ -49,23 +49,23 @@ def handle(
             unknown_id = by_id and topic_image is None
             code = ErrorCode.UNKNOWN_TOPIC_ID if unknown_id else ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
             errors = [OffsetCommitResponsePartition(index, code) for index in missing]
-            refused.append(
+            rejected.append(
                 OffsetCommitResponseTopic(topic_image.name if topic_image else topic.name, topic.topic_id, errors)
             )
-    if refused and not existing:
-        return OffsetCommitResponse(topics=refused)
+    if rejected and not existing:
+        return OffsetCommitResponse(topics=rejected)
     accepted = replace(request, topics=existing)  # with the topic ids, which are stored, too
     shard = broker.group_coordinator.shard_for(request.group_id)
     if sum(len(topic.partitions) for topic in existing) > BATCH_PARTITIONS or shard.state is not ShardState.ACTIVE:
-        return _commit_in_batches(broker, ctx, accepted, refused)
+        return _commit_in_batches(broker, ctx, accepted, rejected)
     staged = shard.stage(lambda core, now: core.commit_offsets(accepted, ctx.api_version, now))
-    if refused and isinstance(staged.response, OffsetCommitResponse):
-        staged.response.topics = merge_topic_entries(refused, staged.response.topics)
+    if rejected and isinstance(staged.response, OffsetCommitResponse):
+        staged.response.topics = merge_topic_entries(rejected, staged.response.topics)
     return staged
 
 
 async def _commit_in_batches(
-    broker: Broker, ctx: RequestContext, accepted: OffsetCommitRequest, refused: list[OffsetCommitResponseTopic]
+    broker: Broker, ctx: RequestContext, accepted: OffsetCommitRequest, rejected: list[OffsetCommitResponseTopic]
 ) -> OffsetCommitResponse:
     """Commit thousands of offsets in several batches, which is possible because they are independent."""
     responses: list[OffsetCommitResponseTopic] = []
@@ -79,4 +79,4 @@ async def _commit_in_batches(
             return core.commit_offsets(some, ctx.api_version, now)
 
         responses += (await shard.decide(commit)).topics
-    return OffsetCommitResponse(topics=merge_topic_entries(refused, responses))
+    return OffsetCommitResponse(topics=merge_topic_entries(rejected, responses))

@@ -23,7 +23,7 @@ from kcli_server.request_context import RequestContext
 async def handle(broker: Broker, ctx: RequestContext, request: OffsetDeleteRequest) -> OffsetDeleteResponse:
     if not request.group_id:
         raise Rejected(ErrorCode.INVALID_GROUP_ID)
-    existing, refused = [], []
+    existing, rejected = [], []
     for topic in request.topics:
         topic_image = broker.image.topics.get(topic.name)
         indexes = set() if topic_image is None else set(topic_image.partitions)
@@ -36,8 +36,8 @@ async def handle(broker: Broker, ctx: RequestContext, request: OffsetDeleteReque
         if missing:
             code = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
             errors = [OffsetDeleteResponsePartition(index, code) for index in missing]
-            refused.append(OffsetDeleteResponseTopic(topic.name, errors))
+            rejected.append(OffsetDeleteResponseTopic(topic.name, errors))
     accepted = replace(request, topics=existing)
     shard = broker.group_coordinator.shard_for(request.group_id)
     response = await shard.decide(lambda core, now: core.delete_offsets(accepted, now))
-    return OffsetDeleteResponse(topics=merge_topic_entries(refused, response.topics))
+    return OffsetDeleteResponse(topics=merge_topic_entries(rejected, response.topics))

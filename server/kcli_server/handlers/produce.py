@@ -73,7 +73,7 @@ def handle(broker: Broker, ctx: RequestContext, request: ProduceRequest) -> Answ
     if _has_repeated_partitions(request.topic_data):
         request.topic_data = _without_repeated_partitions(request.topic_data)
     if request.acks not in (ALL, 0, 1):
-        return _refuse_all(request, ErrorCode.INVALID_REQUIRED_ACKS)
+        return _reject_all(request, ErrorCode.INVALID_REQUIRED_ACKS)
     if request.transactional_id is None:
         return _produce(broker, ctx, request, None)
     checks = TxnBatchChecks(broker, request, ctx.api_version)
@@ -97,7 +97,7 @@ def _without_repeated_partitions(topics: Sequence[TopicProduceData]) -> list[Top
     return [TopicProduceData(name, topic_id, list(by_index.values())) for (name, topic_id), by_index in batches.items()]
 
 
-def _refuse_all(request: ProduceRequest, code: ErrorCode) -> ProduceResponse:
+def _reject_all(request: ProduceRequest, code: ErrorCode) -> ProduceResponse:
     return ProduceResponse(
         [
             TopicProduceResponse(
@@ -197,8 +197,8 @@ class Staging:
                 return examined
             if need is not None:
                 await wait_until_flushed(need)
-        except Rejected as refusal:
-            return refusal
+        except Rejected as error:
+            return error
         return None
 
     def stage_all(self, topic: TopicProduceData) -> None:

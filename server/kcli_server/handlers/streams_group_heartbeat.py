@@ -62,9 +62,9 @@ async def _create_internal_topics(broker: Broker, ctx: RequestContext, heartbeat
     """Create the missing topics; return the reason if that fails."""
     names = [topic.name for topic in heartbeat.missing_topics]
     if broker.authorizer is not None:
-        refused = broker.authorizer.topics_not_creatable(ctx.principal, ctx.client_host, names)
-        if refused:
-            return f"Unauthorized to CREATE on topics {', '.join(refused)}"
+        rejected = broker.authorizer.topics_not_creatable(ctx.principal, ctx.client_host, names)
+        if rejected:
+            return f"Unauthorized to CREATE on topics {', '.join(rejected)}"
     failed = [
         f"{name} ({result.error_message or ErrorCode(result.error_code).name})"
         for name, result in (await broker.topic_creation.create(heartbeat.missing_topics)).items()

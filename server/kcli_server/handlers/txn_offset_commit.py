@@ -41,16 +41,16 @@ OFFSETS_PER_TURN = 1_000
 async def handle(broker: Broker, ctx: RequestContext, request: TxnOffsetCommitRequest) -> TxnOffsetCommitResponse:
     if not request.group_id:
         raise Rejected(ErrorCode.INVALID_GROUP_ID)
-    refused, accepted = _split(broker, request, by_id=ctx.api_version >= FIRST_ID_VERSION)
-    if refused and not accepted.topics:
-        return TxnOffsetCommitResponse(topics=refused)
+    rejected, accepted = _split(broker, request, by_id=ctx.api_version >= FIRST_ID_VERSION)
+    if rejected and not accepted.topics:
+        return TxnOffsetCommitResponse(topics=rejected)
     try:
         response = await _commit(broker, accepted, ctx.api_version)
     except Rejected as e:
         if e.code == ErrorCode.COORDINATOR_LOAD_IN_PROGRESS and ctx.api_version < FIRST_LOADING_VERSION:
             raise Rejected(ErrorCode.COORDINATOR_NOT_AVAILABLE, e.message) from e
         raise
-    return TxnOffsetCommitResponse(topics=merge_topic_entries(refused, response.topics))
+    return TxnOffsetCommitResponse(topics=merge_topic_entries(rejected, response.topics))
 
 
 async def _commit(broker: Broker, request: TxnOffsetCommitRequest, api_version: int) -> TxnOffsetCommitResponse:
@@ -86,7 +86,7 @@ def _split(
     broker: Broker, request: TxnOffsetCommitRequest, *, by_id: bool
 ) -> tuple[list[TxnOffsetCommitResponseTopic], TxnOffsetCommitRequest]:
     """Return error results for unknown partitions, and a request for the rest with both topic names and ids."""
-    refused, existing = [], []
+    rejected, existing = [], []
     for topic in request.topics:
         topic_image = broker.image.topic_of(TopicId(topic.topic_id)) if by_id else broker.image.topics.get(topic.name)
         partitions = {} if topic_image is None else topic_image.partitions
@@ -99,8 +99,8 @@ def _split(
             code = ErrorCode.UNKNOWN_TOPIC_ID if unknown_id else ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
             errors = [TxnOffsetCommitResponsePartition(index, code) for index in missing]
             name = topic.name if topic_image is None else topic_image.name
-            refused.append(TxnOffsetCommitResponseTopic(name, topic.topic_id, errors))
-    return refused, replace(request, topics=existing)
+            rejected.append(TxnOffsetCommitResponseTopic(name, topic.topic_id, errors))
+    return rejected, replace(request, topics=existing)
 
 
 def _support(api_version: int) -> TxnSupport:

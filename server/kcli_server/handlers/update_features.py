@@ -20,7 +20,7 @@ async def handle(broker: Broker, ctx: RequestContext, request: UpdateFeaturesReq
 
     def decide(image: Image) -> ControllerResult[UpdateFeaturesResponse]:
         voters = frozenset(voter.key.id for voter in controller.voters)
-        quorum = features.QuorumVersions(controller.kraft_version, controller.upgrade_refusal, voters)
+        quorum = features.QuorumVersions(controller.kraft_version, controller.upgrade_rejection, voters)
         decision = features.update_features(image, broker.config.static, request, node_id=broker.node_id, quorum=quorum)
         level = features.raised_kraft_version(request, decision.response, quorum)
         if level is not None:

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 from kcli_protocol import api as wire
 from kcli_protocol.api_keys import ApiKey
-from kcli_protocol.error_response import CODES, error_entries, has_per_entry_errors, refusal, response_of
+from kcli_protocol.error_response import CODES, error_entries, has_per_entry_errors, rejection, response_of
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.schema import Struct
 from kcli_server.interception.selector import Selector
@@ -66,7 +66,7 @@ def is_not_selected(selector: Selector) -> Callable[[Subject], bool]:
 
 def error_response(api_key: int, version: int, request: Any, code: ErrorCode) -> Any:
     """The response to a request that has failed as a whole."""
-    response = refusal(api_key, version, request, code, code.words)
+    response = rejection(api_key, version, request, code, code.words)
     if response is None:
         return response_of(api_key)
     # For these APIs Kafka repeats the error in the entries, unless it is only a top-level error, like a session's.
@@ -77,17 +77,17 @@ def error_response(api_key: int, version: int, request: Any, code: ErrorCode) ->
     return response
 
 
-def merge(struct: Struct, served: Any, refused: Any) -> Any:
+def merge(struct: Struct, served: Any, rejected: Any) -> Any:
     """Merge an injected error into a served response (or entry): rejected entries replace served ones, or are added."""
-    if any(getattr(refused, field.name) for field in struct.fields if field.name in CODES):
-        return refused
+    if any(getattr(rejected, field.name) for field in struct.fields if field.name in CODES):
+        return rejected
     arrays = {}
     for field in struct.fields:
-        if field.array and isinstance(field.type, Struct) and (refused_array := getattr(refused, field.name)):
+        if field.array and isinstance(field.type, Struct) and (rejected_array := getattr(rejected, field.name)):
             entries = list(getattr(served, field.name) or ())
-            names = _identifying_fields(field.type, refused_array[0])
+            names = _identifying_fields(field.type, rejected_array[0])
             positions = {tuple(getattr(entry, name) for name in names): at for at, entry in enumerate(entries)}
-            for entry in refused_array:
+            for entry in rejected_array:
                 position = positions.get(tuple(getattr(entry, name) for name in names))
                 if position is None:
                     entries.append(entry)

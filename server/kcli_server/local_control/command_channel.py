@@ -70,8 +70,8 @@ class CommandChannel:
         try:
             command = json.loads(text)
             reply = json.dumps({"result": await self._carry_out(command["name"], command["arguments"])})
-        except Rejected as refusal:
-            reply = json.dumps({"error": refusal.message or refusal.code.name})
+        except Rejected as rejection:
+            reply = json.dumps({"error": rejection.message or rejection.code.name})
         except Exception as error:
             log.exception("The command %s failed", command_id)
             reply = json.dumps({"error": f"{type(error).__name__}: {error}"})

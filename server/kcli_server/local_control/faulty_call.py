@@ -150,7 +150,7 @@ class FaultyCall:
         exchange = self._exchange
         response: ServiceResult = None
         if exchange.api_key == ApiKey.PRODUCE:
-            self._note_refused_batches()
+            self._note_rejected_batches()
         if self._is_served and self._throttle_ms and exchange.api_key == ApiKey.FETCH:
             response = self._empty_fetch()
         elif self._is_served and self._throttle_ms and exchange.api_key == ApiKey.SHARE_FETCH:
@@ -189,7 +189,7 @@ class FaultyCall:
             response = FetchResponse(error_code=error.code)
         return exchange.encode_response(response, self._throttle_ms)
 
-    def _note_refused_batches(self) -> None:
+    def _note_rejected_batches(self) -> None:
         """Keep a later batch of an idempotent producer from overtaking one that is rejected here."""
         topics = self._carried_out.topic_data if self._is_served and self._carried_out is not None else ()
         appended = {

@@ -29,8 +29,8 @@ async def reset_metadata(node: Node, kept_users: Sequence[str], credentials: Seq
             is_done = await node.controller.decide(
                 lambda image: reset_cluster(image, min_insync_replicas, kept_users, records)
             )
-    except Rejected as refusal:
-        if refusal.code != ErrorCode.NOT_CONTROLLER:
+    except Rejected as error:
+        if error.code != ErrorCode.NOT_CONTROLLER:
             raise
         return False
     return True

@@ -77,8 +77,8 @@ def valid_batches(file: File, base: int, size: int) -> Iterator[tuple[int, Heade
             data, origin = memoryview(file.pread(max(BATCHES_CHUNK, length), at)), at
         try:
             verify(data, at - origin)
-        except Rejected as refusal:
-            if refusal.code is ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT and _is_old_message(file, at, size):
+        except Rejected as error:
+            if error.code is ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT and _is_old_message(file, at, size):
                 raise
             return
         if head.base_offset < next_offset or head.last_offset - base > MAX_RELATIVE_OFFSET:

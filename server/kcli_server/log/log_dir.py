@@ -285,7 +285,7 @@ class LogDir:
         opened.hw = closed.hw
         return opened
 
-    def refuse(self, partition: PartitionName) -> None:
+    def reject(self, partition: PartitionName) -> None:
         """Close a log and keep its directory unchanged."""
         self.logs.pop(partition).abandon()
         self._unopened.add(partition)

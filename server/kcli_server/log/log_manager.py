@@ -255,7 +255,7 @@ class LogManager:
                 f"Cannot create the log of {file_names.directory(*name)}: {error.strerror or error}"
             ) from error
         if topic_id is not None and log.topic_id != topic_id:
-            target.refuse(name)
+            target.reject(name)
             raise Rejected(
                 ErrorCode.INCONSISTENT_TOPIC_ID, f"{log.path} belongs to another topic of the same name: {log.topic_id}"
             )

@@ -63,7 +63,7 @@ def check_reconfiguration(config: NodeConfig, image: Image, name: str, changes: 
     Raises Rejected(INVALID_REQUEST).
     """
     values = {key: value for key, value in changes.items() if value is not None}
-    error = dynamic.refusal(values, one_broker=name != CLUSTER)
+    error = dynamic.rejection(values, one_broker=name != CLUSTER)
     if error is None:
         current = broker_configs(image, config.static, config.node_id)
         new_values = {**image.config(ResourceType.BROKER, name), **changes}

@@ -97,7 +97,7 @@ def metrics(broker: Broker) -> Iterator[Metric | None]:
         f"{MANAGER},name=IsrExpandsPerSec", "ISR expansions of partitions that this broker leads.", changes.expands
     )
     yield counter(
-        f"{MANAGER},name=FailedIsrUpdatesPerSec", "ISR changes that the controller rejected.", changes.refused
+        f"{MANAGER},name=FailedIsrUpdatesPerSec", "ISR changes that the controller rejected.", changes.rejected
     )
     yield Metric(
         "kafka.server:type=ReplicaFetcherManager,name=MaxLag",

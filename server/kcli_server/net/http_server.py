@@ -83,7 +83,7 @@ class HttpConnection(asyncio.Protocol):
         self._transport: asyncio.Transport | None = None
         self._response_task: asyncio.Task[None] | None = None
         self._body = bytearray()
-        self._is_refused = False
+        self._is_rejected = False
         self._early_bytes = 0  # received while a request is being served
         self._writable = asyncio.Event()
         self._idle_timer: asyncio.TimerHandle | None = None
@@ -115,7 +115,7 @@ class HttpConnection(asyncio.Protocol):
         self._writable.set()
 
     def data_received(self, data: bytes) -> None:
-        if self._is_refused:
+        if self._is_rejected:
             return
         self._restart_timer()
         self._early_bytes = 0 if self._response_task is None else self._early_bytes + len(data)
@@ -128,7 +128,7 @@ class HttpConnection(asyncio.Protocol):
                 self._http.receive_data(data)
             self._read_requests()
         except h11.RemoteProtocolError as e:
-            self._refuse(e)
+            self._reject(e)
 
     def eof_received(self) -> None:
         """Close the connection without responding to earlier requests: HTTP clients do not half-close connections."""
@@ -212,7 +212,7 @@ class HttpConnection(asyncio.Protocol):
             self._http.start_next_cycle()
             self.data_received(b"")
 
-    def _refuse(self, error: h11.RemoteProtocolError) -> None:
+    def _reject(self, error: h11.RemoteProtocolError) -> None:
         """Respond to an invalid HTTP request with the reason, unless a response has already started."""
         log.info("a client has sent an invalid HTTP request: %s", error)
         if self._transport is not None and self._http.our_state in (h11.IDLE, h11.SEND_RESPONSE):
@@ -221,7 +221,7 @@ class HttpConnection(asyncio.Protocol):
             self._send(h11.Response(status_code=status, reason=HTTPStatus(status).phrase, headers=headers))
             self._send(h11.Data(data=f"{error}\n".encode()))
             self._send(h11.EndOfMessage())
-            self._is_refused = True
+            self._is_rejected = True
             self._restart_timer(LINGER_SECONDS)
         else:
             self.close()

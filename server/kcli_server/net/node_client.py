@@ -40,13 +40,13 @@ SOFTWARE = (software_names.NODES, "1")
 class Unreachable(Exception):
     """Another node did not respond; the message says why.
 
-    refused  its host rejected the connection, so the node is not running
+    rejected  its host rejected the connection, so the node is not running
     sent     the request was sent, so the node may have processed it
     """
 
-    def __init__(self, message: str, *, refused: bool = False, sent: bool = False) -> None:
+    def __init__(self, message: str, *, rejected: bool = False, sent: bool = False) -> None:
         super().__init__(message)
-        self.refused = refused
+        self.rejected = rejected
         self.sent = sent
 
 
@@ -212,7 +212,7 @@ class NodeClient:
         except Unreachable as e:
             raise Unreachable(str(e)) from e  # without `sent`: only ApiVersions was sent
         except ConnectionRefusedError as e:
-            raise Unreachable(f"{self} refuses connections", refused=True) from e
+            raise Unreachable(f"{self} refuses connections", rejected=True) from e
         except (OSError, TimeoutError) as e:
             raise Unreachable(f"{self} cannot be reached: {str(e) or 'no answer'}") from e
         self._connection = connection

@@ -155,7 +155,7 @@ class MetadataQuorum:
         self._peers.close()
         if self._timer is not None:
             self._timer.cancel()
-        self._refuse_pending_appends()
+        self._reject_pending_appends()
 
     async def handle_replica_request(self, message: Any) -> Any:
         """Pass another node's Raft request to the core, and return the response message.
@@ -314,7 +314,7 @@ class MetadataQuorum:
                 self._leadership_offset = start_offset
             case effects.Follow():
                 self._leadership_offset = None
-                self._refuse_pending_appends()
+                self._reject_pending_appends()
                 self._check_identity()
                 self._node.follow()
             case _:
@@ -406,7 +406,7 @@ class MetadataQuorum:
         if self.log.truncation is not None:
             self.log.truncation.on_finished(self._process_events)
 
-    def _refuse_pending_appends(self) -> None:
+    def _reject_pending_appends(self) -> None:
         pending_appends, self._pending_appends = self._pending_appends, deque()
         for _, committed in pending_appends:
             if not committed.done():

@@ -65,8 +65,8 @@ class RaftPeers:
             logger.debug("%s to node %d: %s", type(request).__name__, peer.id, e)
             if isinstance(e, Rejected) and e.code == ErrorCode.INCONSISTENT_CLUSTER_ID:
                 self._report_foreign(peer)
-            refused = isinstance(e, Unreachable) and e.refused
-            self._on_event(events.RequestFailed(peer, request, refused=refused))
+            rejected = isinstance(e, Unreachable) and e.rejected
+            self._on_event(events.RequestFailed(peer, request, rejected=rejected))
         else:
             self._reported_foreign.discard((peer.host, peer.port))
             self._on_event(events.ResponseReceived(peer, request, response))

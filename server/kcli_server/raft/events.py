@@ -40,12 +40,12 @@ class ResponseReceived:
 class RequestFailed:
     """A Send failed: no connection, a timeout, or a response that could not be read.
 
-    refused  the connection was refused: the peer's process has ended, and is not just slow
+    rejected  the connection was refused: the peer's process has ended, and is not just slow
     """
 
     peer: RaftPeer
     request: Request
-    refused: bool = False
+    rejected: bool = False
 
 
 @value_class
@@ -102,7 +102,8 @@ class LogStartMoved:
 class Upgrade:
     """Raise kraft.version to `version`, so that the voters are in the log.
 
-    Only if `RaftNode.upgrade_refusal` has just returned None. The record is committed with the last offset of the log.
+    Only if `RaftNode.upgrade_rejection` has just returned None. The record is committed with the last offset of the
+    log.
     """
 
     version: int

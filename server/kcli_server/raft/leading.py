@@ -37,7 +37,7 @@ class Leading:
         self._replica = replica
         self._delayed: dict[Token, DelayedFetch] = {}
 
-    def refusal(self, epoch: RaftEpoch) -> ErrorCode:
+    def rejection(self, epoch: RaftEpoch) -> ErrorCode:
         """Return the error for a request to the leader of `epoch`, or NONE if this node can serve it."""
         replica = self._replica
         if replica.stopping:
@@ -56,7 +56,7 @@ class Leading:
     def fetch(self, token: Token, request: FetchRequest) -> None:
         """Respond to a fetch now, or delay it until there is something to return."""
         replica, log = self._replica, self._replica.log
-        error = self.refusal(request.epoch)
+        error = self.rejection(request.epoch)
         if error is ErrorCode.NONE and not (request.offset >= 0 and 0 <= request.last_epoch <= request.epoch):
             error = ErrorCode.INVALID_REQUEST
         if error is not ErrorCode.NONE:
@@ -118,7 +118,7 @@ class Leading:
     def fetch_snapshot(self, token: Token, request: FetchSnapshotRequest) -> None:
         """Validate a FetchSnapshot request, and emit a response whose data the shell reads from the snapshot."""
         replica = self._replica
-        error = self.refusal(request.epoch)
+        error = self.rejection(request.epoch)
         if error is ErrorCode.NONE:
             self._leader_state().on_contact(request.replica, replica.voters, replica.now_ms)
             if request.snapshot not in replica.log.snapshots:

@@ -174,9 +174,9 @@ class RaftNode:
         voters, observers = replica.role.leader_state.progress(replica.voters, replica.log.end_offset, now_ms)
         return QuorumDescription(replica.me.id, replica.epoch, replica.log.high_watermark, voters, observers)
 
-    def upgrade_refusal(self, version: int) -> str | None:
+    def upgrade_rejection(self, version: int) -> str | None:
         """Return Kafka's error message if kraft.version cannot be raised to `version` now, or None if it can."""
-        return self._changes.upgrade_refusal(version)
+        return self._changes.upgrade_rejection(version)
 
     def step(self, event: Event, now_ms: int) -> tuple[Effect, ...]:
         """Process one event; return the effects to execute, in order."""
@@ -275,7 +275,7 @@ class RaftNode:
                 self._following.on_fetch_failed(request)
             case SupportRequest() as request:
                 self._changes.on_support_failed(request)
-        if event.refused:
+        if event.rejected:
             self._voting.on_connection_refused(event.peer)
 
 

@@ -12,7 +12,7 @@ class Ballot:
     """The state of an election: the votes for and against, and when to send the next Vote request to each voter."""
 
     granted: set[NodeId] = field(default_factory=set)
-    refused: set[NodeId] = field(default_factory=set)
+    rejected: set[NodeId] = field(default_factory=set)
     due_ms: dict[NodeId, int] = field(default_factory=dict)
 
 

@@ -53,7 +53,7 @@ class VoterChanges:
         replica = self._replica
         voter, listener = request.voter, replica.configs.listener
         peer = voter.peer(listener)
-        error, message = self._refusal("adding", voter.key)
+        error, message = self._rejection("adding", voter.key)
         if error is ErrorCode.NONE and peer is None:
             addresses = [f"{name}://{host}:{port}" for name, host, port in voter.endpoints]
             error = ErrorCode.INVALID_REQUEST
@@ -98,7 +98,7 @@ class VoterChanges:
     def remove(self, token: Token, request: RemoveVoterRequest) -> None:
         """Remove a voter. A leader that removes itself leads until that is committed, without counting itself."""
         replica = self._replica
-        error, message = self._refusal("removing", request.voter)
+        error, message = self._rejection("removing", request.voter)
         if error is ErrorCode.NONE:
             voter = replica.voters.get(request.voter.id)
             if voter is None or voter.key != request.voter:
@@ -118,7 +118,7 @@ class VoterChanges:
         """Change a voter's endpoints or supported versions. Responds once the record is in the leader's log."""
         replica = self._replica
         voter, version = request.voter, replica.history.kraft_version
-        error, message = self._leading.refusal(request.epoch), None
+        error, message = self._leading.rejection(request.epoch), None
         if error is ErrorCode.NONE and not self._is_free(version > 0):
             error = ErrorCode.REQUEST_TIMED_OUT
         elif error is ErrorCode.NONE and (voter.key not in replica.voters or self._has_twin(voter.key)):
@@ -145,11 +145,11 @@ class VoterChanges:
             return False
         return key.id == replica.me.id or replica.role.leader_state.has_twin(key, replica.voters, replica.now_ms)
 
-    def upgrade_refusal(self, version: int) -> str | None:
+    def upgrade_rejection(self, version: int) -> str | None:
         """Return why this leader cannot upgrade kraft.version to `version`, or None if it can."""
         replica = self._replica
         current_version = replica.history.kraft_version
-        if self._leading.refusal(replica.epoch) is not ErrorCode.NONE:
+        if self._leading.rejection(replica.epoch) is not ErrorCode.NONE:
             return "Upgrade kraft version failed because the replica is not the current leader"
         if not self._is_free(True):
             return f"Invalid concurrent upgrade of kraft.version from version {current_version} to {version}"
@@ -163,8 +163,8 @@ class VoterChanges:
         return None
 
     def upgrade(self, version: int) -> None:
-        """Upgrade kraft.version by writing the voters to the log. The caller has checked `upgrade_refusal`."""
-        assert self.upgrade_refusal(version) is None
+        """Upgrade kraft.version by writing the voters to the log. The caller has checked `upgrade_rejection`."""
+        assert self.upgrade_rejection(version) is None
         replica = self._replica
         assert isinstance(replica.role, Leader)
         replica.append_control(KRaftVersion(version), self._reported_voters().record())
@@ -177,10 +177,10 @@ class VoterChanges:
         reported = {**self._reported, replica.me.id: Voter(replica.me, replica.endpoints)}
         return VoterSet(reported.get(voter.key.id, voter) for voter in replica.voters.voters)
 
-    def _refusal(self, doing: str, voter: ReplicaKey) -> tuple[ErrorCode, str | None]:
+    def _rejection(self, doing: str, voter: ReplicaKey) -> tuple[ErrorCode, str | None]:
         """Return the error code and message for why a voter cannot be added or removed now, or NONE if it can."""
         replica = self._replica
-        error = self._leading.refusal(replica.epoch)
+        error = self._leading.rejection(replica.epoch)
         if error is not ErrorCode.NONE:
             return error, None
         if voter.id < 0 or voter.directory_id == UNASSIGNED_DIR:

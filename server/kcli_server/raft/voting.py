@@ -84,7 +84,7 @@ class Voting:
             ballot.due_ms[request.voter.id] = replica.now_ms + replica.configs.retry_backoff_ms
             return
         del ballot.due_ms[request.voter.id]
-        (ballot.granted if response.granted else ballot.refused).add(request.voter.id)
+        (ballot.granted if response.granted else ballot.rejected).add(request.voter.id)
         self._count(ballot)
 
     def _count(self, ballot: Ballot) -> None:
@@ -95,7 +95,7 @@ class Voting:
                 replica.to_candidate()
             else:
                 replica.to_leader()
-        elif len(voters) - len(ballot.refused & voters.ids) < voters.majority:
+        elif len(voters) - len(ballot.rejected & voters.ids) < voters.majority:
             self._on_election_lost()
 
     def _on_election_lost(self) -> None:

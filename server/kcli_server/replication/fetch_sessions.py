@@ -171,14 +171,14 @@ class FetchPlan:
 
     session     None: respond with session id 0
     next_epoch  the session's epoch for as long as this request is its latest
-    refused     partitions that the client may not read; each response says so
+    rejected    partitions that the client may not read; each response says so
     """
 
     partitions: Sequence[SessionPartition]
     session: FetchSession | None
     full: bool
     next_epoch: int = FINAL_EPOCH
-    refused: Sequence[SessionPartition] = ()
+    rejected: Sequence[SessionPartition] = ()
 
     @property
     def session_id(self) -> int:
@@ -212,19 +212,19 @@ class FetchPlan:
     def without(self, topics: Container[str | UUID], *, by_id: bool) -> "FetchPlan":
         """Return a copy of the plan in which the partitions of these topics are rejected as unauthorized."""
         allowed = list[SessionPartition]()
-        refused = list[SessionPartition]()
+        rejected = list[SessionPartition]()
         for partition in self.partitions:
-            (refused if (partition.topic_id if by_id else partition.topic) in topics else allowed).append(partition)
-        return FetchPlan(allowed, self.session, self.full, self.next_epoch, refused)
+            (rejected if (partition.topic_id if by_id else partition.topic) in topics else allowed).append(partition)
+        return FetchPlan(allowed, self.session, self.full, self.next_epoch, rejected)
 
     def after_wait(self) -> "FetchPlan":
         """The plan for reading again after a wait: with the partitions that woke meanwhile."""
         session = self.resting_session
         if session is None:
             return self
-        refused = set(self.refused)
-        partitions = tuple([partition for partition in session.awake if partition not in refused])
-        return FetchPlan(partitions, session, self.full, self.next_epoch, self.refused)
+        rejected = set(self.rejected)
+        partitions = tuple([partition for partition in session.awake if partition not in rejected])
+        return FetchPlan(partitions, session, self.full, self.next_epoch, self.rejected)
 
     def changed_partitions(
         self, fetched: Sequence[PartitionData | None]
@@ -239,7 +239,7 @@ class FetchPlan:
             for partition, result in zip(self.partitions, fetched, strict=True)
             if result is not None and (self.full or partition.is_new(result))
         ]
-        results += [(partition, _refusal(partition)) for partition in self.refused]
+        results += [(partition, _rejection(partition)) for partition in self.rejected]
         if self.session is not None:
             awake = self.session.awake
             for partition, result in results:
@@ -375,6 +375,6 @@ def _requested_partitions(request: FetchRequest, by_id: bool) -> Iterator[tuple[
             yield (name, want.partition), SessionPartition(topic.topic, topic.topic_id, want)
 
 
-def _refusal(partition: SessionPartition) -> PartitionData:
+def _rejection(partition: SessionPartition) -> PartitionData:
     code = ErrorCode.TOPIC_AUTHORIZATION_FAILED
     return PartitionData(partition.want.partition, code, -1, records=b"")

@@ -35,7 +35,7 @@ class HwAdvanced:
 
 @value_class
 class ProposeIsr:
-    """Send AlterPartition: the controller decides, and its response arrives by registered() or proposal_refused()."""
+    """Send AlterPartition: the controller decides, and its response arrives by registered() or proposal_rejected()."""
 
     isr: frozenset[NodeId]
     partition_epoch: int
@@ -226,7 +226,7 @@ class PartitionLeader:
         """Mark the ISR proposal as sent. Further replicas can join only with the next proposal."""
         self._sent = self._proposed is not None
 
-    def proposal_refused(self) -> tuple[Effect, ...]:
+    def proposal_rejected(self) -> tuple[Effect, ...]:
         """Discard the ISR proposal, which the controller definitely did not commit.
 
         A lost response is not a rejection.

@@ -16,7 +16,7 @@ from functools import partial
 
 from kcli_protocol.acls import Operation, Resource
 from kcli_security import scram
-from kcli_security.scram import LoginRefused
+from kcli_security.scram import AuthenticationFailed
 from kcli_security.security_error import SecurityError
 from kcli_server.background.jobs import run_in_thread
 from kcli_server.broker.broker import Broker
@@ -79,11 +79,11 @@ class RegistryAccess:
             return f"User:{ANONYMOUS}"
         try:
             return f"User:{await self._user(listener, request)}"
-        except LoginRefused as refusal:
+        except AuthenticationFailed as error:
             if "authorization" in request.headers:  # some clients send credentials only after a first rejection
-                logger.info("schema registry: authentication of %s failed: %s", request.host, refusal)
+                logger.info("schema registry: authentication of %s failed: %s", request.host, error)
                 await asyncio.sleep(listener.failure_delay_ms / 1000)
-            raise RegistryError(Code.UNAUTHORIZED, "Unauthorized") from refusal
+            raise RegistryError(Code.UNAUTHORIZED, "Unauthorized") from error
 
     def require(self, operation: Operation, principal: str, host: str) -> None:
         """Check that the ACLs of `_schemas` allow the operation. Raises RegistryError."""
@@ -103,17 +103,17 @@ class RegistryAccess:
         if scheme.lower() == "basic":
             return await self._password_user(listener, credentials)
         if scheme.lower() != "bearer" or listener.tokens is None:
-            raise LoginRefused("it has sent neither a password nor a token that the listener accepts")
+            raise AuthenticationFailed("it has sent neither a password nor a token that the listener accepts")
         try:
             return (await listener.tokens.owner(credentials.strip(), self._broker.clock.timestamp_ms() / 1000)).name
-        except (bearer_tokens.TokenRefused, SecurityError) as error:
-            raise LoginRefused(f"its token is rejected: {error}") from error
+        except (bearer_tokens.TokenRejected, SecurityError) as error:
+            raise AuthenticationFailed(f"its token is rejected: {error}") from error
 
     async def _password_user(self, listener: ListenerAccess, credentials: str) -> str:
         try:
             user, _, password = base64.b64decode(credentials).decode().partition(":")
         except ValueError as error:
-            raise LoginRefused("its username and password are not base64-encoded UTF-8") from error
+            raise AuthenticationFailed("its username and password are not base64-encoded UTF-8") from error
         for mechanism in scram.MECHANISMS:
             if mechanism in listener.mechanisms and await self._matches(mechanism, user, password.encode()):
                 return user
@@ -121,7 +121,8 @@ class RegistryAccess:
         return user
 
     async def _matches(self, mechanism: str, user: str, password: bytes) -> bool:
-        """Return whether a password matches a user's SCRAM credential. Raises LoginRefused if the password is empty.
+        """Return whether a password matches a user's SCRAM credential. Raises AuthenticationFailed if the password is
+        empty.
 
         An unknown user takes as long as a wrong password.
         """
@@ -136,7 +137,7 @@ class RegistryAccess:
         computed = scram.credential(algorithm, credential.salt, salted, credential.iterations)
         if not hmac.compare_digest(computed.stored_key, credential.stored_key):
             return False
-        await credentials.refuse_empty_password(mechanism, credential)
+        await credentials.reject_empty_password(mechanism, credential)
         if len(self._logins) >= MAX_CACHED_PASSWORDS:
             self._logins.clear()
         self._logins[credential] = quick_hash
@@ -164,7 +165,7 @@ def _certified_user(listener: ListenerAccess, certificate: bytes) -> str:
     name = certificate_names.name(certificate)
     user = listener.rules.principal(name)
     if user is None:
-        raise LoginRefused(f"no rule of ssl.principal.mapping.rules matches {name}")
+        raise AuthenticationFailed(f"no rule of ssl.principal.mapping.rules matches {name}")
     return user
 
 

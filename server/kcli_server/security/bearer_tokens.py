@@ -7,7 +7,7 @@ cryptography and HTTP.
 from typing import NamedTuple, Protocol
 
 
-class TokenRefused(Exception):
+class TokenRejected(Exception):
     """An OAUTHBEARER token is rejected. The exception's message is for the log, and `answer` is for the client."""
 
     def __init__(self, why: str, status: str = "invalid_token", scope: str = "") -> None:
@@ -24,5 +24,8 @@ class TokenOwner(NamedTuple):
 
 class TokenValidator(Protocol):
     async def owner(self, token: str, now_s: float) -> TokenOwner:
-        """Return the owner of a valid token. Raises TokenRefused, or SecurityError if there are no keys to check it."""
+        """Return the owner of a valid token.
+
+        Raises TokenRejected, or SecurityError if there are no keys to check it.
+        """
         ...

@@ -90,7 +90,7 @@ class NodeCredentials:
 def listener_access(texts: Texts, listener: Listener) -> ListenerAccess:
     """Build a listener's TLS and SASL configuration. Raises SecurityError if a config or a keystore is unusable."""
     configs = configs_of(texts, listener)
-    _refuse_plugins(configs, listener)
+    _reject_plugins(configs, listener)
     for name in configs.keys() & BROKER.keys():  # configs with the listener's prefix have not been validated yet
         _value(configs, name)
     has_sasl = listener.protocol.startswith("SASL")
@@ -247,7 +247,7 @@ def configs_of(texts: Texts, listener: Listener) -> dict[str, str]:
     return common | {name.removeprefix(prefix): text for name, text in texts.items() if name.startswith(prefix)}
 
 
-def _refuse_plugins(configs: Texts, listener: Listener) -> None:
+def _reject_plugins(configs: Texts, listener: Listener) -> None:
     trust_manager = configs.get(TRUST_MANAGER, "")
     if (
         listener.protocol.endswith("SSL")
@@ -307,8 +307,8 @@ def _value(configs: Texts, name: str, mechanism: str = "") -> Value:
     text = _of_mechanism(configs, mechanism, name)
     try:
         return default_of(BROKER[name]) if text is None else parse(BROKER[name], text)
-    except Rejected as refused:
-        raise SecurityError(str(refused.message)) from None
+    except Rejected as error:
+        raise SecurityError(str(error.message)) from None
 
 
 def _number(configs: Texts, name: str, mechanism: str = "") -> int:

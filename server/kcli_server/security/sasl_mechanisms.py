@@ -11,7 +11,7 @@ from functools import partial
 from typing import NamedTuple, Protocol
 
 from kcli_security import kerberos, oauthbearer, scram
-from kcli_security.scram import LoginRefused
+from kcli_security.scram import AuthenticationFailed
 from kcli_security.security_error import SecurityError
 from kcli_server.security import bearer_tokens
 from kcli_server.security.kerberos_names import KerberosNames
@@ -38,19 +38,19 @@ Reply = bytes | AuthenticatedUser  # the next message to the client, or the end 
 
 
 class Mechanism(Protocol):
-    """The server side of a SASL exchange. `refusal` is the error message for a client that fails to authenticate."""
+    """The server side of a SASL exchange. `rejection` is the error message for a client that fails to authenticate."""
 
-    refusal: str
+    rejection: str
 
     def respond(self, message: bytes) -> Reply | Awaitable[Reply]:
-        """The response to a message of the client. Raises LoginRefused."""
+        """The response to a message of the client. Raises AuthenticationFailed."""
         ...
 
 
 class Plain:
     """The server side of SASL/PLAIN (RFC 4616). `accounts` maps user names to passwords."""
 
-    refusal = INVALID_PASSWORD
+    rejection = INVALID_PASSWORD
 
     def __init__(self, accounts: Mapping[str, str]) -> None:
         self._accounts = accounts
@@ -58,19 +58,19 @@ class Plain:
     def respond(self, message: bytes) -> Reply:
         parts = message.split(b"\0")
         if len(parts) != 3:
-            raise LoginRefused("its message does not consist of a username and a password")
+            raise AuthenticationFailed("its message does not consist of a username and a password")
         identity, user, password = parts
         for name, value in (("username", user), ("password", password)):
             if not value:  # even if the account has an empty password
-                raise LoginRefused(f"its message has no {name}", f"Authentication failed: {name} not specified")
+                raise AuthenticationFailed(f"its message has no {name}", f"Authentication failed: {name} not specified")
         expected = self._accounts.get(user.decode(errors="replace"))
         # Digests have the same length for all passwords, so that the time of comparing them reveals nothing.
         digest = hashlib.sha256((expected or "").encode()).digest()
         is_equal = hmac.compare_digest(hashlib.sha256(password).digest(), digest)
         if expected is None or not is_equal:
-            raise LoginRefused(f"wrong username or password for {user.decode(errors='replace')[:64]!r}")
+            raise AuthenticationFailed(f"wrong username or password for {user.decode(errors='replace')[:64]!r}")
         if identity not in (b"", user):
-            raise LoginRefused("its authorization id differs from its username", scram.OTHER_IDENTITY)
+            raise AuthenticationFailed("its authorization id differs from its username", scram.OTHER_IDENTITY)
         return AuthenticatedUser(user.decode())
 
 
@@ -81,18 +81,18 @@ class Passwords(Protocol):
         """Return the SCRAM credential of a user or token. Unknown names get a fake one: see `scram.challenge`."""
         ...
 
-    async def refuse_empty_password(self, mechanism: str, credential: scram.Credential) -> None:
-        """Raise LoginRefused if this is the credential of an empty password."""
+    async def reject_empty_password(self, mechanism: str, credential: scram.Credential) -> None:
+        """Raise AuthenticationFailed if this is the credential of an empty password."""
         ...
 
     def logged_in_user(self, name: str, token: bool) -> AuthenticatedUser:
-        """Return the user for an authenticated name. Raises LoginRefused if the password is no longer valid."""
+        """Return the user for an authenticated name. Raises AuthenticationFailed if the password is no longer valid."""
         ...
 
 
 class Scram:
     def __init__(self, mechanism: str, passwords: Passwords, nonce: str) -> None:
-        self.refusal = INVALID_CREDENTIALS.format(mechanism)
+        self.rejection = INVALID_CREDENTIALS.format(mechanism)
         self._mechanism = mechanism
         self._passwords = passwords
         self._nonce = nonce
@@ -107,7 +107,7 @@ class Scram:
 
     async def _finish(self, challenge: scram.Challenge, server_final: bytes) -> AuthenticatedUser:
         if not challenge.token:
-            await self._passwords.refuse_empty_password(self._mechanism, challenge.credential)
+            await self._passwords.reject_empty_password(self._mechanism, challenge.credential)
         return self._passwords.logged_in_user(challenge.user, challenge.token)._replace(last_answer=server_final)
 
 
@@ -120,7 +120,7 @@ class KerberosAccess(NamedTuple):
 
 
 class Gssapi:
-    refusal = INVALID_CREDENTIALS.format(kerberos.MECHANISM)
+    rejection = INVALID_CREDENTIALS.format(kerberos.MECHANISM)
 
     def __init__(self, tickets: KerberosAccess) -> None:
         self._tickets = tickets
@@ -134,7 +134,7 @@ class Gssapi:
             return response
         name = self._tickets.names.user_name(principal)
         if name is None:
-            raise LoginRefused(f"sasl.kerberos.principal.to.local.rules has no name for {principal}")
+            raise AuthenticationFailed(f"sasl.kerberos.principal.to.local.rules has no name for {principal}")
         return AuthenticatedUser(name, response)
 
 
@@ -144,26 +144,28 @@ class Bearer:
     A rejection has two steps: the client gets the reason, sends an empty message, and then gets the error.
     """
 
-    refusal = INVALID_CREDENTIALS.format(oauthbearer.MECHANISM)
+    rejection = INVALID_CREDENTIALS.format(oauthbearer.MECHANISM)
 
     def __init__(self, tokens: bearer_tokens.TokenValidator, timestamp_ms: Callable[[], int]) -> None:
         self._tokens = tokens
         self._timestamp_ms = timestamp_ms
-        self._refusal_reason = ""
+        self._rejection_reason = ""
 
     async def respond(self, message: bytes) -> Reply:
-        if self._refusal_reason:
-            raise LoginRefused(self._refusal_reason)
+        if self._rejection_reason:
+            raise AuthenticationFailed(self._rejection_reason)
         credentials = oauthbearer.parse_credentials(message)
         try:
             owner = await self._tokens.owner(credentials.token, self._timestamp_ms() / 1000)
-        except (bearer_tokens.TokenRefused, SecurityError) as error:
-            refusal = error if isinstance(error, bearer_tokens.TokenRefused) else bearer_tokens.TokenRefused(str(error))
-            self._refusal_reason = f"its token is rejected: {refusal}"
-            self.refusal = refusal.answer
-            return self.refusal.encode()
+        except (bearer_tokens.TokenRejected, SecurityError) as error:
+            rejection = (
+                error if isinstance(error, bearer_tokens.TokenRejected) else bearer_tokens.TokenRejected(str(error))
+            )
+            self._rejection_reason = f"its token is rejected: {rejection}"
+            self.rejection = rejection.answer
+            return self.rejection.encode()
         if credentials.identity not in ("", owner.name):
-            raise LoginRefused(
+            raise AuthenticationFailed(
                 f"the token of {owner.name!r} is not for {credentials.identity!r}",
                 f"Authentication failed: Client requested an authorization id ({credentials.identity}) that is "
                 f"different from the token's principal name ({owner.name})",

@@ -13,7 +13,7 @@ from typing import Any
 from kcli_security import web_token
 from kcli_security.security_error import SecurityError
 from kcli_security.web_token import WebToken
-from kcli_server.security.bearer_tokens import TokenOwner, TokenRefused
+from kcli_server.security.bearer_tokens import TokenOwner, TokenRejected
 from kcli_server.security.published_keys import PublishedKeys
 
 Claims = Mapping[str, Any]
@@ -37,21 +37,21 @@ class UnsecuredTokenValidator:
     async def owner(self, token: str, now_s: float) -> TokenOwner:
         parsed = _read(token)
         if parsed.header.get("alg") != "none" or parsed.signature:
-            raise TokenRefused("it is signed, but this listener accepts only unsecured tokens")
+            raise TokenRejected("it is signed, but this listener accepts only unsecured tokens")
         name = parsed.claims.get(self._subject)
         scopes = self._scopes(parsed.claims)
         if not isinstance(name, str) or not name.strip():
-            raise TokenRefused(f"its claim {self._subject} has no name")
+            raise TokenRejected(f"its claim {self._subject} has no name")
         issued_s = _date(parsed.claims, "iat")
         expires_s = _date(parsed.claims, "exp")
         if expires_s is None:
-            raise TokenRefused("it has no exp")
+            raise TokenRejected("it has no exp")
         if issued_s is not None and issued_s > now_s + self._skew_s:
-            raise TokenRefused("its iat is ahead of this node's clock")
+            raise TokenRejected("its iat is ahead of this node's clock")
         if now_s - self._skew_s >= expires_s or (issued_s is not None and expires_s <= issued_s):
-            raise TokenRefused("it has expired")
+            raise TokenRejected("it has expired")
         if missing := [scope for scope in self._required if scope not in scopes]:
-            raise TokenRefused(
+            raise TokenRejected(
                 f"it lacks the scope {' '.join(missing)}", "insufficient_scope", f"[{', '.join(self._required)}]"
             )
         return TokenOwner(name, min(expires_s, LATEST_S))
@@ -60,7 +60,7 @@ class UnsecuredTokenValidator:
         """The scopes of a token. A string is one scope, even if it contains spaces."""
         scope = claims.get(self._scope)
         if scope is not None and not isinstance(scope, str | list):
-            raise TokenRefused(f"its claim {self._scope} is neither a string nor a list")
+            raise TokenRejected(f"its claim {self._scope} is neither a string nor a list")
         return [str(entry).strip() for entry in (scope if isinstance(scope, list) else [scope or ""])]
 
 
@@ -92,24 +92,24 @@ class SignedTokenValidator:
     async def owner(self, token: str, now_s: float) -> TokenOwner:
         parsed = _read(token)
         if parsed.header.get("crit") is not None:
-            raise TokenRefused("its header has critical parameters, which are not supported")
+            raise TokenRejected("its header has critical parameters, which are not supported")
         signed = await self._keys.have_signed(parsed)
         if signed is None:
-            raise TokenRefused("the authorization server has no key for it")
+            raise TokenRejected("the authorization server has no key for it")
         if not signed:
-            raise TokenRefused("its signature is wrong")
+            raise TokenRejected("its signature is wrong")
         claims = parsed.claims
         for claim in ("iss", "jti", "sub"):
             if not isinstance(claims.get(claim), str | None):
-                raise TokenRefused(f"its claim {claim} is not a string")
+                raise TokenRejected(f"its claim {claim} is not a string")
         self._check_audience(claims.get("aud"))
         if self._issuer is not None and claims.get("iss") != self._issuer:
-            raise TokenRefused(f"its issuer is {claims.get('iss')!r} instead of {self._issuer!r}")
+            raise TokenRejected(f"its issuer is {claims.get('iss')!r} instead of {self._issuer!r}")
         expires_s = self._expiry_s(claims, int(now_s))
         self._check_scope(claims.get(self._scope))
         name = claims.get(self._subject)
         if not isinstance(name, str) or not name.strip():
-            raise TokenRefused(f"its claim {self._subject} has no name")
+            raise TokenRejected(f"its claim {self._subject} has no name")
         return TokenOwner(name.strip(), expires_s)
 
     def _check_audience(self, audience: object) -> None:
@@ -119,25 +119,25 @@ class SignedTokenValidator:
         names = audience if isinstance(audience, list) else [audience]
         if audience is None:
             if self._audience:
-                raise TokenRefused("it has no audience (aud)")
+                raise TokenRejected("it has no audience (aud)")
         elif not all(isinstance(name, str) for name in names) or not set(names) & set(self._audience):
             advice = "" if self._audience else "; sasl.oauthbearer.expected.audience is not set"
-            raise TokenRefused(f"it is for {audience!r}{advice}")
+            raise TokenRejected(f"it is for {audience!r}{advice}")
 
     def _expiry_s(self, claims: Claims, now_s: int) -> int:
         """Check that a token is valid now, and return its expiry in whole seconds, as Kafka does.
 
-        Raises TokenRefused.
+        Raises TokenRejected.
         """
         issued_s, not_before_s, expires_s = (_date(claims, name) for name in ("iat", "nbf", "exp"))
         if issued_s is None or expires_s is None:
-            raise TokenRefused("it lacks iat or exp")
+            raise TokenRejected("it lacks iat or exp")
         if expires_s >= LATEST_S or issued_s < 0 or int(expires_s) < int(max(issued_s, not_before_s or 0)):
-            raise TokenRefused("its times contradict one another")
+            raise TokenRejected("its times contradict one another")
         if now_s - self._skew_s >= int(expires_s):
-            raise TokenRefused("it has expired")
+            raise TokenRejected("it has expired")
         if now_s + self._skew_s < int(not_before_s or 0):
-            raise TokenRefused("it is not valid yet")
+            raise TokenRejected("it is not valid yet")
         return int(expires_s)
 
     def _check_scope(self, scope: object) -> None:
@@ -145,21 +145,21 @@ class SignedTokenValidator:
         scopes = scope if isinstance(scope, list) else [scope] if isinstance(scope, str) else []
         texts = {entry.strip() for entry in scopes if isinstance(entry, str)}
         if "" in texts or len(texts) < len(scopes):
-            raise TokenRefused(f"its claim {self._scope} is malformed")
+            raise TokenRejected(f"its claim {self._scope} is malformed")
 
 
 def _read(token: str) -> WebToken:
     try:
         return web_token.read(token)
     except ValueError as error:
-        raise TokenRefused(f"it is not a JSON Web Token: {error}") from None
+        raise TokenRejected(f"it is not a JSON Web Token: {error}") from None
 
 
 def _date(claims: Claims, name: str) -> float | None:
-    """Return a time claim in seconds, or None if it is missing. Raises TokenRefused if it is not a number."""
+    """Return a time claim in seconds, or None if it is missing. Raises TokenRejected if it is not a number."""
     value = claims.get(name)
     if value is None:
         return None
     if isinstance(value, bool) or not isinstance(value, int | float):
-        raise TokenRefused(f"its claim {name} is not a number")
+        raise TokenRejected(f"its claim {name} is not a number")
     return math.copysign(LATEST_S, value) if abs(value) > LATEST_S else value

@@ -30,7 +30,7 @@ class DeadLetterTopic(NamedTuple):
     prefix: str
     can_create: bool
 
-    def refusal(self, group_id: str) -> str | None:
+    def rejection(self, group_id: str) -> str | None:
         """Return Kafka's error message if dead-letter records cannot be written to this topic, else None."""
         if not self.name:
             return f"Configured DLQ topic name in share group: {group_id} is empty."

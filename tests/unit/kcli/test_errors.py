@@ -4,7 +4,7 @@ import kafka.errors
 import pytest
 
 from kcli import errors
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 
 
@@ -23,16 +23,16 @@ def test_error_code_names_mostly_match_kafka_python() -> None:
 
 
 def test_an_error_without_a_message_has_the_message_of_its_code() -> None:
-    refused = Refused(3)
-    assert (refused.message, refused.name) == (
+    rejected = BrokerError(3)
+    assert (rejected.message, rejected.name) == (
         "This server does not host this topic-partition.",
         "UNKNOWN_TOPIC_OR_PARTITION",
     )
 
 
 def test_an_unknown_code_is_reported() -> None:
-    refused = Refused(9999)
-    assert (refused.message, refused.name) == ("The server answered with the unknown error code 9999.", "ERROR_9999")
+    rejected = BrokerError(9999)
+    assert (rejected.message, rejected.name) == ("The server answered with the unknown error code 9999.", "ERROR_9999")
     assert errors.exception_class(9999) == "org.apache.kafka.common.errors.UnknownServerException"
 
 

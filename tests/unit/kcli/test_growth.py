@@ -18,7 +18,7 @@ from kcli.commands.reassign_partitions.plan_files import read_plan
 from kcli.errors import Failure
 from kcli.reassignments.model import PlacementRule, ReplicaLayout
 from kcli.reassignments.plan import replica_placement, throttles
-from kcli.reassignments.plan.documents import refuse_duplicates
+from kcli.reassignments.plan.documents import reject_duplicates
 from kcli.reassignments.plan.partition_status import current_targets
 from kcli.reassignments.plan.preview import preview
 
@@ -100,7 +100,7 @@ def test_planning_work_grows_linearly_with_the_number_of_topics(work: Callable[[
 def test_duplicate_names_are_found_in_a_long_list() -> None:
     many = [f"t{at}" for at in range(300_000)]
     with pytest.raises(Failure, match=r"Topics contains duplicate entries: \[t0, t7\]"):
-        refuse_duplicates("Topics", [*many, "t7", "t0"])
+        reject_duplicates("Topics", [*many, "t7", "t0"])
     entries = [{"topic": name, "partition": 0} for name in [*many, "t7"]]
     with pytest.raises(Failure, match=r"duplicate partitions: \[t7-0\]"):
         elections.partitions_of({"partitions": entries})

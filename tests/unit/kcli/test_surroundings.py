@@ -98,8 +98,8 @@ wait $! && $KCLI cluster status --dir c | grep "^0"
 def test_a_node_in_a_container_can_only_be_stopped_there(tmp_path: Path) -> None:
     """The cluster directory is also visible outside the container, but there the pid belongs to another process."""
     result = Surrounding(tmp_path).containers().run(IN_CONTAINER.format(port=free_port()))
-    refused, advice, *rest = result.stderr.splitlines()
-    assert refused == "Node 0 is running, but was not started here by kcli cluster."
+    rejected, advice, *rest = result.stderr.splitlines()
+    assert rejected == "Node 0 is running, but was not started here by kcli cluster."
     assert advice.startswith("Stop it where it was started, such as in its container, or with: kill ")
     assert rest == ["Node 0 is running.", f"First: kcli cluster down --dir {tmp_path}/c"]
     assert "\n0     stopped " in result.stdout
@@ -120,11 +120,11 @@ def test_cluster_directory_name_may_contain_unusual_characters(tmp_path: Path) -
 
 @pytest.mark.parametrize("name", IMPOSSIBLE_NAMES)
 def test_directory_names_that_configs_cannot_hold_are_rejected(name: str, tmp_path: Path) -> None:
-    with pytest.raises(Failure) as refused:
+    with pytest.raises(Failure) as rejected:
         Cluster(tmp_path / name)
     result = Surrounding(tmp_path).kcli("cluster", "up", "--dir", name)
-    assert (result.stdout, result.stderr.splitlines(), result.returncode) == ("", list(refused.value.lines), 1)
-    assert "a cluster's directory cannot contain" in refused.value.message
+    assert (result.stdout, result.stderr.splitlines(), result.returncode) == ("", list(rejected.value.lines), 1)
+    assert "a cluster's directory cannot contain" in rejected.value.message
 
 
 def test_misspelled_broker_config_warns_with_a_suggestion(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

@@ -57,9 +57,9 @@ def test_provider_configs_are_removed_from_the_result() -> None:
     ],
 )
 def test_a_missing_value_is_an_error(text: str, why: str) -> None:
-    with pytest.raises(BadProvider) as refused:
+    with pytest.raises(BadProvider) as rejected:
         resolved(text)
-    assert (str(refused.value), refused.value.config) == (why, "x")
+    assert (str(rejected.value), rejected.value.config) == (why, "x")
 
 
 def test_allowed_paths_restricts_the_directory_provider() -> None:

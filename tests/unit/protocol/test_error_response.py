@@ -6,7 +6,7 @@ import pytest
 
 from kcli_protocol import api
 from kcli_protocol.api_keys import ApiKey
-from kcli_protocol.error_response import refusal
+from kcli_protocol.error_response import rejection
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages import delete_topics, describe_producers, fetch, list_offsets, metadata, produce
 from kcli_protocol.messages.index import APIS
@@ -19,14 +19,14 @@ def test_every_version_has_an_error_response(key: int) -> None:
     module = import_module(f"kcli_protocol.messages.{APIS[key][0]}")
     request = getattr(module, f"{APIS[key][1]}Request")()
     for version in range(APIS[key][2], APIS[key][3] + 1):
-        response = refusal(key, version, request, CODE, "what is wrong")
+        response = rejection(key, version, request, CODE, "what is wrong")
         assert response is not None
         api.encode_response(key, version, response)
 
 
 def test_the_error_code_is_at_the_top_of_the_response() -> None:
     request = fetch.FetchRequest(topics=[fetch.FetchTopic("a")])
-    assert refusal(ApiKey.FETCH, 7, request, CODE, None) == fetch.FetchResponse(error_code=CODE)
+    assert rejection(ApiKey.FETCH, 7, request, CODE, None) == fetch.FetchResponse(error_code=CODE)
 
 
 def test_error_is_set_per_partition_without_a_top_level_error_code() -> None:
@@ -36,7 +36,7 @@ def test_error_is_set_per_partition_without_a_top_level_error_code() -> None:
             produce.TopicProduceData("b", partition_data=[produce.PartitionProduceData(0)]),
         ]
     )
-    response = refusal(ApiKey.PRODUCE, 9, request, CODE, "why")
+    response = rejection(ApiKey.PRODUCE, 9, request, CODE, "why")
     assert response is not None
     assert [
         (topic.name, partition.index, partition.error_code, partition.error_message)
@@ -49,7 +49,7 @@ def test_error_response_copies_only_identifying_fields_from_the_request() -> Non
     request = list_offsets.ListOffsetsRequest(
         topics=[list_offsets.ListOffsetsTopic("a", [list_offsets.ListOffsetsPartition(1, 5, 77)])]
     )
-    assert refusal(ApiKey.LIST_OFFSETS, 6, request, CODE, None) == list_offsets.ListOffsetsResponse(
+    assert rejection(ApiKey.LIST_OFFSETS, 6, request, CODE, None) == list_offsets.ListOffsetsResponse(
         topics=[
             list_offsets.ListOffsetsTopicResponse("a", [list_offsets.ListOffsetsPartitionResponse(1, CODE, -1, -1, -1)])
         ]
@@ -58,15 +58,17 @@ def test_error_response_copies_only_identifying_fields_from_the_request() -> Non
 
 def test_error_response_is_built_from_lists_of_names_or_indexes() -> None:
     deletion = delete_topics.DeleteTopicsRequest(topic_names=["a", "b"])
-    assert refusal(ApiKey.DELETE_TOPICS, 5, deletion, CODE, None) == delete_topics.DeleteTopicsResponse(
+    assert rejection(ApiKey.DELETE_TOPICS, 5, deletion, CODE, None) == delete_topics.DeleteTopicsResponse(
         responses=[delete_topics.DeletableTopicResult(name, error_code=CODE) for name in "ab"]
     )
     producers = describe_producers.DescribeProducersRequest([describe_producers.TopicRequest("a", [1, 2])])
-    assert refusal(ApiKey.DESCRIBE_PRODUCERS, 0, producers, CODE, None) == describe_producers.DescribeProducersResponse(
+    assert rejection(
+        ApiKey.DESCRIBE_PRODUCERS, 0, producers, CODE, None
+    ) == describe_producers.DescribeProducersResponse(
         topics=[describe_producers.TopicResponse("a", [describe_producers.PartitionResponse(i, CODE) for i in (1, 2)])]
     )
 
 
 def test_request_without_topics_gets_an_error_response_without_topics() -> None:
     request = metadata.MetadataRequest(topics=None)
-    assert refusal(ApiKey.METADATA, 12, request, CODE, None) == metadata.MetadataResponse(topics=[])
+    assert rejection(ApiKey.METADATA, 12, request, CODE, None) == metadata.MetadataResponse(topics=[])

@@ -59,9 +59,9 @@ def test_last_value_of_a_duplicate_property_wins() -> None:
 
 
 def test_an_invalid_escape_is_reported_with_its_line() -> None:
-    with pytest.raises(BadProperties, match=r"Malformed \\uxxxx encoding\.") as refused:
+    with pytest.raises(BadProperties, match=r"Malformed \\uxxxx encoding\.") as rejected:
         parse("a=1\nb=\\u12")
-    assert refused.value.line == 2
+    assert rejected.value.line == 2
 
 
 @settings(suppress_health_check=[HealthCheck.too_slow])  # generating the first string takes a second on a busy machine
@@ -105,9 +105,9 @@ def test_a_comment_in_another_encoding_does_not_matter() -> None:
 
 @pytest.mark.parametrize("data", [b"a=1\nb=\0\0\n", b"\xff\xfea\0\n\0b"])
 def test_binary_data_is_rejected_with_its_line_number(data: bytes) -> None:
-    with pytest.raises(BadProperties) as refused:
+    with pytest.raises(BadProperties) as rejected:
         parse(data)
-    assert refused.value.line == 2
+    assert rejected.value.line == 2
 
 
 def test_escaped_surrogate_pair_becomes_one_character() -> None:
@@ -120,6 +120,6 @@ def test_property_values_are_trimmed_as_in_java() -> None:
 
 
 def test_the_number_of_properties_is_limited() -> None:
-    with pytest.raises(BadProperties, match="more than 100000 properties") as refused:
+    with pytest.raises(BadProperties, match="more than 100000 properties") as rejected:
         parse(b"a\n" * 100_001)
-    assert refused.value.line == 100_001
+    assert rejected.value.line == 100_001

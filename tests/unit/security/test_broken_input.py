@@ -104,7 +104,7 @@ def test_arbitrary_token_is_parsed_or_raises_value_error(text: str, claims: Any)
 @quick
 @given(st.binary(max_size=30) | st.text("n,a=\x01 Bearer", max_size=30).map(str.encode))
 def test_arbitrary_oauthbearer_message_is_parsed_or_rejected(message: bytes) -> None:
-    with contextlib.suppress(scram.LoginRefused):
+    with contextlib.suppress(scram.AuthenticationFailed):
         assert oauthbearer.parse_credentials(message).token
 
 

@@ -123,14 +123,14 @@ def test_malformed_client_final_is_not_reported_as_a_wrong_password(without_proo
     if complaint is None:
         assert challenge.verify(message).startswith(b"v=")
     else:
-        with pytest.raises(scram.LoginRefused, match=complaint):
+        with pytest.raises(scram.AuthenticationFailed, match=complaint):
             challenge.verify(message)
 
 
 def test_scram_server_rejects_a_wrong_password() -> None:
     conversation = scram.client("sha256", "user", "pen", lambda: "mine")
     challenge = scram.challenge("sha256", next(conversation), lambda name, token: stored_credential("sha256"), "yours")
-    with pytest.raises(scram.LoginRefused, match="wrong username or password for 'user'"):
+    with pytest.raises(scram.AuthenticationFailed, match="wrong username or password for 'user'"):
         challenge.verify(conversation.send(challenge.answer))
 
 
@@ -140,12 +140,12 @@ def test_scram_server_rejects_a_wrong_password() -> None:
      b"n,,m=x,n=a,r=b"],
 )  # fmt: skip
 def test_invalid_client_first_message_is_rejected(said: bytes) -> None:
-    with pytest.raises(scram.LoginRefused):
+    with pytest.raises(scram.AuthenticationFailed):
         scram.challenge("sha256", said, lambda name, token: stored_credential("sha256"), "yours")
 
 
 @pytest.mark.parametrize("said", [b"", b"\xff", b"c=biws,r=mineyours", b"c=biws,r=mineyours,p=", b"c=,r=,p=\xc3\xa4"])
 def test_client_final_message_without_a_proof_is_rejected(said: bytes) -> None:
     challenge = scram.challenge("sha256", b"n,,n=a,r=mine", lambda name, token: stored_credential("sha256"), "yours")
-    with pytest.raises(scram.LoginRefused):
+    with pytest.raises(scram.AuthenticationFailed):
         challenge.verify(said)

@@ -87,9 +87,9 @@ def test_a_trust_store_of_jks_opens_without_a_password(key_jks: str) -> None:
 def test_wrong_store_or_key_password_error_names_the_config(
     key_jks: str, password: str | None, key_password: str | None, config: str
 ) -> None:
-    with pytest.raises(SecurityError, match=r"key\.jks cannot be opened with this password") as refused:
+    with pytest.raises(SecurityError, match=r"key\.jks cannot be opened with this password") as rejected:
         stores.identity(key_jks, password, key_password)
-    assert refused.value.advice == f"Check {config}."
+    assert rejected.value.advice == f"Check {config}."
 
 
 def test_pem_config_value_is_accepted_without_line_breaks() -> None:
@@ -112,7 +112,7 @@ def test_pem_config_value_is_accepted_without_line_breaks() -> None:
 )
 def test_an_invalid_store_is_reported_in_one_line(tmp_path: Path, data: bytes, complaint: str) -> None:
     path = write_file(tmp_path / "store", data)
-    with pytest.raises(SecurityError) as refused:
+    with pytest.raises(SecurityError) as rejected:
         stores.trusted_certificates(path, None)
-    assert path in refused.value.message
-    assert complaint in refused.value.message
+    assert path in rejected.value.message
+    assert complaint in rejected.value.message

@@ -66,10 +66,10 @@ def test_handshake_error_includes_the_subject_of_an_expired_certificate(tmp_path
         {"ssl.keystore.location": str(node), "ssl.truststore.location": str(old), "ssl.client.auth": "required"}
     )
     client = {"ssl.keystore.location": str(old), "ssl.truststore.location": str(node), "ssl.enabled.protocols": version}
-    with pytest.raises(ssl.SSLCertVerificationError) as refused:
+    with pytest.raises(ssl.SSLCertVerificationError) as rejected:
         shake_hands(tls.client_context(client), server)
     yesterday = datetime.fromtimestamp(time.time_ns() / 1e9, UTC) - timedelta(days=1)
-    assert handshake_errors.reason(refused.value) == (
+    assert handshake_errors.reason(rejected.value) == (
         f"the certificate of CN=till-7 is rejected: certificate has expired (valid until {yesterday:%Y-%m-%d})"
     )
 
@@ -90,9 +90,9 @@ def test_each_certificate_verification_failure_has_advice(
     node.write_text(key_store(2048, host, days=days))
     other.write_text(key_store(2048))
     client = tls.client_context({"ssl.truststore.location": str(node if trusted else other)})
-    with pytest.raises(ssl.SSLCertVerificationError) as refused:
+    with pytest.raises(ssl.SSLCertVerificationError) as rejected:
         shake_hands(client, tls.server_context({"ssl.keystore.location": str(node)}))
-    assert advice in (tls.certificate_advice(refused.value) or "")
+    assert advice in (tls.certificate_advice(rejected.value) or "")
 
 
 @pytest.mark.parametrize(("value", "checked"), [("https", True), ("HTTPS", True), ("", False), (None, True)])
@@ -102,9 +102,9 @@ def test_empty_identification_algorithm_disables_hostname_check(value: str | Non
 
 
 def test_unknown_endpoint_identification_algorithm_is_rejected() -> None:
-    with pytest.raises(SecurityError, match="none: unknown identification algorithm") as refused:
+    with pytest.raises(SecurityError, match="none: unknown identification algorithm") as rejected:
         tls.client_context({"ssl.endpoint.identification.algorithm": "none"})
-    assert "an empty value disables that" in str(refused.value.advice)
+    assert "an empty value disables that" in str(rejected.value.advice)
 
 
 def test_corrupt_certificate_in_a_config_is_reported() -> None:

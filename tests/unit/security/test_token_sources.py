@@ -16,7 +16,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 from kcli.client.connection import sasl
 from kcli.errors import Setup
 from kcli_security import oauthbearer, token_sources
-from kcli_security.scram import LoginRefused
+from kcli_security.scram import AuthenticationFailed
 from kcli_security.security_error import ProviderUnavailable, SecurityError
 from kcli_security.token_sources import TokenCache, extensions
 from tests.support.authorization_server import CLIENT, SECRET, AuthorizationServer, authorization_server
@@ -72,10 +72,10 @@ def test_token_request_is_retried_on_transient_http_errors(server: Authorization
     assert TokenCache().get(configs(server.url) | patient, BY_CLIENT)
     assert not server.troubles
     server.troubles = [503] * 9
-    with pytest.raises(SecurityError, match="returned a server error: HTTP status 503") as refused:
+    with pytest.raises(SecurityError, match="returned a server error: HTTP status 503") as rejected:
         TokenCache().get(configs(server.url), BY_CLIENT)
     server.troubles = []
-    assert refused.value.advice == "Try again later, or contact its administrators."
+    assert rejected.value.advice == "Try again later, or contact its administrators."
 
 
 @pytest.mark.parametrize("lasts", ["soon", "3600", None, -1, "1e400", [], "9" * 5000])
@@ -270,5 +270,5 @@ def test_an_invalid_token_is_not_sent(token: str) -> None:
     ],
 )
 def test_invalid_oauthbearer_client_message_is_rejected(message: bytes) -> None:
-    with pytest.raises(LoginRefused):
+    with pytest.raises(AuthenticationFailed):
         oauthbearer.parse_credentials(message)

@@ -202,9 +202,9 @@ async def test_reauthentication_as_a_different_user_fails() -> None:
 )
 def test_sasl_plain_rejects_empty_passwords(message: bytes, answer: str | None) -> None:
     """An empty password is rejected even if it is the user's, as in Apache Kafka: it suggests an unset variable."""
-    with pytest.raises(scram.LoginRefused) as refused:
+    with pytest.raises(scram.AuthenticationFailed) as rejected:
         Plain({"ann": "secret", "bob": ""}).respond(message)
-    assert refused.value.answer == answer
+    assert rejected.value.answer == answer
 
 
 @pytest.mark.parametrize("mechanism", ["SCRAM-SHA-256", "SCRAM-SHA-512"])

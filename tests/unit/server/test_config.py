@@ -33,10 +33,10 @@ def load(**changes: str | None) -> NodeConfig:
     return config.load(text(**changes), "server.properties")
 
 
-def refusal(**changes: str | None) -> str:
-    with pytest.raises(ConfigError) as refused:
+def rejection(**changes: str | None) -> str:
+    with pytest.raises(ConfigError) as rejected:
         load(**changes)
-    return str(refused.value)
+    return str(rejected.value)
 
 
 @pytest.mark.parametrize("line", (Path(__file__).with_name("kafka_bounds.txt")).read_text().splitlines())
@@ -45,7 +45,7 @@ def test_constraints_between_configs_match_kafka(line: str) -> None:
     pairs, error = line.split("\t")
     changes = dict(pair.split("=") for pair in pairs.split(" "))
     if error:
-        assert refusal(**changes) in [f"server.properties:{line}: {error}" for line in (7, 8)]
+        assert rejection(**changes) in [f"server.properties:{line}: {error}" for line in (7, 8)]
     else:
         load(**changes)
 
@@ -105,7 +105,7 @@ def test_deprecated_broker_id_works_as_node_id_with_a_warning() -> None:
 
 
 def test_zookeeper_config_is_rejected_with_advice_on_kraft_configs() -> None:
-    lines = refusal(process_roles=None, node_id=None, broker_id="7", zookeeper_connect="localhost:2181").splitlines()
+    lines = rejection(process_roles=None, node_id=None, broker_id="7", zookeeper_connect="localhost:2181").splitlines()
     assert lines[0] == 'server.properties: Missing required configuration "process.roles" which has no default value.'
     assert lines[1] == "server.properties:6: zookeeper.connect was removed with ZooKeeper."
     assert lines[2] == "To use KRaft, remove broker.id, zookeeper.connect, and set:"
@@ -114,15 +114,15 @@ def test_zookeeper_config_is_rejected_with_advice_on_kraft_configs() -> None:
 def test_an_override_takes_precedence_over_the_file() -> None:
     node = config.load(text(), "server.properties", {"num.partitions": "7"})
     assert node.number("num.partitions") == 7
-    with pytest.raises(ConfigError) as refused:
+    with pytest.raises(ConfigError) as rejected:
         config.load(text(num_partitions="3"), "server.properties", {"num.partitions": "x"})
-    assert str(refused.value) == (
+    assert str(rejected.value) == (
         "--override num.partitions=x: Invalid value x for configuration num.partitions: Not a number of type INT"
     )
 
 
 def test_every_invalid_value_is_reported_with_its_line() -> None:
-    assert refusal(num_partitions="abc", min_insync_replicas="0") == (
+    assert rejection(num_partitions="abc", min_insync_replicas="0") == (
         "server.properties:7: Invalid value abc for configuration num.partitions: Not a number of type INT\n"
         "server.properties:8: Invalid value 0 for configuration min.insync.replicas: Value must be at least 1"
     )
@@ -140,7 +140,7 @@ def test_a_syntax_error_is_reported_with_its_line() -> None:
 
 @pytest.mark.parametrize("name", ["process.roles", "node.id", "controller.listener.names"])
 def test_missing_required_configs_are_reported(name: str) -> None:
-    assert refusal(**{name.replace(".", "_"): None}) == (
+    assert rejection(**{name.replace(".", "_"): None}) == (
         f'server.properties: Missing required configuration "{name}" which has no default value.'
     )
 
@@ -277,7 +277,7 @@ KRAFT = "configuration when running the KRaft controller role"
     ],
 )
 def test_contradictory_configs_are_rejected(changes: dict[str, str], line: int, message: str) -> None:
-    assert refusal(**changes) == f"server.properties:{line}: {message}"
+    assert rejection(**changes) == f"server.properties:{line}: {message}"
 
 
 @pytest.mark.parametrize(
@@ -304,7 +304,7 @@ def test_contradictory_configs_are_rejected(changes: dict[str, str], line: int, 
 )
 def test_invalid_listeners_are_rejected(urls: str, message: str) -> None:
     mapped = "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL"
-    assert refusal(listeners=urls, listener_security_protocol_map=mapped) == f"server.properties:4: {message}"
+    assert rejection(listeners=urls, listener_security_protocol_map=mapped) == f"server.properties:4: {message}"
 
 
 def test_ipv4_and_ipv6_listeners_can_share_a_port() -> None:
@@ -335,10 +335,10 @@ def test_values_come_from_config_providers() -> None:
 
 
 def test_config_providers_are_rejected_without_value_sources() -> None:
-    assert refusal(config_providers="env") == (
+    assert rejection(config_providers="env") == (
         "server.properties:7: config providers are not supported; write the values themselves"
     )
-    assert refusal(log_dirs="${env:DIR}") == (
+    assert rejection(log_dirs="${env:DIR}") == (
         "server.properties:6: log.dirs takes its value from a provider that is not in config.providers"
     )
 
@@ -352,7 +352,7 @@ def test_config_providers_are_rejected_without_value_sources() -> None:
     ],
 )
 def test_policy_class_config_is_rejected_since_it_cannot_be_loaded(name: str, without: str) -> None:
-    assert refusal(**{name: "org.example.Guard"}) == (
+    assert rejection(**{name: "org.example.Guard"}) == (
         f"server.properties:7: {name}: org.example.Guard cannot be loaded here. If you remove this line, {without}."
     )
     assert load(**{name: ""}).warnings == ()
@@ -367,7 +367,7 @@ def test_policy_class_config_is_rejected_since_it_cannot_be_loaded(name: str, wi
     ],
 )
 def test_unsupported_authorizer_is_rejected_with_an_alternative(name: str, why: str) -> None:
-    assert refusal(authorizer_class_name=name) == (
+    assert rejection(authorizer_class_name=name) == (
         f"server.properties:7: authorizer.class.name: {name} {why}. "
         "org.apache.kafka.metadata.authorizer.StandardAuthorizer does the same, with the same configs. Without an "
         "authorizer, all clients have all permissions."
@@ -376,11 +376,11 @@ def test_unsupported_authorizer_is_rejected_with_an_alternative(name: str, why: 
 
 def test_values_in_quotes_are_reported() -> None:
     """`docker run --env-file` passes quotes on as part of the value."""
-    assert refusal(node_id='"1"') == (
+    assert rejection(node_id='"1"') == (
         'server.properties:2: Invalid value "1" for configuration node.id: Not a number of type INT.'
         " Write values without quotes"
     )
-    assert refusal(log_dirs='"/data"') == (
+    assert rejection(log_dirs='"/data"') == (
         "server.properties:6: log.dirs begins with a quote. Write values without quotes."
     )
 
@@ -396,7 +396,7 @@ def test_super_users_have_a_type_and_semicolons_between_them() -> None:
     assert load(**authorizer, super_users="User:ann,User:bob").warnings == (
         "server.properties:8: super.users is read as a single user, User:ann,User:bob; separate users with ';'",
     )
-    assert refusal(**authorizer, super_users="User:ann;bob") == (
+    assert rejection(**authorizer, super_users="User:ann;bob") == (
         "server.properties:8: expected a string in format principalType:principalName but got bob"
     )
 

@@ -66,8 +66,8 @@ async def test_delegation_token_authenticates_until_expired_and_cannot_create_to
     holder, response = await world.by(token.token_id, password, token=True)
     assert response.error_code == ErrorCode.NONE
     assert 0 < response.session_lifetime_ms <= 2 * HOUR_MS
-    refused = await holder.send(ApiKey.CREATE_DELEGATION_TOKEN, 3, CreateDelegationTokenRequest(None, None, [], -1))
-    assert refused.error_code == ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED
+    rejected = await holder.send(ApiKey.CREATE_DELEGATION_TOKEN, 3, CreateDelegationTokenRequest(None, None, [], -1))
+    assert rejected.error_code == ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED
     gone = await ann.send(ApiKey.EXPIRE_DELEGATION_TOKEN, 2, ExpireDelegationTokenRequest(token.hmac, -1))
     assert gone.error_code == ErrorCode.NONE
     _, response = await world.by(token.token_id, password, token=True)

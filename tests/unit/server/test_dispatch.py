@@ -219,9 +219,9 @@ async def test_a_request_that_cannot_be_forwarded_gets_an_error_that_kafkas_brok
 ) -> None:
     broker, client = cast(Any, plane().broker), ClientConnection("127.0.0.1", 0, "CONTROLLER")
     frame = memoryview(start + b"\0\0\0\x07" if len(start) > 1 else start)
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         await dispatch.handle_forwarded(broker, client, frame)
-    assert refused.value.code is code
+    assert rejected.value.code is code
 
 
 @pytest.mark.parametrize("version", [6, 99, 32767, -1])

@@ -37,9 +37,9 @@ def test_log_directory_listed_twice_through_a_symlink_is_rejected(
     (tmp_path / "data").mkdir()
     (tmp_path / "link").symlink_to("data")
     monkeypatch.chdir(tmp_path)
-    with pytest.raises(ConfigError) as refused:
+    with pytest.raises(ConfigError) as rejected:
         read_config("server.properties", {})
-    assert str(refused.value) == (
+    assert str(rejected.value) == (
         f"server.properties: log directories {tmp_path}/data and {tmp_path}/link are the same directory."
     )
 

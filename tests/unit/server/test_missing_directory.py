@@ -84,9 +84,9 @@ async def test_node_with_partitions_but_an_empty_metadata_log_does_not_start() -
     world = await with_two_directories()
     world.disk.remove_tree("/data")
     world.format_directory("/data")
-    with pytest.raises(UnusableDirectory) as refused:
+    with pytest.raises(UnusableDirectory) as rejected:
         await world.start()
-    assert str(refused.value) == (
+    assert str(rejected.value) == (
         "/more/t-1 belongs to a topic, but the metadata log in /data/__cluster_metadata-0 is empty. Is the disk with "
         "the metadata log mounted? A new cluster needs log directories without partitions."
     )

@@ -160,9 +160,9 @@ async def test_delete_topics_removes_the_partition_directories() -> None:
     response = await world.ask(ApiKey.DELETE_TOPICS, DeleteTopicsRequest(topics=[DeleteTopicState("gone")]))
     assert [result.error_code for result in response.responses] == [0]
     assert [name for name in world.disk.list("/data") if name.startswith("gone-") and "delete" not in name] == []
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         world.node.broker.partition("gone", 0)
-    assert refused.value.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    assert rejected.value.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
     assert await create(world, "gone") == [0]
     await world.node.stop()
 
@@ -234,9 +234,9 @@ async def test_describe_quorum_and_describe_cluster_on_a_single_node() -> None:
     )
     controllers = await world.ask(ApiKey.DESCRIBE_CLUSTER, DescribeClusterRequest(endpoint_type=2), controller=True)
     assert [(c.broker_id, c.port) for c in controllers.brokers] == [(0, 9093)]
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         await world.ask(ApiKey.DESCRIBE_CLUSTER, DescribeClusterRequest(endpoint_type=2))
-    assert refused.value.code == ErrorCode.MISMATCHED_ENDPOINT_TYPE
+    assert rejected.value.code == ErrorCode.MISMATCHED_ENDPOINT_TYPE
     await world.node.stop()
 
 
@@ -244,9 +244,9 @@ async def test_metadata_log_write_error_is_fatal_to_the_node() -> None:
     world = OneNode()
     await world.start()
     world.disk.fail(errno.EIO, "write", "/data/__cluster_metadata-0/*.log")
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         await create(world, "never")
-    assert refused.value.code in (ErrorCode.KAFKA_STORAGE_ERROR, ErrorCode.NOT_CONTROLLER)
+    assert rejected.value.code in (ErrorCode.KAFKA_STORAGE_ERROR, ErrorCode.NOT_CONTROLLER)
     assert world.node.fatal.done()
     await world.node.stop()
 

@@ -34,7 +34,7 @@ from kcli.client.consumer.group.group_requests import UNSTABLE, JoinResult, Memb
 from kcli.client.consumer.group.member_metadata import STICKY, encode_assignment, read_assignment, read_subscription
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.api_versions import RESETS, partitions_by_topic
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli_protocol.errors import ErrorCode
 
 COORDINATOR_MOVED = frozenset({ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.NOT_COORDINATOR})
@@ -289,7 +289,7 @@ class ClassicMember:
         if self.phase is Phase.LEAVING and (error in EXPELLED or error == ErrorCode.REBALANCE_IN_PROGRESS):
             self._commit_deadline_ms = now_ms  # another member has the partitions, and starts at the committed offsets
             self._next_step_ms = now_ms
-            return [Notify(f"The last offsets were not committed: {Refused(error).message}"), *self.on_time(now_ms)]
+            return [Notify(f"The last offsets were not committed: {BrokerError(error).message}"), *self.on_time(now_ms)]
         return self._on_error(now_ms, error)
 
     def on_left(self, now_ms: float, error: int) -> list[Effect]:
@@ -436,5 +436,5 @@ class ClassicMember:
 
     def _failure(self, error: int) -> Fail:
         if error == ErrorCode.GROUP_AUTHORIZATION_FAILED:
-            return Fail(Refused(error, f"Not authorized to access group: {self._configs.group}"))
-        return Fail(Refused(error))
+            return Fail(BrokerError(error, f"Not authorized to access group: {self._configs.group}"))
+        return Fail(BrokerError(error))

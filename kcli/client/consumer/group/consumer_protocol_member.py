@@ -22,7 +22,7 @@ from kcli.client.consumer.group.effects import (
 from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.group.group_requests import MemberEpoch
 from kcli.client.model import TopicPartition
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 
 FENCED = EXPELLED | {ErrorCode.FENCED_MEMBER_EPOCH}
@@ -153,9 +153,9 @@ class ConsumerProtocolMember(ClassicMember):
             return self._explain_delay(now_ms, error, message)
         if self.phase is Phase.LEAVING:
             self.phase = Phase.LEFT
-            return [Notify(f"The last offsets were not committed: {Refused(error).message}")]
+            return [Notify(f"The last offsets were not committed: {BrokerError(error).message}")]
         if error not in FENCED:
-            return [Fail(Refused(error, message)) if message else self._failure(error)]
+            return [Fail(BrokerError(error, message)) if message else self._failure(error)]
         notice = [Notify(f"The group {self._configs.group} has removed this member; joining again")]
         self._forget_requests()
         self.epoch, self._target = MemberEpoch(self.epoch.member_id, JOIN), frozenset()

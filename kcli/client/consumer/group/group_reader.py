@@ -89,7 +89,7 @@ class GroupReader:
         self.resumed = False  # whether it started after records that the group has already committed
         self._metadata_wanted_since: float | None = None  # when the group leader began to wait for new metadata
         self._explain: ExplainDelay | None = None
-        self.refusal: str | None = None  # why joining the group takes long
+        self.rejection: str | None = None  # why joining the group takes long
         self._refreshed_ms = NEVER
         self._metadata_at = NEVER
         self._missing_reported = False
@@ -354,7 +354,7 @@ class GroupReader:
         for effect in effects:
             match effect:
                 case StartReading(starts):
-                    self.refusal = None
+                    self.rejection = None
                     self._fetcher.assign(starts)
                     self._assigned |= starts.keys()
                     self.seen.update(starts)
@@ -385,8 +385,8 @@ class GroupReader:
             self._revoke(frozenset(self._assigned))
 
     def _report_join_delay(self, reason: str) -> None:
-        self.refusal = f"The group {self._configs.group} cannot start yet: {reason}"
-        self._network.notice(self.refusal)
+        self.rejection = f"The group {self._configs.group} cannot start yet: {reason}"
+        self._network.notice(self.rejection)
 
     def _revoke(self, partitions: frozenset[TopicPartition]) -> None:
         self._fetcher.drop(partitions)

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import NamedTuple, Self
 
-from kcli.client.pipeline.client_configs import LONG, TypedConfigs, refuse_unsupported
+from kcli.client.pipeline.client_configs import LONG, TypedConfigs, reject_unsupported
 from kcli.errors import Failure
 
 # Configs of other consumers, which Kafka does not allow here.
@@ -30,7 +30,7 @@ class ShareConfig(NamedTuple):
     @classmethod
     def of(cls, texts: Mapping[str, str], group: str) -> Self:
         """Read the configs of a share consumer. Raises Failure for an invalid or unsupported config."""
-        refuse_unsupported(texts)
+        reject_unsupported(texts)
         for name in DISALLOWED_CONFIGS:
             if name in texts:
                 raise Failure(f"{name} cannot be set when using a share group.")

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from kcli.client.consumer.group.classic_member import COORDINATOR_MOVED, RETRIABLE
 from kcli.client.consumer.shares.acquired_records import TopicIdPartition
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli_protocol.errors import ErrorCode
 
 JOIN, LEAVE = 0, -1  # special values of the epoch
@@ -126,7 +126,7 @@ class ShareMember:
             return []
         if error not in FENCED:
             self.has_left = True
-            return [Fail(Refused(error, message))]
+            return [Fail(BrokerError(error, message))]
         self._epoch, self.target = JOIN, frozenset()
         return [Notify(f"The group {self._group} has removed this member; joining again"), *self._retry_later(now_ms)]
 
@@ -137,5 +137,5 @@ class ShareMember:
         effects = self._retry_later(now_ms)
         if not self._delay_explained and now_ms >= self._delayed_since_ms + EXPLAIN_MS:
             self._delay_explained = True
-            return [Notify(f"The group {self._group} cannot start yet: {Refused(error, message).message}")]
+            return [Notify(f"The group {self._group} cannot start yet: {BrokerError(error, message).message}")]
         return effects

@@ -20,7 +20,7 @@ from kcli.client.pipeline.broker_connection import BrokerConnection
 from kcli.client.pipeline.decoding import FetchedBatch, split_batches
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.topology import STALE_METADATA
-from kcli.errors import Failure, Refused, error_message, unsupported_groups
+from kcli.errors import BrokerError, Failure, error_message, unsupported_groups
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest, FindCoordinatorResponse
@@ -299,7 +299,7 @@ class ShareReader:
         if not continues:
             session.pause_ms = self._network.now_ms() + self._config.backoff_ms
             if response.error_code not in NO_SESSION | STALE_METADATA:
-                self._failure = Refused(response.error_code, response.error_message)
+                self._failure = BrokerError(response.error_code, response.error_message)
             return
         now_ms = self._network.now_ms()
         names = {view.topic.id: name for name, view in self._network.topology.topics.items()}
@@ -308,7 +308,7 @@ class ShareReader:
                 self._network.refresh_metadata()
                 session.pause_ms = now_ms + self._config.backoff_ms
             elif data.error_code:
-                self._failure = Refused(data.error_code, data.error_message)
+                self._failure = BrokerError(data.error_code, data.error_message)
             elif data.acquired_records and partition[0] in names:
                 session.acquired(now_ms, response.acquisition_lock_timeout_ms)
                 self._sessions_by_partition[partition] = session
@@ -396,7 +396,7 @@ class ShareReader:
 
         try:
             connection.request(api, message, now + self._network.configs.request_timeout_ms, on_response)
-        except Refused as error:
+        except BrokerError as error:
             self._failure = unsupported_groups("share") if error.code == ErrorCode.UNSUPPORTED_VERSION else error
             member.has_left = True  # there is no group to leave
 

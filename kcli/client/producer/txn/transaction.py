@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.client_configs import ProducerConfig
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli_protocol.errors import ErrorCode
 
 COORDINATOR_MOVED = frozenset({ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.NOT_COORDINATOR})
@@ -251,14 +251,14 @@ class Transaction:
             self._next_step_ms = now_ms + (self._config.retry_backoff_ms if wait_ms is None else wait_ms)
             return []
         if error in ABORTABLE and self.phase in (Phase.OPEN, Phase.COMMITTING):
-            self.fail(Refused(error))
+            self.fail(BrokerError(error))
             return []
         # The coordinator does not know the transaction, or has ended it.
         if error in ABORTABLE and self.phase is Phase.ABORTING:
             self._finish()
             self.phase = Phase.STARTING
             return self._continue(now_ms)
-        self.phase, self.failure = Phase.DEAD, Refused(ErrorCode.PRODUCER_FENCED if error in FENCED else error)
+        self.phase, self.failure = Phase.DEAD, BrokerError(ErrorCode.PRODUCER_FENCED if error in FENCED else error)
         return []
 
     def _forget_request(self) -> None:

@@ -16,7 +16,7 @@ from kcli.cluster.nodes import read_node
 from kcli.cluster.security_configs import ADMIN
 from kcli.errors import Failure, few_of
 from kcli.files.user_directories import CLONE_SCHEMAS
-from kcli.records.registry import RegistryRefused, SchemaVersion, subjects
+from kcli.records.registry import RegistryError, SchemaVersion, subjects
 from kcli.records.registry.client import RegistryClient
 from kcli.records.registry.directory import SchemaDirectory
 
@@ -26,16 +26,16 @@ def import_schemas(cluster: LocalCluster) -> None:
     nodes = [read_node(node) for node in cluster.directories()]
     credentials = properties.load(cluster.client_properties(ADMIN)) if nodes[0].login else {}
     registry = RegistryClient(credentials | {URL: ",".join(node_configs.registry_urls(nodes).values())})
-    refused: dict[str, str] = {}
+    rejected: dict[str, str] = {}
     for version in _versions(SchemaDirectory(os.path.join(cluster.path, CLONE_SCHEMAS))):
         try:
             if not _has_version(registry, version):
                 _import(registry, version)
-        except RegistryRefused as refusal:
-            refused[f"version {version.version} of {version.subject}"] = refusal.message
-    if refused:
+        except RegistryError as error:
+            rejected[f"version {version.version} of {version.subject}"] = error.message
+    if rejected:
         raise Failure(
-            f"The local schema registry rejected {few_of(refused)}: {next(iter(refused.values()))}",
+            f"The local schema registry rejected {few_of(rejected)}: {next(iter(rejected.values()))}",
             "Applications that use this registry cannot decode records with these schemas, but kcli can.",
         )
 
@@ -56,7 +56,7 @@ def _versions(directory: SchemaDirectory) -> Iterator[SchemaVersion]:
 
 
 def _has_version(registry: RegistryClient, version: SchemaVersion) -> bool:
-    with suppress(RegistryRefused):  # unknown; any other reason is reported by the import
+    with suppress(RegistryError):  # unknown; any other reason is reported by the import
         return registry.version(version.subject, version.version, deleted=True).id == version.id
     return False
 

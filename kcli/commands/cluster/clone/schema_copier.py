@@ -19,7 +19,7 @@ from kcli.commands.cluster.clone import render
 from kcli.errors import Failure, Setup
 from kcli.files.user_directories import CLONE_SCHEMAS
 from kcli.records.record_schemas import records_with_schemas, versions_of
-from kcli.records.registry import NOT_FOUND, RegistryRefused, Schema, SchemaSource, SchemaVersion, discovery, subjects
+from kcli.records.registry import NOT_FOUND, RegistryError, Schema, SchemaSource, SchemaVersion, discovery, subjects
 from kcli.records.registry.directory import SchemaDirectory, SchemaId
 from kcli.records.registry.references import MAX_REFERENCES
 from kcli.records.serialization import KEY, VALUE
@@ -159,7 +159,7 @@ class SchemaCopier:
         Errors are ignored: decoding needs none.
         """
         for subject, number in versions_of(self._registry, schema_id, context, topic_subject)[:MAX_SUBJECTS]:
-            with suppress(RegistryRefused):
+            with suppress(RegistryError):
                 self._fetch_version(subject, number)
 
     def _fetch_version(self, subject: str, number: int) -> None:
@@ -187,6 +187,6 @@ def _ignore_not_found() -> Iterator[None]:
     """Suppress the schema registry's 404 error, ending the block."""
     try:
         yield
-    except RegistryRefused as refusal:
-        if refusal.status != NOT_FOUND:
+    except RegistryError as error:
+        if error.status != NOT_FOUND:
             raise

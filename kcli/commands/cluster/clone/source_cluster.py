@@ -9,7 +9,7 @@ from kcli.client.model import INTERNAL_TOPICS, ConfigResource, Topic, TopicParti
 from kcli.client.model.groups import CommittedOffset
 from kcli.commands.cluster.clone import plan
 from kcli.commands.cluster.clone.plan import Clone, Request
-from kcli.errors import Failure, Refused, few_of
+from kcli.errors import BrokerError, Failure, few_of
 from kcli.polling import Polling
 from kcli.records.ranges.source import RangeSource
 from kcli.text.spelling import did_you_mean
@@ -69,8 +69,8 @@ def _describe_after_elections(admin: Admin, names: Sequence[str]) -> Sequence[To
 def _committed_offsets(admin: Admin, groups: Sequence[str]) -> GroupOffsets:
     offsets = {}
     for group, result in (admin.list_group_offsets(groups) if groups else {}).items():
-        if isinstance(result, Refused):
-            raise Refused(result.code, f"The offsets of group {group} cannot be read: {result.message}")
+        if isinstance(result, BrokerError):
+            raise BrokerError(result.code, f"The offsets of group {group} cannot be read: {result.message}")
         offsets[group] = result
     return offsets
 
@@ -89,20 +89,20 @@ def local_configs(admin: Admin, topics: Sequence[str], notice: Callable[[str], N
     """Return the configs for the local topics. If the source's configs are not readable, warn and use the defaults."""
     resources = [ConfigResource("topic", name) for name in topics]
     configs = {}
-    refused = {}
+    rejected = {}
     for resource, result in (admin.describe_configs(resources, plan.COPIED_CONFIGS) if topics else {}).items():
-        if isinstance(result, Refused):
-            refused[resource.name] = result
-        configs[resource.name] = plan.local_configs(() if isinstance(result, Refused) else result)
+        if isinstance(result, BrokerError):
+            rejected[resource.name] = result
+        configs[resource.name] = plan.local_configs(() if isinstance(result, BrokerError) else result)
         for name, value in list(configs[resource.name].items()):
             try:
                 server_files.check_topic_configs({name: value})
             except Failure:  # other implementations of Kafka have further values
                 notice(f"Skipped the config {name}={value} of {resource.name}: it is not valid here.")
                 del configs[resource.name][name]
-    if refused:
-        reason = next(iter(refused.values())).message
-        notice(f"Cannot read the configs of {few_of(refused)}, so the clone uses the defaults: {reason}")
+    if rejected:
+        reason = next(iter(rejected.values())).message
+        notice(f"Cannot read the configs of {few_of(rejected)}, so the clone uses the defaults: {reason}")
     return configs
 
 
@@ -115,10 +115,10 @@ def truncated_partitions(admin: Admin, last_records: Mapping[TopicPartition, tup
     places = [(partition, offset) for partition, (offset, _) in last_records.items()]
     truncated = set()
     for (partition, offset), data in (admin.read_records(places) if places else {}).items():
-        if isinstance(data, Refused):
+        if isinstance(data, BrokerError):
             # The record was deleted; a shorter log is detected by its end offset.
             if data.code != ErrorCode.OFFSET_OUT_OF_RANGE:
-                raise Refused(data.code, f"{partition} cannot be read: {data.message}")
+                raise BrokerError(data.code, f"{partition} cannot be read: {data.message}")
         elif len(data) >= batch.HEADER_SIZE:
             head = batch.header(data)
             is_same_offset = head.magic == batch.MAGIC and head.base_offset <= offset  # else it was compacted since

@@ -138,16 +138,16 @@ def ports(host: Host) -> list[int]:
     return [port for port in all_ports if port is not None]
 
 
-def occupied_ports(refused: Sequence[tuple[int, bool]], *, has_servers: bool) -> list[str]:
+def occupied_ports(rejected: Sequence[tuple[int, bool]], *, has_servers: bool) -> list[str]:
     """The problems with ports at which a host could not listen.
 
-    `refused` has each port, and whether permission was denied.
+    `rejected` has each port, and whether permission was denied.
 
     has_servers  whether nodes run on the host: they may use the ports
     """
     return [
         f"no permission to listen on port {port}" if forbidden else f"port {port} is used by another program"
-        for port, forbidden in refused
+        for port, forbidden in rejected
         if forbidden or not has_servers
     ]
 

@@ -15,7 +15,7 @@ from kcli.client.connection import Connection
 from kcli.client.model import NewTopic, TopicPartition
 from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.command_line import options, suggestions
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli.perf.disk_check import describe_disks, topic_storage
 from kcli.polling import Polling
 from kcli.text.units import format_size
@@ -128,7 +128,7 @@ class SearchTopic:
             self._admin.list_offsets(dict.fromkeys(partitions, timestamp)) for timestamp in (EARLIEST, LATEST)
         )
         return any(
-            isinstance(start, Refused) or isinstance(end, Refused) or start.offset < end.offset
+            isinstance(start, BrokerError) or isinstance(end, BrokerError) or start.offset < end.offset
             for start, end in ((starts[tp], ends[tp]) for tp in partitions)
         )
 
@@ -180,15 +180,18 @@ class SearchTopic:
         self._own_names.append(self.name)
         try:
             created = self._request_creation()
-        except Refused:
+        except BrokerError:
             self._own_names.remove(self.name)
             raise
         self.replication_factor = created if created > 0 else len(self.brokers)
 
     def _request_creation(self) -> int:
-        """Create the topic; return its replication factor, or -1 if the brokers do not report it. Raises Refused."""
+        """Create the topic; return its replication factor, or -1 if the brokers do not report it.
+
+        Raises BrokerError.
+        """
         (result,) = self._admin.create_topics([self._template._replace(name=self.name)])
-        if not isinstance(result, Refused):
+        if not isinstance(result, BrokerError):
             return result.replication_factor
         # Hosted clusters allow only some configs.
         is_about_configs = result.code in (ErrorCode.POLICY_VIOLATION, ErrorCode.INVALID_CONFIG)
@@ -201,7 +204,7 @@ class SearchTopic:
 
     def _delete(self, admin: Admin) -> None:
         """Delete the temporary topics. Raises Failure if a topic cannot be deleted."""
-        for name, refusal in admin.delete_topics(self._own_names).items():
-            if refusal and refusal.code != ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
-                raise refusal
+        for name, rejection in admin.delete_topics(self._own_names).items():
+            if rejection and rejection.code != ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
+                raise rejection
             self._own_names.remove(name)

@@ -19,7 +19,7 @@ from kcli.client.model import Broker, Topic
 from kcli.client.model.moves import ANY, TargetReplicas
 from kcli.errors import Failure
 from kcli.reassignments.model import Replicas
-from kcli.reassignments.plan.documents import refuse_duplicates
+from kcli.reassignments.plan.documents import reject_duplicates
 
 RandomBelow = Callable[[int], int]  # returns a random number from 0 up to, not including, its argument
 NO_RACK = ""
@@ -152,5 +152,5 @@ def parse_broker_list(text: str) -> tuple[int, ...]:
         if not (word.isascii() and word.removeprefix("-").removeprefix("+").isdigit()):
             raise Failure(f'For input string: "{word}"', "Specify broker ids, such as 0,1,2.")
     brokers = tuple(map(int, words))
-    refuse_duplicates("Broker list", brokers)
+    reject_duplicates("Broker list", brokers)
     return brokers

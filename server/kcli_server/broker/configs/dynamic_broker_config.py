@@ -14,7 +14,7 @@ from kcli_server.metadata.configs_lookup import broker_configs
 from kcli_server.metadata.image import Image, Resource
 from kcli_server.model.configs.broker import DYNAMIC
 from kcli_server.model.configs.definition import ResourceType
-from kcli_server.model.configs.dynamic import refusal
+from kcli_server.model.configs.dynamic import rejection
 from kcli_server.model.configs.effective import BrokerConfig, log_defaults, overridden
 from kcli_server.model.log_configs import LogConfig
 
@@ -68,7 +68,7 @@ class DynamicBrokerConfig:
         for name, one_broker in (("", False), (str(self._config.node_id), True)):
             for key, text in image.config(ResourceType.BROKER, name).items():
                 config = DYNAMIC.get(key)
-                reason = refusal({key: text}, one_broker=one_broker)
+                reason = rejection({key: text}, one_broker=one_broker)
                 if reason is None and config is not None and not config.honoured:
                     reason = config.doc
                 if reason is not None:

@@ -58,7 +58,7 @@ KAFKA: Mapping[str, str] = {
     "state.change.logger": "kcli_server.broker.replica_manager",
 }
 SET, DELETE = 0, 1
-REFUSED = {2: "APPEND", 3: "SUBTRACT"}
+REJECTED = {2: "APPEND", 3: "SUBTRACT"}
 
 
 def levels() -> dict[str, str]:
@@ -106,7 +106,7 @@ def _check_node(node_id: int, name: str) -> None:
 
 def _check(config: AlterableConfig, current_levels: Mapping[str, str]) -> None:
     if config.config_operation not in (SET, DELETE):
-        verb = REFUSED.get(config.config_operation)
+        verb = REJECTED.get(config.config_operation)
         raise Rejected(
             ErrorCode.INVALID_REQUEST,
             f"{verb} operation is not allowed for the BROKER_LOGGER resource"

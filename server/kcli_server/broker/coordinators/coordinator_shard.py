@@ -171,8 +171,8 @@ class CoordinatorShard(Generic[C]):
         self.check_active()
         try:
             decision = decide(self.core, self.now())
-        except Rejected as refused:
-            return StagedDecision(self, refused)
+        except Rejected as error:
+            return StagedDecision(self, error)
         self._apply(decision, self.partition.stage)
         return StagedDecision(self, decision.response)
 
@@ -185,8 +185,8 @@ class CoordinatorShard(Generic[C]):
         if self.state is ShardState.ACTIVE:
             try:
                 self._apply(decide(self.core, self.now()))
-            except Rejected as refused:
-                logger.info("%s: %s", self.partition, refused)
+            except Rejected as error:
+                logger.info("%s: %s", self.partition, error)
 
     async def decide_or_park(self, decide: Callable[[C, Now, int], Decision[R | None]]) -> R:
         """Run a decision like `decide`, for a request that may have to wait for other group members.
@@ -253,8 +253,8 @@ class CoordinatorShard(Generic[C]):
         try:
             if decision.records:
                 self._write(decision.records, decision.producer, append or self.partition.append)
-        except Rejected as refused:
-            self._perform(decision.effects, refused)
+        except Rejected as error:
+            self._perform(decision.effects, error)
             raise
         self._perform(decision.effects, None)
 
@@ -277,12 +277,12 @@ class CoordinatorShard(Generic[C]):
         """Append a batch; return its base offset. Raises Rejected."""
         try:
             appended = append(data, all_replicas=True, origin=AppendOrigin.COORDINATOR)
-        except Rejected as refused:
+        except Rejected as error:
             if self.partition.log.failed:
                 self.close()
-            if refused.code in TOO_LARGE:
-                logger.error("%s: the records of a request are too large for one batch: %s", self.partition, refused)
-            raise Rejected(CLIENT_ERRORS.get(refused.code, refused.code), refused.message) from refused
+            if error.code in TOO_LARGE:
+                logger.error("%s: the records of a request are too large for one batch: %s", self.partition, error)
+            raise Rejected(CLIENT_ERRORS.get(error.code, error.code), error.message) from error
         assert isinstance(appended, Appended), "only batches of clients are examined"
         self._end = appended.last_offset + 1
         if self._rolling is None and self._nearly_full():
@@ -306,36 +306,36 @@ class CoordinatorShard(Generic[C]):
         finally:
             self._rolling = None
 
-    def _perform(self, effects: Sequence[Any], refused: Rejected | None) -> None:
+    def _perform(self, effects: Sequence[Any], rejected: Rejected | None) -> None:
         after_commit = []
         for effect in effects:
             match effect:
                 case Timer(key, at_ms, stay):
                     self._timers.set(key, at_ms, stay=stay)
                 case Cancel(key, if_recorded):
-                    if refused is None or not if_recorded:
+                    if rejected is None or not if_recorded:
                         self._timers.cancel(key)
                 case _:
                     after_commit.append(effect)
         if not after_commit:
             return
-        if refused is not None:
-            self._deliver(after_commit, refused)
+        if rejected is not None:
+            self._deliver(after_commit, rejected)
         elif self.partition.hw >= self._end:
             self._deliver(after_commit, None)
         else:
             self._call_when_committed(lambda error: self._deliver(after_commit, error))
 
-    def _deliver(self, effects: Sequence[Any], refused: Rejected | None) -> None:
+    def _deliver(self, effects: Sequence[Any], rejected: Rejected | None) -> None:
         responses = []
         for effect in effects:
             if isinstance(effect, Respond):
                 responses.append(effect)
-            elif refused is None:
+            elif rejected is None:
                 self._perform_own(self, effect)
-        self._respond_to_parked(responses, 0, refused)
+        self._respond_to_parked(responses, 0, rejected)
 
-    def _respond_to_parked(self, answers: Sequence[Respond], start: int, refused: Rejected | None) -> None:
+    def _respond_to_parked(self, answers: Sequence[Respond], start: int, rejected: Rejected | None) -> None:
         """Complete parked requests from index `start` on, a few per loop turn, as a rebalance releases all members at
         once.
         """
@@ -344,19 +344,19 @@ class CoordinatorShard(Generic[C]):
             future = self._parked.get(answer.token)
             if future is None or future.done():
                 continue  # its client has disconnected, or this shard is closed
-            if refused is None:
+            if rejected is None:
                 future.set_result(answer.response)
             else:
-                future.set_exception(Rejected(refused.code, refused.message))
+                future.set_exception(Rejected(rejected.code, rejected.message))
         if stop < len(answers):
-            asyncio.get_running_loop().call_soon(self._respond_to_parked, answers, stop, refused)
+            asyncio.get_running_loop().call_soon(self._respond_to_parked, answers, stop, rejected)
 
     def _on_timer(self, key: Hashable) -> None:
         try:
             self._apply(self.core.on_timer(key, self.now()))
-        except Rejected as refused:
+        except Rejected as error:
             if self.state is ShardState.ACTIVE:
-                logger.info("%s: the timer %s will be retried: %s", self.partition, key, refused)
+                logger.info("%s: the timer %s will be retried: %s", self.partition, key, error)
                 self._timers.set(key, self._clock.now_ms() + RETRY_MS)
         except Exception as e:
             logger.error("%s: the timer %s failed", self.partition, key, exc_info=e)
@@ -429,8 +429,8 @@ class CoordinatorShard(Generic[C]):
         self.state = ShardState.ACTIVE
         try:
             self._apply(self.core.on_loaded(self.now()))
-        except Rejected as refused:
-            logger.info("%s: %s", self.partition, refused)
+        except Rejected as error:
+            logger.info("%s: %s", self.partition, error)
 
     def _add_migrated(self, records: Sequence[Record], persist: bool) -> None:
         """Replay records from another partition, and with `persist` append them, too.

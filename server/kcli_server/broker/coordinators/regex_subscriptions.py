@@ -41,8 +41,8 @@ class RegexSubscriptions:
             is_used = partial(shard.core.uses_regex, group_id, regex)
             try:
                 topics = sorted(await self._regexes.matching_topics(regex, is_used))
-            except Rejected as refused:  # an older version may have accepted it
-                logger.warning("The regular expression %.80s of group %s matches nothing: %s", regex, group_id, refused)
+            except Rejected as error:  # an older version may have accepted it
+                logger.warning("The regular expression %.80s of group %s matches nothing: %s", regex, group_id, error)
                 topics = []
             visible = set[str]()
             for position in range(0, len(topics), ROWS_PER_TURN):

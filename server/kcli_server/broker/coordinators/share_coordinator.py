@@ -164,8 +164,8 @@ class ShareCoordinator:
         async def run(index: int, rows: Rows) -> None:
             try:
                 shard_outcomes = await self.shards.shard_at(index).decide(lambda core, now: decide(core, rows, now))
-            except Rejected as refused:
-                shard_outcomes = [refused] * len(rows)
+            except Rejected as error:
+                shard_outcomes = [error] * len(rows)
             outcomes.update(zip((share_partition for share_partition, _ in rows), shard_outcomes, strict=True))
 
         if len(shards) == 1:

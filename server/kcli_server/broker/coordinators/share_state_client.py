@@ -181,8 +181,8 @@ class ShareStateClient:
                 raise Rejected(code)
         except Unreachable:
             code = ErrorCode.NETWORK_EXCEPTION
-        except Rejected as refused:
-            code = refused.code
+        except Rejected as error:
+            code = error.code
         else:
             code = ErrorCode.UNKNOWN_SERVER_ERROR  # for partitions that the response lacks
             results = {

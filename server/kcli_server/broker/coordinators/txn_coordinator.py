@@ -163,9 +163,9 @@ class TxnCoordinator:
         while True:
             try:
                 return await attempt()
-            except Rejected as refused:
+            except Rejected as error:
                 left_ms = until_ms - self._clock.now_ms()
-                waits = refused.code == ErrorCode.CONCURRENT_TRANSACTIONS and left_ms > 0
+                waits = error.code == ErrorCode.CONCURRENT_TRANSACTIONS and left_ms > 0
                 if not waits or not await self._markers.wait_until_complete(transactional_id, left_ms):
                     raise
 

@@ -93,7 +93,7 @@ class BrokerLifecycle:
                     raise Rejected(e.code, await self._describe_unsupported_level()) from e
                 if e.code not in RETRIABLE:
                     raise
-                reason = self._describe_refusal(e)
+                reason = self._describe_rejection(e)
                 if self._clock.now_ms() >= deadline:
                     raise Rejected(e.code, f"Broker {self._node_id} could not register in time: {reason}") from e
                 if reason != last_warning:  # log each reason once
@@ -118,9 +118,9 @@ class BrokerLifecycle:
             )
         return f"This node is too old for its cluster, whose {reason}"
 
-    def _describe_refusal(self, refused: Rejected) -> str:
-        if refused.code != ErrorCode.DUPLICATE_BROKER_REGISTRATION:
-            return str(refused)
+    def _describe_rejection(self, rejected: Rejected) -> str:
+        if rejected.code != ErrorCode.DUPLICATE_BROKER_REGISTRATION:
+            return str(rejected)
         node_id = self._node_id
         registered = self._metadata.image.brokers.get(node_id)
         end_points = () if registered is None else registered.end_points

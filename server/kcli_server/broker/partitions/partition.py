@@ -47,7 +47,7 @@ TO_HW = -1  # DeleteRecords: up to the high watermark
 class PartitionHost:
     """What the partitions of a broker share.
 
-    propose_isr  sends AlterPartition; the result comes as metadata through `become`, or through `proposal_refused`
+    propose_isr  sends AlterPartition; the result comes as metadata through `become`, or through `proposal_rejected`
     log_failed   called when a log fails; the broker takes its directory offline
     is_alive     whether a broker is up; DeleteRecords does not wait for replicas on brokers that are down
     ticking      partitions whose `tick` has to be called every second; they add and remove themselves
@@ -350,9 +350,9 @@ class Partition:
             replicas = (self.leader.node, *self.leader.log_starts)
             self._apply_leader_effects(self.leader.registered(replicas, isr, partition_epoch, self._clock.now_ms()))
 
-    def proposal_refused(self) -> None:
+    def proposal_rejected(self) -> None:
         if self.leader is not None:
-            self._apply_leader_effects(self.leader.proposal_refused())
+            self._apply_leader_effects(self.leader.proposal_rejected())
             self.wake_idle()  # idle followers may have counted on the new ISR
 
     def _apply_leader_effects(self, effects: tuple[partition_leader.Effect, ...]) -> None:

@@ -35,7 +35,7 @@ logger = logging.getLogger(__name__)
 RETRY_MS = 50
 RETRY_MAX_MS = 1_000
 PARTITIONS_A_REQUEST = 250  # so that the controller is not blocked for long
-REFUSED = (ErrorCode.INELIGIBLE_REPLICA, ErrorCode.OPERATION_NOT_ATTEMPTED)
+REJECTED = (ErrorCode.INELIGIBLE_REPLICA, ErrorCode.OPERATION_NOT_ATTEMPTED)
 Send = Callable[[AlterPartitionRequest], Awaitable[AlterPartitionResponse]]
 Proposal = tuple[Partition, PartitionLeader, ProposeIsr]
 
@@ -48,8 +48,8 @@ class AlterPartitionManager:
         self._send_request = send
         self._proposals: dict[TopicIdPartition, Proposal] = {}
         self._delayed: set[TopicIdPartition] = set()  # rejected a moment ago
-        self._refusals = 0  # consecutive responses with rejected changes
-        self.shrinks = self.expands = self.refused = 0  # since the start
+        self._rejections = 0  # consecutive responses with rejected changes
+        self.shrinks = self.expands = self.rejected = 0  # since the start
         self._task: asyncio.Task[None] | None = None
 
     def propose(self, partition: Partition, proposal: ProposeIsr) -> None:
@@ -108,11 +108,11 @@ class AlterPartitionManager:
             for topic in response.topics
             for partition in topic.partitions
         }
-        refused = {tp for tp, proposal in sent.items() if not self._handle_result(tp, proposal, results.get(tp))}
-        self._refusals = min(self._refusals + 1, 16) if refused else 0
-        if refused:
-            self._delayed |= refused
-            asyncio.get_running_loop().call_later(_delay_s(self._refusals), self._retry, refused)
+        rejected = {tp for tp, proposal in sent.items() if not self._handle_result(tp, proposal, results.get(tp))}
+        self._rejections = min(self._rejections + 1, 16) if rejected else 0
+        if rejected:
+            self._delayed |= rejected
+            asyncio.get_running_loop().call_later(_delay_s(self._rejections), self._retry, rejected)
         return True
 
     def _retry(self, partitions: set[TopicIdPartition]) -> None:
@@ -146,17 +146,17 @@ class AlterPartitionManager:
                 self.expands += len(result.isr) > len(sent[1].isr)
                 partition.isr_committed(frozenset(map(NodeId, result.isr)), result.partition_epoch)
             elif _is_pending(*sent):
-                partition.proposal_refused()  # nothing was changed
+                partition.proposal_rejected()  # nothing was changed
             return True
         if code == ErrorCode.NEW_LEADER_ELECTED:  # the change was committed, and its metadata names the new leader
             del self._proposals[tp]
             return True
-        self.refused += 1
+        self.rejected += 1
         logger.info("the controller rejected the ISR %s of %s: %s", sorted(proposal.isr), partition, code.name)
-        if code in REFUSED:
+        if code in REJECTED:
             del self._proposals[tp]
             if _is_pending(*sent):
-                partition.proposal_refused()
+                partition.proposal_rejected()
         return False
 
 

@@ -15,7 +15,7 @@ from kcli_server.broker.broker import Broker
 from kcli_server.broker.configs import logger_levels
 from kcli_server.metadata import reconfiguration_checks
 from kcli_server.metadata.configs_lookup import StaticConfigs
-from kcli_server.metadata.controller.configs import CORDONED, Changes, refuse_new_cordons
+from kcli_server.metadata.controller.configs import CORDONED, Changes, reject_new_cordons
 from kcli_server.metadata.controller.controller_result import ControllerResult
 from kcli_server.metadata.image import Image
 from kcli_server.model.configs.definition import ResourceType
@@ -68,8 +68,8 @@ async def alter(broker: Broker, ctx: RequestContext, api: AlterApi[Row], request
                 if CORDONED in changes and not request.validate_only:
                     new_cordons[key] = changes[CORDONED]
             remaining.append(resource)
-        except Rejected as refused:
-            results[key] = refused.code, refused.message
+        except Rejected as error:
+            results[key] = error.code, error.message
     # The controller has to see duplicates together.
     batch_size = FORWARDED_AT_ONCE if len(counts) == len(request.resources) else len(remaining)
     for start in range(0, len(remaining), batch_size):
@@ -106,7 +106,7 @@ def _check_broker_resource(broker: Broker, ctx: RequestContext, api: AlterApi[Ro
     if ctx.controller:
         if not ctx.client.forwarded and broker.controller.active:
             image = broker.controller.image
-            refuse_new_cordons(image, name, api.changes_of(image, broker.config.static, resource))
+            reject_new_cordons(image, name, api.changes_of(image, broker.config.static, resource))
         return {}
     reconfiguration_checks.check_resource_name(broker.config, name)
     changes = api.changes_of(broker.image, broker.config.static, resource)

@@ -204,7 +204,7 @@ class FetchReader:
                         result.rows.append(None)
                         continue
             except Rejected as e:
-                response = _refusal(
+                response = _rejection(
                     broker, requested_topic, requested.partition, e.code, name_leaders=self._name_leaders
                 )
                 result.must_answer = True
@@ -263,7 +263,7 @@ def _response_without_records(partition: Partition) -> PartitionData:
     return response
 
 
-def _refusal(broker: Broker, topic: str | UUID, index: int, code: ErrorCode, *, name_leaders: bool) -> PartitionData:
+def _rejection(broker: Broker, topic: str | UUID, index: int, code: ErrorCode, *, name_leaders: bool) -> PartitionData:
     response = PartitionData(index, code, -1, records=b"")
     if code not in UNKNOWN:
         response.aborted_transactions = None

@@ -64,8 +64,8 @@ def acknowledge(
             partition = find_partition(broker, ctx, tp)
             partition.metrics.share_acknowledgements += 1
             results[tp] = _acknowledge_partition(broker, request, partition, acknowledgements)
-        except Rejected as refused:
-            results[tp] = refused
+        except Rejected as error:
+            results[tp] = error
     return results
 
 

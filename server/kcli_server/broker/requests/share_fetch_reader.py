@@ -142,8 +142,8 @@ class ShareFetchReader:
                 batches = self._read(
                     share_partition, max_bytes - size, request.max_records - records, first=not read_batches
                 )
-            except Rejected as refused:
-                self.rows[tp] = self._refused(tp, refused)
+            except Rejected as error:
+                self.rows[tp] = self._rejected(tp, error)
                 continue
             if batches is not None:
                 read_batches.append((tp, share_partition, batches))
@@ -247,9 +247,9 @@ class ShareFetchReader:
             if deliveries.next_offset() < share_partition.partition.hw and deliveries.can_acquire(limits):
                 share_partition.wake_next()
 
-    def _refused(self, tp: TopicIdPartition, refused: Rejected) -> PartitionData:
-        result = PartitionData(tp[1], refused.code, refused.message or ErrorCode(refused.code).words)
-        leader = current_leader(self.broker, *tp, refused.code)
+    def _rejected(self, tp: TopicIdPartition, rejected: Rejected) -> PartitionData:
+        result = PartitionData(tp[1], rejected.code, rejected.message or ErrorCode(rejected.code).words)
+        leader = current_leader(self.broker, *tp, rejected.code)
         if leader is not None:
             result.current_leader = LeaderIdAndEpoch(*leader)
         return result

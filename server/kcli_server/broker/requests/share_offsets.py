@@ -61,8 +61,8 @@ async def latest_offsets(
                 partition = broker.partition(topic.name, key.partition)
                 partition.require_leader()
                 results[key] = partition.hw
-            except Rejected as refused:
-                results[key] = ErrorCode(refused.code)
+            except Rejected as error:
+                results[key] = ErrorCode(error.code)
         else:
             by_leader.setdefault(registration.leader, []).append((key, topic.name))
     for leader, partitions in by_leader.items():

@@ -38,7 +38,7 @@ class BatchCheck:
 
     partition: Partition
     asked: PendingVerification
-    refused: Rejected | None = None
+    rejected: Rejected | None = None
 
 
 class TxnBatchChecks:
@@ -83,11 +83,11 @@ class TxnBatchChecks:
         """Have the coordinator verify or add the partitions that this broker does not know to be in the transaction."""
         assert self._producer is not None
         checks = {TopicPartition(partition.topic, partition.index): check for partition, check in self._checks.items()}
-        refused = await self._broker.txn_verification.ask(
+        rejected = await self._broker.txn_verification.ask(
             self._transactional_id, self._producer, list(checks), self._support
         )
-        for tp, code in refused.items():
-            checks[tp].refused = _client_error(code, self._support)
+        for tp, code in rejected.items():
+            checks[tp].rejected = _client_error(code, self._support)
 
     def check(self, partition: Partition, head: Header) -> None:
         """Check that a transactional batch may be appended now.
@@ -97,8 +97,8 @@ class TxnBatchChecks:
         """
         partition.require_leader()
         check = self._checks.get(partition)
-        if check is not None and check.refused is not None:
-            raise check.refused
+        if check is not None and check.rejected is not None:
+            raise check.rejected
         verification = None if check is None else check.asked
         producers = partition.log.producers
         if self._verifies and not producers.is_verified(head.producer_id, head.producer_epoch, verification):

@@ -134,28 +134,28 @@ class DeadLetterWriter:
         topic = self._config.dead_letter_topic(source.group_id)
         for data in batches_of(records, self._config.max_message_bytes(topic.name)):
             count = batch.header(data).count
-            refusal = await self._write_batch(source, data, counts)
-            if refusal is None:
+            rejection = await self._write_batch(source, data, counts)
+            if rejection is None:
                 counts.written += count
                 self._logged.pop(source.group_id, None)
             else:
                 counts.lost += count
                 self.lost += count
-                if self._is_new_reason(source.group_id, refusal):
-                    logger.error("Failed to write to DLQ, proceeding to ARCHIVED regardless. %s", refusal)
+                if self._is_new_reason(source.group_id, rejection):
+                    logger.error("Failed to write to DLQ, proceeding to ARCHIVED regardless. %s", rejection)
 
     async def _write_batch(self, source: Source, data: bytes, counts: DeadLetterCounts) -> str | None:
         """Write a dead-letter batch, retrying while the topic is valid. Return None, or why it cannot be written."""
         for attempt, pause_ms in enumerate(_pauses(), 1):
             dead_letter_topic = self._config.dead_letter_topic(source.group_id)
-            refusal = dead_letter_topic.refusal(source.group_id)
-            if refusal is not None:
-                return refusal
+            rejection = dead_letter_topic.rejection(source.group_id)
+            if rejection is not None:
+                return rejection
             topic = self._image().topics.get(dead_letter_topic.name)
             if topic is None:
-                refusal = await self._create(dead_letter_topic.name)
-                if refusal is not None:
-                    return refusal
+                rejection = await self._create(dead_letter_topic.name)
+                if rejection is not None:
+                    return rejection
                 obstacle = f"{dead_letter_topic.name} is not created yet"
             else:
                 counts.requests += 1
@@ -196,8 +196,8 @@ class DeadLetterWriter:
             response = await self._connections.request(leader, ApiKey.PRODUCE, request, RESPONSE_TIMEOUT_MS)
         except Unreachable as error:
             return ErrorCode.NETWORK_EXCEPTION, str(error)
-        except Rejected as refused:
-            return ErrorCode(refused.code), refused.message
+        except Rejected as rejection:
+            return ErrorCode(rejection.code), rejection.message
         result = response.responses[0].partition_responses[0]
         return ErrorCode(result.error_code), result.error_message
 

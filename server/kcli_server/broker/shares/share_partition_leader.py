@@ -123,8 +123,8 @@ class SharePartitionLeader:
                 # Store it now: the next leader would start at a later end, and skip the records in between.
                 initial_state = PartitionData(self._key.partition, state.state_epoch, self.epoch, start, 0)
                 await self._states.write(self._key, initial_state)
-        except Rejected as refused:
-            self.close(_member_error(refused))
+        except Rejected as error:
+            self.close(_member_error(error))
             return
         except Exception as e:
             logger.error("%s cannot be loaded", self, exc_info=e)
@@ -317,7 +317,7 @@ def _fields(batch: "object") -> tuple[int, int, int, int]:
     return batch.first_offset, batch.last_offset, batch.delivery_state, batch.delivery_count  # type: ignore[attr-defined]
 
 
-def _member_error(refused: Rejected) -> Rejected:
+def _member_error(rejected: Rejected) -> Rejected:
     """The error that members get for an error of the share coordinator."""
-    code = FENCED.get(refused.code) or UNAVAILABLE.get(refused.code) or ErrorCode.UNKNOWN_SERVER_ERROR
-    return Rejected(code, refused.message)
+    code = FENCED.get(rejected.code) or UNAVAILABLE.get(rejected.code) or ErrorCode.UNKNOWN_SERVER_ERROR
+    return Rejected(code, rejected.message)

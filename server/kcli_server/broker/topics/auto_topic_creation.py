@@ -85,8 +85,8 @@ class AutoTopicCreation:
                 ApiKey.CREATE_TOPICS, request, timeout_ms=0, answer_ms=REQUEST_TIMEOUT_MS
             )
         except Rejected as e:  # the controller rejects the whole request, or none is active
-            refused = CreatableTopicResult(error_code=e.code, error_message=e.message)
-            return {topic.name: refused for topic in topics}
+            rejected = CreatableTopicResult(error_code=e.code, error_message=e.message)
+            return {topic.name: rejected for topic in topics}
         return {result.name: result for result in response.topics}
 
     def _clear_pending(self, names: Iterable[str]) -> None:

@@ -106,7 +106,7 @@ def _alter_resources(
     return tuple(records), results
 
 
-def _refuse_nulls(names: Iterable[str]) -> None:
+def _reject_nulls(names: Iterable[str]) -> None:
     """Raise Rejected(INVALID_REQUEST) if `names`, the configs with null values, is not empty."""
     listed = ", ".join(names)
     if listed:
@@ -116,7 +116,7 @@ def _refuse_nulls(names: Iterable[str]) -> None:
 def replacement_changes(image: Image, resource: alter_configs.AlterConfigsResource) -> Changes:
     """Return the config changes for an AlterConfigs resource, which replaces all configs. Raises Rejected."""
     values = {config.name: config.value for config in resource.configs}
-    _refuse_nulls(name for name, value in values.items() if value is None)
+    _reject_nulls(name for name, value in values.items() if value is None)
     current = image.config(resource.resource_type, resource.resource_name)
     return {**dict.fromkeys(sorted(current)), **values}
 
@@ -125,7 +125,7 @@ def incremental_changes(
     image: Image, static: StaticConfigs, resource: incremental_alter_configs.AlterConfigsResource
 ) -> Changes:
     """Return the config changes for an IncrementalAlterConfigs resource's operations. Raises Rejected."""
-    _refuse_nulls(
+    _reject_nulls(
         config.name
         for config in resource.configs
         if config.value is None and config.config_operation != Operation.DELETE
@@ -247,7 +247,7 @@ def _check_min_insync(image: Image, type_: int, name: str, changes: Changes) -> 
         )
 
 
-def refuse_new_cordons(image: Image, name: str, changes: Changes) -> None:
+def reject_new_cordons(image: Image, name: str, changes: Changes) -> None:
     """Reject new cordoned.log.dirs entries that were sent directly to a controller: only the broker knows its paths.
 
     Raises Rejected(INVALID_CONFIG).
@@ -326,5 +326,5 @@ def _check_values(
             group.check_client_metrics(new_values)
         case _:
             values = {key: value for key, value in changes.items() if value is not None}
-            if error := dynamic.refusal(values, one_broker=name != CLUSTER) or dynamic.duplicate_in_list(values):
+            if error := dynamic.rejection(values, one_broker=name != CLUSTER) or dynamic.duplicate_in_list(values):
                 raise Rejected(ErrorCode.INVALID_REQUEST, error)

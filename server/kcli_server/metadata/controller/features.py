@@ -41,12 +41,12 @@ class Upgrade(IntEnum):
 class QuorumVersions(NamedTuple):
     """The kraft.version, which the quorum stores in its own records.
 
-    refusal  returns Kafka's error message if the version cannot be raised to a level, else None
+    rejection  returns Kafka's error message if the version cannot be raised to a level, else None
     voters   the controllers that may become active, and so must support all levels
     """
 
     kraft_version: int
-    refusal: Callable[[int], str | None]
+    rejection: Callable[[int], str | None]
     voters: frozenset[NodeId] = frozenset()
 
 
@@ -67,8 +67,8 @@ def update_features(
             unsupported = next(_unsupported_by(image, feature, level, node_id, quorum.voters), None)
             _check_update(update, levels, new_levels, unsupported)
             if feature == KRAFT_VERSION and level > quorum.kraft_version:
-                if refusal := quorum.refusal(level):
-                    raise Rejected(ErrorCode.INVALID_UPDATE_VERSION, refusal)
+                if rejection := quorum.rejection(level):
+                    raise Rejected(ErrorCode.INVALID_UPDATE_VERSION, rejection)
             elif level != levels.get(feature, 0):
                 records.append(FeatureLevelRecord(feature, level))
     except Rejected as error:

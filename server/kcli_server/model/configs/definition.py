@@ -59,7 +59,7 @@ Value = bool | int | float | str | tuple[str, ...] | None
 
 
 class Validator(Protocol):
-    def refusal(self, name: str, value: Value) -> str | None:
+    def rejection(self, name: str, value: Value) -> str | None:
         """Return Kafka's message for why a value is invalid, or None if it is valid."""
         ...
 
@@ -114,9 +114,9 @@ def parse(config: ConfigDefinition, text: str | None) -> Value:
 
 def checked(config: ConfigDefinition, value: Value) -> Value:
     """Validate a parsed config value, and return it. Raises Rejected(INVALID_CONFIG)."""
-    refusal = None if config.valid is None else config.valid.refusal(config.name, value)
-    if refusal is not None:
-        raise Rejected(ErrorCode.INVALID_CONFIG, refusal)
+    rejection = None if config.valid is None else config.valid.rejection(config.name, value)
+    if rejection is not None:
+        raise Rejected(ErrorCode.INVALID_CONFIG, rejection)
     return value
 
 

@@ -36,7 +36,7 @@ def base_name(name: str) -> str:
     return next((config for config in OF_MECHANISMS if match[1].endswith(config)), match[1])
 
 
-def refusal(values: Mapping[str, str], *, one_broker: bool) -> str | None:
+def rejection(values: Mapping[str, str], *, one_broker: bool) -> str | None:
     """Return why these broker configs cannot be set dynamically, or None if they can.
 
     one_broker  whether they are for one broker, or for all
@@ -61,9 +61,9 @@ def refusal(values: Mapping[str, str], *, one_broker: bool) -> str | None:
 
 def applicable(values: Mapping[str, str], *, one_broker: bool) -> Mapping[str, str]:
     """Return only the valid dynamic configs from the metadata, since another controller may have validated less."""
-    if refusal(values, one_broker=one_broker) is None:
+    if rejection(values, one_broker=one_broker) is None:
         return values
-    return {name: text for name, text in values.items() if refusal({name: text}, one_broker=one_broker) is None}
+    return {name: text for name, text in values.items() if rejection({name: text}, one_broker=one_broker) is None}
 
 
 def duplicate_in_list(values: Mapping[str, str]) -> str | None:
@@ -80,8 +80,8 @@ def _invalid_value(config: ConfigDefinition | None, text: str) -> str | None:
         return None
     try:
         value = parse(config, text)
-    except Rejected as refused:
-        return refused.message
+    except Rejected as error:
+        return error.message
     if config.type is Type.CLASS and value != config.default:
         return f"Invalid value {text} for configuration {config.name}: Class {text} could not be found."
     return None

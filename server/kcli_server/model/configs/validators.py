@@ -13,7 +13,7 @@ class Range:
     least: int | float
     most: int | float | None = None
 
-    def refusal(self, name: str, value: Value) -> str | None:
+    def rejection(self, name: str, value: Value) -> str | None:
         if not isinstance(value, int | float):
             return invalid_value_message(name, value, "Value must be non-null")
         if not value >= self.least:
@@ -30,7 +30,7 @@ class Range:
 class GzipLevel:
     """Accepts a gzip level from 1 to 9, or -1 for the library's default."""
 
-    def refusal(self, name: str, value: Value) -> str | None:
+    def rejection(self, name: str, value: Value) -> str | None:
         if not isinstance(value, int):
             return invalid_value_message(name, value, "Value must be non-null")
         fits = value == -1 or 1 <= value <= 9
@@ -48,7 +48,7 @@ class OneOf:
     def __init__(self, *words: str, any_case: bool = False) -> None:
         self.words, self.any_case = words, any_case
 
-    def refusal(self, name: str, value: Value) -> str | None:
+    def rejection(self, name: str, value: Value) -> str | None:
         word = value.upper() if self.any_case and isinstance(value, str) else value
         if word in self.words:
             return None
@@ -67,7 +67,7 @@ class EachOf:
     def __init__(self, *words: str, may_be_empty: bool = True, may_be_null: bool = False) -> None:
         self.words, self.may_be_empty, self.may_be_null = words, may_be_empty, may_be_null
 
-    def refusal(self, name: str, value: Value) -> str | None:
+    def rejection(self, name: str, value: Value) -> str | None:
         if not isinstance(value, tuple):
             return None if self.may_be_null else f"Configuration '{name}' values must not be null."
         if not value and not self.may_be_empty:
@@ -91,7 +91,7 @@ class NonEmpty:
 
     __slots__ = ()
 
-    def refusal(self, name: str, value: Value) -> str | None:
+    def rejection(self, name: str, value: Value) -> str | None:
         return invalid_value_message(name, value, "String must be non-empty") if value == "" else None
 
     def __str__(self) -> str:
@@ -103,7 +103,7 @@ class NonNull:
 
     __slots__ = ()
 
-    def refusal(self, name: str, value: Value) -> str | None:
+    def rejection(self, name: str, value: Value) -> str | None:
         return invalid_value_message(name, value, "entry must be non null") if value is None else None
 
     def __str__(self) -> str:
@@ -118,7 +118,7 @@ class DurationOr:
     def __init__(self, *words: str) -> None:
         self.words = words
 
-    def refusal(self, name: str, value: Value) -> str | None:
+    def rejection(self, name: str, value: Value) -> str | None:
         if isinstance(value, str) and (value.lower() in self.words or _DURATION.fullmatch(value)):
             return None
         shown = "null" if value is None else value
@@ -143,7 +143,7 @@ class ThrottledReplicas:
 
     __slots__ = ()
 
-    def refusal(self, name: str, value: Value) -> str | None:
+    def rejection(self, name: str, value: Value) -> str | None:
         pairs = value if isinstance(value, tuple) else ("",)
         if pairs == ("*",) or all(_PAIR.fullmatch(pair) for pair in pairs):
             return None
@@ -160,7 +160,7 @@ class Addresses:
 
     __slots__ = ()
 
-    def refusal(self, name: str, value: Value) -> str | None:
+    def rejection(self, name: str, value: Value) -> str | None:
         if not isinstance(value, tuple):
             return f"Invalid value null for configuration {name}"
         bad = next((text for text in value if host_and_port(text) is None), None)
@@ -180,7 +180,7 @@ class AddressOrNone:
 
     __slots__ = ()
 
-    def refusal(self, name: str, value: Value) -> str | None:
+    def rejection(self, name: str, value: Value) -> str | None:
         if value == "" or (isinstance(value, str) and host_and_port(value) is not None):
             return None
         return f"Invalid value {value} for configuration {name}: Must be host:port."
@@ -194,7 +194,7 @@ class Voters:
 
     __slots__ = ()
 
-    def refusal(self, name: str, value: Value) -> str | None:
+    def rejection(self, name: str, value: Value) -> str | None:
         if not isinstance(value, tuple):
             return f"Invalid value null for configuration {name}"
         for text in value:

@@ -97,7 +97,7 @@ class Call:
     def flag(self, name: str) -> bool:
         return self.parameter(name).lower() == "true"
 
-    def refuse_parameters(self, feature: str, *names: str) -> None:
+    def reject_parameters(self, feature: str, *names: str) -> None:
         """Raise RegistryError if the request uses any of these Confluent parameters, which belong to a missing
         `feature`.
         """

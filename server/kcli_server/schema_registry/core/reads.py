@@ -55,7 +55,7 @@ def list_subjects(call: Call) -> Decision:
 
 def list_schemas(call: Call) -> Decision:
     """List schemas. With the parameter `aliases`, a subject is also listed if one of its aliases has the prefix."""
-    call.refuse_parameters("associations", "resourceType", "associationType", "lifecycle")
+    call.reject_parameters("associations", "resourceType", "associationType", "lifecycle")
     deleted = call.flag("deleted")
     first = -1 if call.flag("latestOnly") else 0
     prefix = call.parameter("subjectPrefix")
@@ -97,7 +97,7 @@ def get_version(call: Call) -> Decision:
 
 def _as_requested(call: Call, version: Version) -> Version:
     """Return `version` in the requested format. With `referenceFormat=qualified`, references include their contexts."""
-    call.refuse_parameters("tags API", "findTags")
+    call.reject_parameters("tags API", "findTags")
     version = in_requested_format(call, version)
     if call.parameter("referenceFormat") != "qualified":
         return version

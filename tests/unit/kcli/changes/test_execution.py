@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from kcli.client.model.groups import CommittedOffset
-from kcli.errors import Refused, Unreachable
+from kcli.errors import BrokerError, Unreachable
 from kcli_protocol.errors import ErrorCode
 from tests.support.terminal import SlowUser
 from tests.support.world import Script, run
@@ -25,7 +25,7 @@ begin jobs t 0 80"""
 SET_RETENTION = "configs alter t --add-config retention.ms=7d"
 RESET = "consumer-groups reset-offsets app -t t:0 --to-offset 10 --execute"
 ACL = "--allow-principal User:ann --operation Read --topic t"
-TIMEOUT = Refused(ErrorCode.REQUEST_TIMED_OUT)
+TIMEOUT = BrokerError(ErrorCode.REQUEST_TIMED_OUT)
 
 
 class Session:
@@ -56,7 +56,7 @@ class Session:
     def time_out_after_work(self, method: str, *, stays_silent: bool = False) -> None:
         def fail():
             if stays_silent:
-                self.world.refusals["describe_configs"] = self.world.refusals["list_group_offsets"] = TIMEOUT.code
+                self.world.rejections["describe_configs"] = self.world.rejections["list_group_offsets"] = TIMEOUT.code
             raise TIMEOUT
 
         self.after_next(method, fail)
@@ -69,7 +69,7 @@ class Session:
 
     def deny(self, method: str, code: int = ErrorCode.CLUSTER_AUTHORIZATION_FAILED) -> None:
         def reject(*arguments, **options):
-            raise Refused(code)
+            raise BrokerError(code)
 
         setattr(self.world, method, reject)
 
@@ -136,7 +136,7 @@ def test_repeated_command_keeps_the_previous_values_of_its_unfinished_run(sessio
 def test_one_undo_reverts_a_streams_reset_retried_after_a_failed_deletion(session):
     reset = "streams-application-reset --application-id app --input-topics t"
     session.script("topic app-totals-changelog 1:1:1")
-    session.world.refusals["delete_topics"] = ErrorCode.POLICY_VIOLATION
+    session.world.rejections["delete_topics"] = ErrorCode.POLICY_VIOLATION
     assert [session.kcli(reset)[2], session.kcli(reset)[2]] == [1, 0]
     assert session.history() == [("reset-offsets", "done", False)]
     assert "the internal topic app-totals-changelog" in session.kcli("undo")[1]
@@ -145,7 +145,7 @@ def test_one_undo_reverts_a_streams_reset_retried_after_a_failed_deletion(sessio
 
 def test_an_undo_can_be_repeated_until_it_is_done(session):
     session.kcli(SET_RETENTION)
-    session.world.refusals["incremental_alter_configs"] = ErrorCode.NETWORK_EXCEPTION
+    session.world.rejections["incremental_alter_configs"] = ErrorCode.NETWORK_EXCEPTION
     assert session.kcli("undo")[2] == 1
     assert session.history() == [("undo", "unknown", False), ("alter", "done", False)]
     assert (session.kcli("undo")[2], session.retention) == (0, "1000")
@@ -153,7 +153,7 @@ def test_an_undo_can_be_repeated_until_it_is_done(session):
 
 
 def test_rejected_change_leaves_no_journal_entry(session):
-    session.world.refusals["incremental_alter_configs"] = ErrorCode.POLICY_VIOLATION
+    session.world.rejections["incremental_alter_configs"] = ErrorCode.POLICY_VIOLATION
     assert (session.kcli(SET_RETENTION)[2], session.history()) == (1, [])
 
 
@@ -168,7 +168,7 @@ def test_partly_rejected_change_journals_the_part_that_was_applied(session):
 
 def test_topic_creation_is_journaled_even_if_its_response_is_lost(session):
     def lose_the_cluster():
-        session.world.refusals["describe_topics"] = TIMEOUT.code
+        session.world.rejections["describe_topics"] = TIMEOUT.code
         raise Unreachable("The broker closed the connection")
 
     session.after_next("create_topics", lose_the_cluster)

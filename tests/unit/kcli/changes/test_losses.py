@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from tests.support.terminal import Terminal, TerminalText
 from tests.support.world import Script, run
@@ -77,7 +77,7 @@ def test_change_to_an_empty_topic_needs_no_confirmation(line, world, tmp_path, m
 
 def deny(world, method):
     def reject(*arguments, **options):
-        raise Refused(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+        raise BrokerError(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
 
     setattr(world, method, reject)
 

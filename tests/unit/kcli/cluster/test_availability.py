@@ -61,9 +61,9 @@ def test_bars_or_spaces_separate_the_sides_of_a_network_partition(words: list[st
     ],
 )
 def test_invalid_network_partition_sides_are_rejected(words: str, message: str) -> None:
-    with pytest.raises(Failure) as refused:
+    with pytest.raises(Failure) as rejected:
         network_partition.parse_sides([words], range(4))
-    assert refused.value.message == message
+    assert rejected.value.message == message
 
 
 def test_network_partition_blocks_all_listeners_of_the_other_sides() -> None:

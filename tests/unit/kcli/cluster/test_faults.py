@@ -95,9 +95,9 @@ def test_each_error_can_be_given_by_its_name_in_librdkafka() -> None:
     ],
 )
 def test_invalid_fault_rule_is_rejected(cluster, request_name, options, lines) -> None:
-    with pytest.raises(Failure) as refusal:
+    with pytest.raises(Failure) as rejection:
         faults.Fault(cluster, request_name, **options)
-    assert lines in " ".join(refusal.value.lines)
+    assert lines in " ".join(rejection.value.lines)
     assert faults.list_rules(cluster) == []
 
 

@@ -74,13 +74,13 @@ def test_a_copy_must_not_use_external_directories_of_the_original(tmp_path: Path
     first = cluster(tmp_path / "a", "{}/node-0/data", large)
     shutil.copytree(tmp_path / "a", tmp_path / "b")
     copy = node_in(tmp_path / "b")
-    with pytest.raises(Failure) as refused:
+    with pytest.raises(Failure) as rejected:
         copy.prepare_data()
-    assert refused.value.message == (
+    assert rejected.value.message == (
         f"{large} belongs to the cluster in {tmp_path}/a, from which this one was copied: both would write to the "
         "same logs."
     )
-    assert refused.value.advice == (
+    assert rejected.value.advice == (
         f"Copy that directory as well, and set the new path in {tmp_path}/b/node-0/server.properties."
     )
     first.prepare_data()
@@ -151,12 +151,12 @@ def test_the_directory_of_a_disk_that_is_not_mounted_is_not_formatted(tmp_path: 
     register(directory, 1, 2)
     shutil.rmtree(tmp_path / "disk")
     os.mkdir(tmp_path / "disk")
-    with pytest.raises(Failure) as refused:
+    with pytest.raises(Failure) as rejected:
         directory.prepare_data()
-    assert refused.value.message == (
+    assert rejected.value.message == (
         f"{tmp_path}/disk is not formatted, and a log directory that node 0 had is missing. Is its disk mounted?"
     )
-    assert refused.value.advice == (
+    assert rejected.value.advice == (
         "If its records are permanently lost: kcli storage format --ignore-formatted"
         f" -t {CLUSTER} -c {directory.path}/server.properties"
     )

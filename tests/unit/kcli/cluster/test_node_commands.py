@@ -45,8 +45,8 @@ def test_node_rejects_an_unknown_control_command(node) -> None:
 def test_a_node_of_an_earlier_release_is_not_waited_for(node) -> None:
     os.rmdir(node.commands)
     try:
-        with pytest.raises(Failure, match="Node 0 was started by an earlier version of kcli") as refusal:
+        with pytest.raises(Failure, match="Node 0 was started by an earlier version of kcli") as rejection:
             reload_nodes([node])
-        assert f"kcli cluster down --dir {os.path.dirname(node.path)} && " in refusal.value.advice
+        assert f"kcli cluster down --dir {os.path.dirname(node.path)} && " in rejection.value.advice
     finally:
         os.mkdir(node.commands)

@@ -93,9 +93,9 @@ def test_ipv6_addresses_are_written_in_brackets() -> None:
     ],
 )
 def test_out_of_range_ports_are_rejected(places: NodeAddresses, words: str) -> None:
-    with pytest.raises(Failure) as refused:
+    with pytest.raises(Failure) as rejected:
         node_configs.plan_nodes(2, None, places, any_port_is_free)
-    assert refused.value.message.startswith(words)
+    assert rejected.value.message.startswith(words)
 
 
 @pytest.mark.parametrize(("brokers", "controllers", "words"), [(0, None, "--brokers 0"), (1, 0, "--controllers 0")])
@@ -199,9 +199,9 @@ def test_config_value_may_contain_equals_signs() -> None:
     ],
 )
 def test_nodes_are_not_removed_by_smaller_counts(brokers: int | None, controllers: int | None, words: str) -> None:
-    with pytest.raises(Failure) as refused:
+    with pytest.raises(Failure) as rejected:
         node_configs.check_counts(THREE, brokers, controllers)
-    assert refused.value.message == words
+    assert rejected.value.message == words
 
 
 def test_the_same_or_more_brokers_can_be_requested() -> None:

@@ -9,7 +9,7 @@ from kcli.command_line.missing_rights import MissingRight, MissingRights
 from kcli_protocol import api as protocol
 from kcli_protocol.acls import Operation, Pattern, Permission, Resource
 from kcli_protocol.api_keys import ApiKey
-from kcli_protocol.error_response import refusal, response_of
+from kcli_protocol.error_response import rejection, response_of
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages.metadata import (
     MetadataRequest,
@@ -47,7 +47,7 @@ def authorize(api: Api, version: int, guard: RequestAuthorizer, request: Any) ->
     try:
         ruling = guard.filter_request(handler_route.rights, ANN, HOST, api.key, version, api.handler, request)
     except Rejected as error:
-        return refusal(api.key, version, request, error.code, error.message), False
+        return rejection(api.key, version, request, error.code, error.message), False
     response = response_of(api.key)
     return (response, True) if ruling is None else (ruling.complete_response(response), ruling.request is not None)
 

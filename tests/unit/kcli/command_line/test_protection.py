@@ -164,21 +164,21 @@ def test_no_example_of_the_reference_changes_a_read_only_cluster(kcli, node):
     for name in ("prod", "production", "staging"):
         assert kcli(f"context set {name} --bootstrap-server {node.bootstrap} --read-only").code == 0
     before, entries = contents(node), journal_entries()
-    refused = set()
+    rejected = set()
     for line in dict.fromkeys(examples(node)):
         for name, text in FILES.items():
             Path(name).write_text(text)
         result = kcli(line, piped="SELECT 1;\n")
         if "is read-only. To allow changes: kcli context set" in result.err:
             assert (result.code, "--dry-run" in line) == (1, False), line
-            refused.add(ALIASES.get(line.split()[0], line.split()[0]))
+            rejected.add(ALIASES.get(line.split()[0], line.split()[0]))
             dry_run = line.replace(" --execute", "") if "--reset-offsets" in line else line
             # A command without a dry run rejects the option.
             assert not re.search("read-only|dry run cannot", kcli(f"{dry_run} --dry-run").err), line
         assert "dry run cannot" not in result.err, line
         assert journal_entries() == entries, line
     assert contents(node) == before
-    assert refused >= {
+    assert rejected >= {
         *("topics", "configs", "acls", "schemas", "manifest", "features", "reassign-partitions", "delete-records"),
         *("consumer-groups", "share-groups", "console-share-consumer", "verifiable-consumer", "dead-letters", "copy"),
         *("console-producer", "verifiable-producer", "producer-perf-test", "e2e-latency", "perf", "transactions"),
@@ -191,8 +191,8 @@ def test_a_dry_run_of_the_producer_checks_its_input(kcli, node):
     kcli("schemas register checked-value order.avsc")
     before, line = contents(node), "produce checked --schema topic --dry-run"
     lines = '{"status": "paid"}\n{"status": 5}'
-    refused = kcli(line, piped=lines)
-    assert (refused.code, refused.out, refused.err.startswith("Line 2")) == (1, "", True)
+    rejected = kcli(line, piped=lines)
+    assert (rejected.code, rejected.out, rejected.err.startswith("Line 2")) == (1, "", True)
     result = kcli(f"{line} --skip-message-on-error", piped=lines)
     assert result[:2] == (0, "Would write 1 record to checked.\nNothing was changed.\n")
     assert contents(node) == before
@@ -274,8 +274,8 @@ def test_offline_cluster_can_be_made_read_only_by_its_address(kcli):
 
 def test_kcli_read_only_variable_makes_every_cluster_read_only(kcli, monkeypatch):
     monkeypatch.setenv("KCLI_READ_ONLY", "1")
-    refusal = "KCLI_READ_ONLY makes every cluster read-only. To allow changes: unset KCLI_READ_ONLY\n"
-    assert kcli("topics create --topic variable") == (1, "", refusal)
+    rejection = "KCLI_READ_ONLY makes every cluster read-only. To allow changes: unset KCLI_READ_ONLY\n"
+    assert kcli("topics create --topic variable") == (1, "", rejection)
     assert kcli("topics create --topic variable --dry-run").code == 0
     assert kcli("context set prod --writable").err == "The cluster is still read-only, because of KCLI_READ_ONLY.\n"
     monkeypatch.setenv("KCLI_READ_ONLY", "0")
@@ -366,7 +366,7 @@ def test_the_approval_of_one_context_does_not_open_another_protected_cluster(kcl
     kcli(f"context set staging --bootstrap-server {HOST}:{free_port()} --protected")
     monkeypatch.setenv(APPROVED, "staging")
     approve("staging")
-    with pytest.raises(guard.ChangeRefused, match="context 'prod' is protected"):
+    with pytest.raises(guard.ChangeNotAllowed, match="context 'prod' is protected"):
         approve("prod")
 
 
@@ -374,7 +374,7 @@ def test_each_cluster_of_a_command_has_a_separate_protection_level(kcli, approve
     address = f"{HOST}:{free_port()}"
     kcli(f"context set archive --bootstrap-server {address} --read-only")
     approve("prod")
-    with pytest.raises(guard.ChangeRefused, match="context 'archive' is read-only"):
+    with pytest.raises(guard.ChangeNotAllowed, match="context 'archive' is read-only"):
         approve("archive")
 
 

@@ -5,7 +5,7 @@ import socket
 
 from kcli.command_line import kafka_scripts
 from kcli.command_line.suggestions import failure_streams
-from kcli.errors import Failure, NotAuthenticated, Refused, Unreachable
+from kcli.errors import BrokerError, Failure, NotAuthenticated, Unreachable
 from kcli_protocol.errors import ErrorCode
 
 
@@ -38,7 +38,7 @@ def test_tls_failure_reason_is_printed_after_kafkas_error_lines() -> None:
 
 
 def test_all_names_of_a_kafka_script_print_the_same_failure_output() -> None:
-    exists = Refused(ErrorCode.TOPIC_ALREADY_EXISTS, "Topic 'a' already exists.")
+    exists = BrokerError(ErrorCode.TOPIC_ALREADY_EXISTS, "Topic 'a' already exists.")
     expected = streams("kafka-topics.sh --create", exists)
     assert "TopicExistsException" in expected[1]
     for call in ("kafka-topics", "/opt/kafka/bin/kafka-topics.sh", "kafka-run-class.sh kafka.admin.TopicCommand"):
@@ -47,7 +47,7 @@ def test_all_names_of_a_kafka_script_print_the_same_failure_output() -> None:
 
 
 def test_failure_is_not_printed_to_stdout_with_json_output() -> None:
-    out, err = streams("kafka-acls.sh --list --output=json", Refused(ErrorCode.CLUSTER_AUTHORIZATION_FAILED))
+    out, err = streams("kafka-acls.sh --list --output=json", BrokerError(ErrorCode.CLUSTER_AUTHORIZATION_FAILED))
     assert (out, "ClusterAuthorizationException" in err) == ("", True)
 
 
@@ -60,4 +60,4 @@ def test_a_server_that_cannot_start_logs_only_on_standard_output() -> None:
 
 def test_failure_output_does_not_repeat_a_password() -> None:
     call = "kafka-configs.sh --alter --user ann --add-config SCRAM-SHA-256=[password=hunter2]"
-    assert "hunter2" not in streams(call, Refused(ErrorCode.CLUSTER_AUTHORIZATION_FAILED))[1]
+    assert "hunter2" not in streams(call, BrokerError(ErrorCode.CLUSTER_AUTHORIZATION_FAILED))[1]

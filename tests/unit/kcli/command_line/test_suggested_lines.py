@@ -20,7 +20,7 @@ SUGGESTION = re.compile(rf"(?:: |^!? +)kcli {WORDS}$", re.MULTILINE)
 IN_TEXT = re.compile(r"(?:: |')kcli (?!\w+ sets )([a-z][^'\n;,.:(){]*)")
 
 
-def refused(lines):
+def rejected(lines):
     return {line: parsed.err for line in lines if (parsed := parse(line)).command is None}
 
 
@@ -30,14 +30,14 @@ def test_the_examples_of_the_help_parse(tmp_path, monkeypatch):
     examples = [context.command.examples.replace("\\\n", "") for _, context in command_contexts()]
     lines = {line for example in examples for line in EXAMPLE.findall(example)}
     assert len(lines) > 300
-    assert [line for line, message in refused(lines).items() if "needs a terminal" not in message] == []
+    assert [line for line, message in rejected(lines).items() if "needs a terminal" not in message] == []
 
 
 def test_the_lines_that_the_golden_tests_print_parse():
     texts = [re.sub(r"\\\n[! ]*", "", path.read_text()) for path in (ROOT / "tests/golden").glob("*/*.txt")]
     lines = {line for text in texts for line in SUGGESTION.findall(text) if "has no command" not in line}
     assert len(lines) > 50
-    assert refused(lines) == {}
+    assert rejected(lines) == {}
 
 
 def lines_in_code(source):

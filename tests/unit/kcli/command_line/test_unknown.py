@@ -2,13 +2,13 @@
 
 from kcli.client.model import TopicPartition
 from kcli.command_line import unknown
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 
 
 def test_errors_are_grouped_by_reason_with_a_few_names_and_a_count() -> None:
-    failed = {TopicPartition("orders", index): Refused(5) for index in range(20_000)} | {
-        TopicPartition("gone", 0): Refused(3)
+    failed = {TopicPartition("orders", index): BrokerError(5) for index in range(20_000)} | {
+        TopicPartition("gone", 0): BrokerError(3)
     }
     assert unknown.error_lines(failed) == (
         "orders-0, orders-1, orders-2, orders-3, orders-4 and 19995 more: no leader",
@@ -17,10 +17,10 @@ def test_errors_are_grouped_by_reason_with_a_few_names_and_a_count() -> None:
 
 
 def test_errors_are_grouped_by_message_unless_it_mentions_one_item() -> None:
-    failed: dict[tuple[str, int] | str, Refused] = {
-        TopicPartition("t", 0): Refused(13, "Broker 2 closed the connection."),
-        "g": Refused(69, "Group g not found."),
-        "h": Refused(69, "Group h not found."),
+    failed: dict[tuple[str, int] | str, BrokerError] = {
+        TopicPartition("t", 0): BrokerError(13, "Broker 2 closed the connection."),
+        "g": BrokerError(69, "Group g not found."),
+        "h": BrokerError(69, "Group h not found."),
     }
     assert unknown.error_lines(failed) == ("t-0: Broker 2 closed the connection", "g, h: no such group")
     assert unknown.errors_data(failed)[1] == {
@@ -35,5 +35,5 @@ def test_errors_are_grouped_by_message_unless_it_mentions_one_item() -> None:
 
 def test_a_denied_request_is_reported_without_its_java_object() -> None:
     message = "Request Request(processor={}, listenerName=ListenerName(A), buffer=null) needs DESCRIBE permission."
-    failed = {broker: Refused(ErrorCode.CLUSTER_AUTHORIZATION_FAILED, message.format(broker)) for broker in (1, 2)}
+    failed = {broker: BrokerError(ErrorCode.CLUSTER_AUTHORIZATION_FAILED, message.format(broker)) for broker in (1, 2)}
     assert unknown.error_lines(failed) == ("broker 1, broker 2: The request needs DESCRIBE permission",)

@@ -184,7 +184,7 @@ def test_undo_does_not_mistake_a_recreated_topic_for_the_deleted_one(kcli):
 
 def test_a_resumed_manifest_is_newer_than_a_change_between_its_runs(kcli, tmp_path):
     (tmp_path / "kafka.yaml").write_text("topics: {refunds: {partitions: 1}}\nacls: {billing: [read refunds]}")
-    kcli.script.world.refusals["create_acls"] = ErrorCode.POLICY_VIOLATION
+    kcli.script.world.rejections["create_acls"] = ErrorCode.POLICY_VIOLATION
     assert kcli("manifest apply kafka.yaml --yes")[2] == 1
     kcli("configs alter orders --add-config segment.ms=1h")
     assert kcli("manifest apply kafka.yaml --yes")[2] == 0

@@ -9,7 +9,7 @@ import pytest
 
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.encoding import OpenBatch
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.groups import unread_records
 from kcli.groups.plan.unread_records import KnownLog as Known
 from kcli.groups.plan.unread_records import UnreadRecords, count_unread
@@ -76,8 +76,8 @@ def test_groups_with_distant_offsets_share_requests(tmp_path: Path) -> None:
     }
 
 
-def pieces(world: World, *offsets: int) -> tuple[Known, dict[object, Refused]]:
-    failed: dict[object, Refused] = {}
+def pieces(world: World, *offsets: int) -> tuple[Known, dict[object, BrokerError]]:
+    failed: dict[object, BrokerError] = {}
     pieces = unread_records.read_pieces(world, {ONE: offsets}, failed)  # type: ignore[arg-type]
     return Known(0, 9, pieces.get(ONE, ())), failed
 
@@ -124,7 +124,7 @@ def test_messages_of_old_formats_are_supported(world: World, monkeypatch: pytest
 def test_without_read_access_the_lag_is_in_offsets_only(
     limit: str, message: str, world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(world, "read_records", lambda places: dict.fromkeys(places, Refused(29)))
+    monkeypatch.setattr(world, "read_records", lambda places: dict.fromkeys(places, BrokerError(29)))
     out, err, code = run(f"lag --interval 0 --output json{limit}".split(), world, tmp_path)
     (partition,) = json.loads(out)["groups"][0]["partitions"]
     assert (partition["lag"], partition["lagIsExact"], partition["lagSeconds"]) == (4, False, None)

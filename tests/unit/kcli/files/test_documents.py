@@ -31,9 +31,9 @@ def test_document_that_matches_its_schema_is_loaded(tmp_path: Path) -> None:
     ],
 )
 def test_invalid_json_document_is_rejected(text: bytes, complaint: str) -> None:
-    with pytest.raises(Setup) as refused:
+    with pytest.raises(Setup) as rejected:
         documents.parse(text, SCHEMA, "x")
-    assert refused.value.message.startswith(complaint)
+    assert rejected.value.message.startswith(complaint)
 
 
 @pytest.mark.parametrize(
@@ -65,9 +65,9 @@ def test_ambiguous_yaml_such_as_a_duplicate_key_is_rejected(
 ) -> None:
     monkeypatch.chdir(tmp_path)
     Path("x.yaml").write_text(text)
-    with pytest.raises(Setup) as refused:
+    with pytest.raises(Setup) as rejected:
         documents.load_yaml("x.yaml", SCHEMA)
-    assert refused.value.message.startswith(complaint)
+    assert rejected.value.message.startswith(complaint)
 
 
 def test_a_file_that_is_not_there_is_reported() -> None:
@@ -109,9 +109,9 @@ def test_document_encoding_is_detected(encoding: str) -> None:
     ],
 )
 def test_common_json_mistakes_get_advice(text: str, advice: str | None) -> None:
-    with pytest.raises(Setup, match="x is not JSON") as refused:
+    with pytest.raises(Setup, match="x is not JSON") as rejected:
         documents.parse(text.encode(), SCHEMA, "x")
-    assert refused.value.advice == advice
+    assert rejected.value.advice == advice
 
 
 def test_saved_generate_output_gets_advice_to_keep_the_proposed_plan() -> None:
@@ -120,9 +120,9 @@ def test_saved_generate_output_gets_advice_to_keep_the_proposed_plan() -> None:
         'Current partition replica assignment\n{"version":1}\n\n'
         'Proposed partition reassignment configuration\n{"version":1}\n'
     )
-    with pytest.raises(Setup) as refused:
+    with pytest.raises(Setup) as rejected:
         documents.parse(text.encode(), "reassignment", "my plan.json")
-    assert (refused.value.advice or "").endswith(
+    assert (rejected.value.advice or "").endswith(
         "Keep line 5, below 'Proposed partition reassignment configuration': sed -n 5p 'my plan.json' > plan.json"
     )
 

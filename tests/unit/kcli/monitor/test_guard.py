@@ -91,8 +91,8 @@ def test_the_correct_password_is_accepted_during_many_wrong_attempts() -> None:
         accepted = await password.user(basic("ann:sesame"))
         for guess in guesses:
             guess.cancel()
-        refused = await asyncio.gather(*guesses, return_exceptions=True)
-        assert isinstance(refused[-1], TooManyPasswordChecks)
+        rejected = await asyncio.gather(*guesses, return_exceptions=True)
+        assert isinstance(rejected[-1], TooManyPasswordChecks)
         return accepted
 
     assert asyncio.run(check_passwords())

@@ -28,9 +28,9 @@ def test_small_run_gets_no_disk_use_notice() -> None:
 
 
 def test_run_whose_replicas_do_not_fit_on_the_disk_is_rejected() -> None:
-    with pytest.raises(Setup) as refusal:
+    with pytest.raises(Setup) as rejection:
         room(FIVE_MILLION, 10 * GB)
-    assert refusal.value.lines == (
+    assert rejection.value.lines == (
         "The disk of this local cluster has 10.0 GB free, and this run needs 15.1 GB with 3 replicas",
         "About 2,973,240 such records fit. Produce fewer, or reduce the replication factor or retention.",
     )

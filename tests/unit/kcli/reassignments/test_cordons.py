@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from tests.support.world import Script, World
 
@@ -11,25 +11,25 @@ DRAIN = "kcli reassign drain 2 --yes --interval 1"
 
 
 class LateController(World):
-    """A cluster whose controller rejects `refusals_left` reassignments, because it has not yet seen a cordon being
+    """A cluster whose controller rejects `rejections_left` reassignments, because it has not yet seen a cordon being
     lifted.
     """
 
-    refusals_left = 0
+    rejections_left = 0
 
     def alter_partition_reassignments(self, targets, *, allow_factor_change=True):
-        if not self.refusals_left:
+        if not self.rejections_left:
             return super().alter_partition_reassignments(targets, allow_factor_change=allow_factor_change)
-        self.refusals_left -= 1
+        self.rejections_left -= 1
         message = "The manual partition assignment includes broker 2, but all its log directories are cordoned."
-        return dict.fromkeys(targets, Refused(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message))
+        return dict.fromkeys(targets, BrokerError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message))
 
 
 def test_a_rollback_waits_until_the_controller_knows_that_the_cordon_is_lifted(tmp_path: Path) -> None:
     script, world = Script(tmp_path), LateController()
     script.world = world
     script(f"{CLUSTER}\n{DRAIN}")
-    world.refusals_left = 2
+    world.rejections_left = 2
     assert "exit" not in script("kcli reassign rollback --interval 1")
     assert (world.topics["orders"].partitions[0].replicas, world.configs["2"]) == ((2,), {})
 

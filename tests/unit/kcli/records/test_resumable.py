@@ -34,7 +34,7 @@ def interrupted_write(cluster: LogCluster) -> dict[tuple[str, int], WriteStart]:
     """Write three of the four batches."""
     with process(cluster) as writer:
         starts = writer.starts([T0])
-        writer.write_until_refused({T0: BATCHES[:3]})
+        writer.write_until_rejected({T0: BATCHES[:3]})
     return starts
 
 
@@ -53,7 +53,7 @@ def test_resume_does_not_duplicate_batches_above_the_high_watermark() -> None:
         arrived = writer.read_back(starts)[T0]
         assert arrived.count == 2
         writer.continue_write(T0, arrived)
-        writer.write_until_refused({T0: BATCHES[1:]})
+        writer.write_until_rejected({T0: BATCHES[1:]})
         assert cluster.values() == VALUES
 
 
@@ -71,7 +71,7 @@ def test_nothing_is_written_to_a_recreated_topic() -> None:
         writer.starts([T0])
         cluster.ids["t"] = UUID(int=99)
         with pytest.raises(Replaced, match="Topic t was deleted and recreated"):
-            writer.write_until_refused({T0: BATCHES})
+            writer.write_until_rejected({T0: BATCHES})
         assert cluster.values() == []
 
 
@@ -87,7 +87,7 @@ def test_another_cluster_at_the_same_address_is_noticed() -> None:
 def test_log_truncation_is_detected_even_if_the_log_has_grown_again(later_batches: int) -> None:
     with LogCluster({"t": 1}, nodes=2) as cluster, process(cluster) as writer:
         writer.starts([T0])
-        writer.write_until_refused({T0: BATCHES})
+        writer.write_until_rejected({T0: BATCHES})
         cluster.elect_unclean(T0, 8)
         writer.starts([T0])
         cluster.elect_unclean(T0, 4, [batch(VALUES)] * later_batches)
@@ -100,11 +100,11 @@ def test_rejected_record_stops_only_its_partition_and_write_can_resume() -> None
     other = TopicPartition("t", 1)
     with LogCluster({"t": 2}, max_message_bytes=200) as cluster, process(cluster) as writer:
         starts = writer.starts([T0, other])
-        refusals = writer.write_until_refused({T0: [BATCHES[0], mixed, *BATCHES[2:]], other: BATCHES})
+        rejections = writer.write_until_rejected({T0: [BATCHES[0], mixed, *BATCHES[2:]], other: BATCHES})
         assert {
-            partition: (refused.delivered, refused.code, *refused.reasons) for partition, refused in refusals.items()
+            partition: (error.delivered, error.code, *error.reasons) for partition, error in rejections.items()
         } == {T0: (3, ErrorCode.MESSAGE_TOO_LARGE, 3)}
-        writer.write_until_refused({T0: [encode_values([b"3"], [1], 1000, 0, None), *BATCHES[2:]]})
+        writer.write_until_rejected({T0: [encode_values([b"3"], [1], 1000, 0, None), *BATCHES[2:]]})
         assert cluster.values() == VALUES * 2
         assert writer.read_back(starts)[T0].count == 8
 
@@ -116,9 +116,9 @@ def test_rejected_batch_that_cannot_be_split_fails_as_a_whole() -> None:
         process(cluster) as writer,
     ):
         writer.starts([T0])
-        refused = writer.write_until_refused({T0: [BATCHES[0], undecodable]})[T0]
-        assert (refused.delivered, list(refused.reasons)) == (2, [2, 3])
-        assert refused.reasons[2].startswith("A record batch cannot be decompressed (gzip)")
+        rejected = writer.write_until_rejected({T0: [BATCHES[0], undecodable]})[T0]
+        assert (rejected.delivered, list(rejected.reasons)) == (2, [2, 3])
+        assert rejected.reasons[2].startswith("A record batch cannot be decompressed (gzip)")
 
 
 def test_producer_configs_that_disable_idempotence_are_rejected() -> None:

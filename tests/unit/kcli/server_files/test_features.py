@@ -56,15 +56,15 @@ def test_unstable_metadata_versions_are_accepted_when_enabled() -> None:
 def test_unsupported_releases_and_feature_levels_are_rejected(
     release: str | None, asked: str, dynamic: bool, words: str
 ) -> None:
-    with pytest.raises(Failure) as refused:
+    with pytest.raises(Failure) as rejected:
         started(release, *asked.split(), dynamic=dynamic)
-    assert refused.value.message.startswith(words)
+    assert rejected.value.message.startswith(words)
 
 
 def test_error_lists_unstable_releases_only_where_they_are_allowed() -> None:
-    with pytest.raises(Failure) as refused:
+    with pytest.raises(Failure) as rejected:
         started("banana")
-    assert refused.value.message.endswith(", 4.4-IV2")
-    with pytest.raises(Failure) as refused:
+    assert rejected.value.message.endswith(", 4.4-IV2")
+    with pytest.raises(Failure) as rejected:
         features.release_levels("banana")
-    assert refused.value.message.endswith(", 4.4-IV2, 4.5-IV0")
+    assert rejected.value.message.endswith(", 4.4-IV2, 4.5-IV0")

@@ -117,9 +117,9 @@ def test_a_missing_salt_is_generated() -> None:
     ],
 )
 def test_invalid_scram_credential_is_rejected_with_kafkas_message(config: str, words: str) -> None:
-    with pytest.raises(Failure) as refused:
+    with pytest.raises(Failure) as rejected:
         plan.parse_credential(f"SCRAM-SHA-256={config}", no_salt)
-    assert refused.value.message == words
+    assert rejected.value.message == words
 
 
 @pytest.mark.parametrize(
@@ -139,9 +139,9 @@ def test_feature_levels_are_parsed(texts: list[str], levels: dict[str, int]) -> 
     ],
 )
 def test_invalid_feature_level_is_rejected(text: str, words: str) -> None:
-    with pytest.raises(Failure) as refused:
+    with pytest.raises(Failure) as rejected:
         plan.parse_feature_levels([text])
-    assert refused.value.message == words
+    assert rejected.value.message == words
 
 
 @pytest.mark.parametrize(
@@ -163,9 +163,9 @@ def test_quorum_options_must_match_the_server_config(flags: dict[str, bool], wor
     if words is None:
         plan.check_quorum(**options)
         return
-    with pytest.raises(Failure) as refused:
+    with pytest.raises(Failure) as rejected:
         plan.check_quorum(**options)
-    assert refused.value.message == words
+    assert rejected.value.message == words
 
 
 def test_format_message_describes_the_kind_of_each_directory() -> None:
@@ -204,9 +204,9 @@ def test_formatted_directories_must_belong_to_this_node_and_cluster(
     if words is None:
         plan.check_formatted(directories, CLUSTER, 1)
         return
-    with pytest.raises(Failure) as refused:
+    with pytest.raises(Failure) as rejected:
         plan.check_formatted(directories, CLUSTER, 1)
-    assert refused.value.message == words
+    assert rejected.value.message == words
 
 
 def test_unusable_and_mismatched_log_directories_are_reported() -> None:

@@ -31,8 +31,8 @@ def patched(data: bytearray, at: int, form: str, value: int) -> bytearray:
 def code(data: bytes | bytearray, limit: int = LIMIT, *, zstd: bool = True) -> ErrorCode:
     try:
         batch_validation.check_batch(data, limit, zstd=zstd)
-    except Rejected as refused:
-        return refused.code
+    except Rejected as error:
+        return error.code
     return ErrorCode.NONE
 
 
@@ -165,9 +165,9 @@ def test_a_stored_batch_may_lack_compacted_records() -> None:
     ],
 )
 def test_corrupt_stored_batch_is_detected(data: bytes, expected: ErrorCode) -> None:
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         batch.verify(data)
-    assert refused.value.code is expected
+    assert rejected.value.code is expected
 
 
 def test_with_append_time_every_record_has_the_timestamp_of_the_batch() -> None:

@@ -65,9 +65,9 @@ def damaged(change: Callable[[bytearray], object]) -> bytes:
     ],
 )
 def test_corrupt_record_is_rejected_with_corrupt_message(change: Callable[[bytearray], object], count: int) -> None:
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         list(body.records(damaged(change), header_for(count)))
-    assert refused.value.code is ErrorCode.CORRUPT_MESSAGE
+    assert rejected.value.code is ErrorCode.CORRUPT_MESSAGE
 
 
 @given(st.binary(max_size=80), st.integers(-2, 5))
@@ -76,8 +76,8 @@ def test_arbitrary_record_bytes_are_decoded_or_rejected(data: bytes, count: int)
     outcome: ErrorCode | int
     try:
         outcome = len(list(body.records(data, head)))
-    except Rejected as refused:
-        outcome = refused.code
+    except Rejected as error:
+        outcome = error.code
     assert outcome in (count, ErrorCode.CORRUPT_MESSAGE)
 
 

@@ -52,9 +52,9 @@ def test_lz4_blocks_are_independent() -> None:
 def test_data_that_decompresses_beyond_the_limit_is_rejected(codec: int) -> None:
     bomb = compression.compress(codec, bytes(3 << 20))
     assert len(compression.decompress(codec, bomb, limit=3 << 20)) == 3 << 20
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         compression.decompress(codec, bomb, limit=(3 << 20) - 1)
-    assert refused.value.code is ErrorCode.CORRUPT_MESSAGE
+    assert rejected.value.code is ErrorCode.CORRUPT_MESSAGE
 
 
 def test_snappy_block_with_a_huge_decompressed_size_is_rejected() -> None:
@@ -67,9 +67,9 @@ def test_snappy_block_with_a_huge_decompressed_size_is_rejected() -> None:
 def test_corrupt_compressed_streams_are_rejected(codec: int, damage: str) -> None:
     packed = compression.compress(codec, TEXT)
     broken = {"cut": packed[:-9], "noise": b"\x01\x02\x03" * 30, "nothing": packed[:3]}[damage]
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         compression.decompress(codec, broken)
-    assert refused.value.code is ErrorCode.CORRUPT_MESSAGE
+    assert rejected.value.code is ErrorCode.CORRUPT_MESSAGE
 
 
 def test_unknown_compression_codecs_are_rejected() -> None:

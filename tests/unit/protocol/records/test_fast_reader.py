@@ -94,8 +94,8 @@ def test_invalid_records_raise_the_errors_of_the_python_reader() -> None:
         for read in (read_records, lambda broken: [record[:4] for record in body.of_batch(broken)]):
             try:
                 outcomes.append(read(bytes(data)))
-            except Rejected as refusal:
-                outcomes.append(refusal.message)
+            except Rejected as error:
+                outcomes.append(error.message)
         assert outcomes[0] == outcomes[1], seed
 
 

@@ -28,7 +28,7 @@ def errors(data: bytes, *, keyed: bool = False) -> list[int]:
 
 
 @pytest.mark.parametrize(
-    ("how", "refused"),
+    ("how", "rejected"),
     [
         ({}, []),
         ({"put": {0: 1}}, [0]),  # a negative length
@@ -48,9 +48,9 @@ def errors(data: bytes, *, keyed: bool = False) -> list[int]:
     ],
     ids=str,
 )
-def test_malformed_records_are_rejected_by_index(how: dict[str, Any], refused: list[int]) -> None:
+def test_malformed_records_are_rejected_by_index(how: dict[str, Any], rejected: list[int]) -> None:
     """Same as Apache Kafka 4.3.1, except that Kafka checks offsets only in compressed batches."""
-    assert errors(damaged(PLAIN, **how)) == refused
+    assert errors(damaged(PLAIN, **how)) == rejected
 
 
 def test_compacted_topic_rejects_records_without_a_key() -> None:

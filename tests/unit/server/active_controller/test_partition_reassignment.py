@@ -25,7 +25,7 @@ async def test_reassignment_results_keep_the_order_of_the_request() -> None:
     await world.ask(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic("one", 1, 1)], timeout_ms=60_000))
     topics = [topic("one", HERE), topic("none", *[HERE] * MANY), topic("empty"), topic("one", NOWHERE)]
     response = await world.ask(ApiKey.ALTER_PARTITION_REASSIGNMENTS, AlterPartitionReassignmentsRequest(topics=topics))
-    unknown, refused = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.INVALID_REPLICA_ASSIGNMENT
+    unknown, rejected = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.INVALID_REPLICA_ASSIGNMENT
     assert [
         (
             topic_result.name,
@@ -36,6 +36,6 @@ async def test_reassignment_results_keep_the_order_of_the_request() -> None:
         ("one", [(0, ErrorCode.NONE)]),
         ("none", [(index, unknown) for index in range(MANY)]),
         ("empty", []),
-        ("one", [(0, refused)]),
+        ("one", [(0, rejected)]),
     ]
     await world.node.stop()

@@ -64,19 +64,19 @@ def test_a_worker_process_is_reused_until_it_dies() -> None:
 
 
 def test_exceptions_of_a_worker_job_reach_the_caller() -> None:
-    (_, refusal), (_, error) = run(Counting(0, "refuse"), Counting(0, "/none"))
-    assert isinstance(refusal, Rejected)
-    assert refusal.message == "It is broken."
+    (_, rejection), (_, error) = run(Counting(0, "refuse"), Counting(0, "/none"))
+    assert isinstance(rejection, Rejected)
+    assert rejection.message == "It is broken."
     assert isinstance(error, FileNotFoundError)
 
 
 def test_per_record_errors_from_a_worker_reach_the_caller_intact() -> None:
     data = build([Record(0, 0, key, b"") for key in (b"k", None)])
-    (_, refusal), (examined, _) = run(
+    (_, rejection), (examined, _) = run(
         ExamineBatch(data, BatchRequirements(True, None, None, None), ANY_TIME), ExamineBatch(data, SAME, ANY_TIME)
     )
-    assert isinstance(refusal, RecordsRejected)
-    assert refusal.record_errors == ((1, "Compacted topic cannot accept message without key"),)
+    assert isinstance(rejection, RecordsRejected)
+    assert rejection.record_errors == ((1, "Compacted topic cannot accept message without key"),)
     assert examined == [ExaminedBatch(SAME, None, max_timestamp=0)]
 
 

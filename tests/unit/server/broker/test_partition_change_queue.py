@@ -30,9 +30,9 @@ async def test_large_metadata_change_opens_partitions_over_several_loop_turns() 
     before = p.broker.image.offset
     p.create("a", MANY)
     assert (opened(p, "a"), p.broker.applied_offset) == (PARTITIONS_A_TURN, before)
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         p.broker.partition("a", MANY - 1)
-    assert refused.value.code == ErrorCode.NOT_LEADER_OR_FOLLOWER
+    assert rejected.value.code == ErrorCode.NOT_LEADER_OR_FOLLOWER
     await asyncio.sleep(0)
     assert (opened(p, "a"), p.broker.applied_offset) == (2 * PARTITIONS_A_TURN, before)
     await p.broker.replica_manager.wait_until_applied()

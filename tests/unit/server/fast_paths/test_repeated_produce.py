@@ -215,8 +215,8 @@ async def test_produce_below_min_isr_falls_back_and_gets_not_enough_replicas() -
     service = p.connect()
     send(p, service, produce(bytes(p.batch(b"x")), acks=ALL))
     p.publish(p.registration("a", epoch=1, replicas=(1, 2), isr=(1,), partition_epoch=2))
-    refused = send(p, service, produce(bytes(p.batch(b"x")), acks=ALL))
-    assert error([refused]) == ErrorCode.NOT_ENOUGH_REPLICAS
+    rejected = send(p, service, produce(bytes(p.batch(b"x")), acks=ALL))
+    assert error([rejected]) == ErrorCode.NOT_ENOUGH_REPLICAS
     assert p.partition("a").log.append(p.batch(b"y"), 1, 0, origin=AppendOrigin.COORDINATOR).base_offset == 1
 
 

@@ -114,8 +114,8 @@ def test_members_vote_for_a_protocol_that_all_of_them_support() -> None:
     sim.join_new_member("a", protocols=TWO)
     sim.join_new_member("b", protocols=STICKY_FIRST)
     sim.join_new_member("c", protocols=(("roundrobin", b""), *STICKY_FIRST))
-    refused = sim.join("d", protocols=(("roundrobin", b""),), version=3)
-    assert code(refused) is ErrorCode.INCONSISTENT_GROUP_PROTOCOL
+    rejected = sim.join("d", protocols=(("roundrobin", b""),), version=3)
+    assert code(rejected) is ErrorCode.INCONSISTENT_GROUP_PROTOCOL
     assert code(sim.join("e", protocols=TWO, protocol_type="connect")) is ErrorCode.INCONSISTENT_GROUP_PROTOCOL
     sim.advance_ms(1)
     assert sim.response_of("a").protocol_name == "sticky"

@@ -328,24 +328,24 @@ async def test_acl_changes_apply_to_each_fetch_of_a_session(version: int) -> Non
     p = plane(a=1, b=1)
     append(p, "a")
     append(p, "b")
-    a, b, refused = topic_id("a"), topic_id("b"), ErrorCode.TOPIC_AUTHORIZATION_FAILED
+    a, b, rejected = topic_id("a"), topic_id("b"), ErrorCode.TOPIC_AUTHORIZATION_FAILED
     p.broker.authorizer = RequestAuthorizer(lambda: p.broker.image, [], otherwise=False, creates_topics=False)
     of_a, of_b = allow(p, "a", "b")
     first = await fetch(p, want("a"), want("b"), session_epoch=0, version=version)
     assert summarize(first) == [(a, 0, [0]), (b, 0, [0])]
     session = {"session_id": first.session_id, "version": version}
     p.publish(RemoveAccessControlEntryRecord(of_a.id))
-    assert summarize(await fetch(p, session_epoch=1, **session)) == [(b, 0, [0]), (a, refused, [])]
+    assert summarize(await fetch(p, session_epoch=1, **session)) == [(b, 0, [0]), (a, rejected, [])]
     began_ms = p.clock.now_ms()
-    assert summarize(await fetch(p, want("b", offset=1), session_epoch=2, **session)) == [(a, refused, [])]
+    assert summarize(await fetch(p, want("b", offset=1), session_epoch=2, **session)) == [(a, rejected, [])]
     assert p.clock.now_ms() - began_ms == 500, "b may still get something"
     p.publish(RemoveAccessControlEntryRecord(of_b.id))
-    assert summarize(await fetch(p, session_epoch=3, **session)) == [(a, refused, []), (b, refused, [])]
+    assert summarize(await fetch(p, session_epoch=3, **session)) == [(a, rejected, []), (b, rejected, [])]
     assert p.clock.now_ms() - began_ms == 500, "there is nothing to wait for"
     allow(p, "a", "b")
     assert summarize(await fetch(p, want("b"), session_epoch=4, **session)) == [(a, 0, [0]), (b, 0, [0])]
     p.client.principal = "User:another"
-    assert {code for _, code, _ in summarize(await fetch(p, session_epoch=5, **session))} == {refused}
+    assert {code for _, code, _ in summarize(await fetch(p, session_epoch=5, **session))} == {rejected}
 
 
 async def test_a_partition_that_joins_a_session_is_authorized() -> None:

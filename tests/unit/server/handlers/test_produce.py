@@ -81,8 +81,8 @@ async def test_produce_returns_a_separate_offset_and_error_for_each_partition() 
 @pytest.mark.parametrize("acks", [2, -2, 32767])
 async def test_invalid_acks_value_gets_invalid_required_acks(acks: int) -> None:
     p = plane(a=1)
-    refused = PartitionProduceResponse(0, ErrorCode.INVALID_REQUIRED_ACKS, -1)
-    assert await produce(p, p.batch(b"x"), acks=acks) == refused
+    rejected = PartitionProduceResponse(0, ErrorCode.INVALID_REQUIRED_ACKS, -1)
+    assert await produce(p, p.batch(b"x"), acks=acks) == rejected
     assert p.partition("a").leo == 0
 
 
@@ -278,10 +278,10 @@ async def test_large_batch_is_validated_off_the_event_loop() -> None:
     await p.ask(request({("a", 0): build([Record(0, p.clock.timestamp_ms(), b"k", b"")])}), 9)
     assert row((await large).response).base_offset == 1, "of another client came something meanwhile"
     assert p.partition("a").leo == MAX_RECORDS + 2
-    refused = await produce(p, many(p, None))
-    assert refused.error_code == ErrorCode.INVALID_RECORD
-    assert f"{MAX_RECORDS + 1} record errors in total" in refused.error_message
-    assert len(refused.record_errors) == MAX_ERRORS
+    rejected = await produce(p, many(p, None))
+    assert rejected.error_code == ErrorCode.INVALID_RECORD
+    assert f"{MAX_RECORDS + 1} record errors in total" in rejected.error_message
+    assert len(rejected.record_errors) == MAX_ERRORS
 
 
 async def test_produce_with_many_records_is_validated_over_several_loop_turns() -> None:
@@ -389,9 +389,9 @@ async def test_malformed_record_gets_invalid_record_and_is_not_stored(codec: int
 
     p = plane(a=1)
     data = bytearray(damaged(bytes(p.batch(b"x", b"y")), {8: 32}, codec=codec))
-    refused = await produce(p, data)
-    assert (refused.error_code, refused.base_offset) == (ErrorCode.INVALID_RECORD, -1)
-    assert [error.batch_index for error in refused.record_errors] == [1]
+    rejected = await produce(p, data)
+    assert (rejected.error_code, rejected.base_offset) == (ErrorCode.INVALID_RECORD, -1)
+    assert [error.batch_index for error in rejected.record_errors] == [1]
     assert p.partition("a").leo == 0
 
 

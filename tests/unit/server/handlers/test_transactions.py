@@ -218,9 +218,9 @@ async def test_invalid_init_producer_id_and_end_txn_requests_are_rejected() -> N
         (EndTxnRequest("nobody", 1, 1, True), ErrorCode.INVALID_PRODUCER_ID_MAPPING),
         (EndTxnRequest("", 1, 1, True), ErrorCode.INVALID_REQUEST),
     ):
-        with pytest.raises(Rejected) as refused:
+        with pytest.raises(Rejected) as rejected:
             await p.ask(request, 4)
-        assert refused.value.code == code, request
+        assert rejected.value.code == code, request
 
 
 async def test_delayed_fetch_is_woken_by_the_end_of_a_transaction() -> None:
@@ -266,9 +266,9 @@ async def test_transactional_ids_are_listed_with_filters_and_described() -> None
     assert await listed(duration_filter=1000) == ["other"]
     response = await p.ask(ListTransactionsRequest(["Strange"]), 2)
     assert response.unknown_state_filters == ["Strange"]
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         await listed(transactional_id_pattern="oth[")
-    assert refused.value.code == ErrorCode.INVALID_REGULAR_EXPRESSION
+    assert rejected.value.code == ErrorCode.INVALID_REGULAR_EXPRESSION
 
     t, unknown = (await p.ask(DescribeTransactionsRequest(["t", "nobody"]), 0)).transaction_states
     assert t == TransactionState(0, "t", "Ongoing", 60_000, started, 1000, 0, [TopicData("a", [0, 1])])
@@ -316,9 +316,9 @@ async def test_txn_offset_commit_without_add_offsets_to_txn_is_rejected() -> Non
     topics = [TxnOffsetCommitRequestTopic("a", partitions=[TxnOffsetCommitRequestPartition(0, 42)])]
     request = TxnOffsetCommitRequest("t", "g", *client.producer, topics=topics)
     for version, code in ((3, ErrorCode.INVALID_TXN_STATE), (4, ErrorCode.TRANSACTION_ABORTABLE)):
-        with pytest.raises(Rejected) as refused:
+        with pytest.raises(Rejected) as rejected:
             await p.ask(request, version)
-        assert refused.value.code == code
+        assert rejected.value.code == code
 
 
 async def committed(p: DataPlane) -> int:

@@ -34,7 +34,7 @@ from tests.support.asking import KEYS
 from tests.support.error_places import ONLY_IN_KCLI, error_places, kafka_places, two_element_request, versions
 from tests.support.intercepted_node import InterceptedNode
 
-REFUSED = "NOT_ENOUGH_REPLICAS"
+REJECTED = "NOT_ENOUGH_REPLICAS"
 ACCEPT = 1
 
 
@@ -76,9 +76,9 @@ async def test_every_version_of_every_api_gets_the_error_where_apache_kafka_puts
 @pytest.mark.parametrize("version", [9, 13])
 async def test_produce_fault_rejects_one_partition_and_appends_the_others(tmp_path, version) -> None:
     async with InterceptedNode(tmp_path) as world:
-        world.fault("Produce", topic="users", partition=1, error=REFUSED)
+        world.fault("Produce", topic="users", partition=1, error=REJECTED)
         request = world.produce_request(("orders", 0), ("users", 0), ("users", 1))
-        assert await errors(world, request, version) == {REFUSED: ["users-1"]}
+        assert await errors(world, request, version) == {REJECTED: ["users-1"]}
         assert [world.end_offset(), world.end_offset("users", 0), world.end_offset("users", 1)] == [1, 1, 0]
 
 
@@ -120,7 +120,7 @@ async def test_a_connection_is_not_closed_while_an_earlier_response_waits_for_re
 
 async def test_produce_error_with_acks_0_closes_the_connection(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
-        world.fault("Produce", topic="users", error=REFUSED)
+        world.fault("Produce", topic="users", error=REJECTED)
         with pytest.raises(Broken):
             await world.send(world.produce_request(("orders", 0), ("users", 0), acks=0))
         assert [world.end_offset(), world.end_offset("users")] == [1, 0]
@@ -128,10 +128,10 @@ async def test_produce_error_with_acks_0_closes_the_connection(tmp_path) -> None
 
 async def test_later_idempotent_batch_does_not_overtake_a_rejected_batch(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
-        world.fault("Produce", error=REFUSED, times=1)
+        world.fault("Produce", error=REJECTED, times=1)
         first, second = (world.produce_request(producer_id=7, producer_epoch=0, base_sequence=n) for n in (0, 1))
         results = [list(await errors(world, request)) for request in (first, second, first, second)]
-        assert results == [[REFUSED], ["OUT_OF_ORDER_SEQUENCE_NUMBER"], [], []]
+        assert results == [[REJECTED], ["OUT_OF_ORDER_SEQUENCE_NUMBER"], [], []]
 
 
 async def test_delay_fault_also_delays_later_responses_until_it_is_cleared(tmp_path) -> None:
@@ -269,7 +269,7 @@ async def test_for_real_unknown_member_id_removes_the_share_group_member(tmp_pat
 async def test_fault_counters_survive_restart_and_exhaustion_restores_fast_paths(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         assert await failures(world, 4) == "...."
-        fault = world.fault("Produce", error=REFUSED, skip=2, times=3)
+        fault = world.fault("Produce", error=REJECTED, skip=2, times=3)
         assert await failures(world, 3) == "..x"
         world.interceptor.close()
         await world.intercept()
@@ -282,7 +282,7 @@ async def test_probabilistic_fault_with_the_same_seed_hits_the_same_requests(tmp
     async with InterceptedNode(tmp_path) as world:
         runs = []
         for seed in (7, 7, 8):
-            fault = world.fault("Produce", error=REFUSED, probability=0.3, seed=seed)
+            fault = world.fault("Produce", error=REJECTED, probability=0.3, seed=seed)
             runs.append(await failures(world, 40))
             world.clear(fault)
         assert runs[0] == runs[1] != runs[2]
@@ -291,12 +291,12 @@ async def test_probabilistic_fault_with_the_same_seed_hits_the_same_requests(tmp
 
 async def test_faults_fire_in_turn_on_one_topic_and_together_on_different_topics(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
-        world.fault("Produce", topic="orders", error=REFUSED, times=1)
+        world.fault("Produce", topic="orders", error=REJECTED, times=1)
         world.fault("Produce", topic="orders", error="KAFKA_STORAGE_ERROR", times=1)
         world.fault("Produce", topic="users", error="CORRUPT_MESSAGE", times=1)
         delay = world.fault("Produce", delay=1)
         request = world.produce_request(("orders", 0), ("users", 0))
-        assert await errors(world, request) == {REFUSED: ["orders-0"], "CORRUPT_MESSAGE": ["users-0"]}
+        assert await errors(world, request) == {REJECTED: ["orders-0"], "CORRUPT_MESSAGE": ["users-0"]}
         assert await errors(world, request) == {"KAFKA_STORAGE_ERROR": ["orders-0"]}
         assert await errors(world, request) == {}
         assert delay.fired == 3
@@ -305,10 +305,10 @@ async def test_faults_fire_in_turn_on_one_topic_and_together_on_different_topics
 async def test_fault_for_another_client_topic_or_api_does_not_fire(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         rules = [
-            world.fault("Produce", client_id="other", error=REFUSED),
-            world.fault("Produce", topic="users", error=REFUSED),
-            world.fault("Produce", transactional_id="payments", error=REFUSED),
-            world.fault("Fetch", error=REFUSED),
+            world.fault("Produce", client_id="other", error=REJECTED),
+            world.fault("Produce", topic="users", error=REJECTED),
+            world.fault("Produce", transactional_id="payments", error=REJECTED),
+            world.fault("Fetch", error=REJECTED),
         ]
         assert await failures(world, 1) == "."
         assert [rule.fired for rule in rules] == [0, 0, 0, 0]
@@ -398,7 +398,7 @@ async def test_faults_skip_a_connection_whose_api_versions_identifies_a_kcli_nod
 
 async def test_fault_context_keeps_its_fired_count_after_the_rule_is_removed(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
-        with world.fault("Produce", error=REFUSED) as fault:
+        with world.fault("Produce", error=REJECTED) as fault:
             assert await failures(world, 2) == "xx"
             remove_rules(world.cluster)
         assert fault.fired == 2

@@ -85,11 +85,11 @@ def test_every_rule_has_an_example() -> None:
 
 @pytest.mark.parametrize("rule", Rule)
 def test_a_batch_that_breaks_a_rule_is_rejected_with_its_message(rule: Rule) -> None:
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         leader().stage(bytearray(EXAMPLES[rule]()), 0, NOW, zstd=rule is not Rule.ZSTD_SINCE_VERSION_7)
     code, text = rule.value
-    assert refused.value.code is code
-    assert refused.value.message.startswith(text.partition("{")[0])
+    assert rejected.value.code is code
+    assert rejected.value.message.startswith(text.partition("{")[0])
 
 
 @pytest.mark.parametrize("data", [good(), good(time=NOW - BOUND_MS), good(codec=ZSTD)])

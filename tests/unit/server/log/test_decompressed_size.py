@@ -25,9 +25,9 @@ def batch_of(*value_sizes: int, codec: int = GZIP) -> bytearray:
 
 def test_the_limit_applies_to_each_record_and_not_to_the_batch() -> None:
     assert limited_log().stage(batch_of(LIMIT - OVERHEAD, 900, 900), 0, NOW).base_offset == 1
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         limited_log().stage(batch_of(900, LIMIT - OVERHEAD + 1), 0, NOW)
-    assert (refused.value.code, refused.value.message) == (
+    assert (rejected.value.code, rejected.value.message) == (
         ErrorCode.INVALID_RECORD,
         "Invalid record size: 1001 exceeds the configured maximum record size of 1000.",
     )

@@ -364,9 +364,9 @@ def test_the_log_start_moves_forward_only_and_durably() -> None:
     log.advance_log_start(4)
     log.advance_log_start(2)
     assert (log.log_start_offset, owner.points) == (4, [(0, 4)])
-    with pytest.raises(Rejected) as refusal:
+    with pytest.raises(Rejected) as rejection:
         log.advance_log_start(6)
-    assert refusal.value.code is ErrorCode.OFFSET_OUT_OF_RANGE
+    assert rejection.value.code is ErrorCode.OFFSET_OUT_OF_RANGE
 
 
 def test_producers_expire_at_a_tick() -> None:

@@ -3,16 +3,16 @@
 import pytest
 
 from kcli_server.log.meta_properties import NotFormatted, parse
-from tests.support.log_dirs import CONFIGS, EIO, ID_ONE, ID_TWO, ONE, TWO, Node, formatted, refusal
+from tests.support.log_dirs import CONFIGS, EIO, ID_ONE, ID_TWO, ONE, TWO, Node, formatted, rejection
 
 
 def test_an_unformatted_node_says_how_to_format_it() -> None:
     node = Node("/none-yet")
-    with pytest.raises(NotFormatted) as refused:
+    with pytest.raises(NotFormatted) as rejected:
         node.made("/none").claim(1)
-    assert "Log directory /none is not formatted" in str(refused.value)
+    assert "Log directory /none is not formatted" in str(rejected.value)
     node.disk.remove_tree("/none-yet")
-    assert refusal(lambda: node.made().claim(1)) == (
+    assert rejection(lambda: node.made().claim(1)) == (
         "Log directory /none-yet is not formatted: no meta.properties is there. Is its disk mounted? A new node needs"
         " `kcli storage format -t CLUSTER_ID -c CONFIG`."
     )
@@ -33,7 +33,7 @@ def test_a_node_does_not_start_while_one_of_its_disks_is_not_mounted(unmounted: 
     if left != "nothing":
         node.disk.make_dirs(unmounted)
     files = node.disk.files()
-    assert refusal(lambda: node.made().claim(1)) == (
+    assert rejection(lambda: node.made().claim(1)) == (
         f"Log directory {unmounted} is not formatted: no meta.properties is there. Is its disk mounted? {advice}"
         " `kcli storage format --ignore-formatted -t c -c CONFIG`."
     )
@@ -48,7 +48,7 @@ def test_a_metadata_log_in_another_directory_is_not_replaced_by_an_empty_one() -
     dirs.claim(1)
     dirs.open_metadata_log(CONFIGS)
     dirs.close()
-    assert refusal(lambda: node.made(TWO).claim(1)) == (
+    assert rejection(lambda: node.made(TWO).claim(1)) == (
         "The metadata log is in /one, and this node looks for it in /two: set metadata.log.dir=/one, or move"
         " __cluster_metadata-0 there if it has none."
     )
@@ -57,25 +57,27 @@ def test_a_metadata_log_in_another_directory_is_not_replaced_by_an_empty_one() -
 def test_log_directory_of_another_cluster_or_node_is_rejected() -> None:
     node = Node()
     formatted(node.disk, TWO, ID_TWO, cluster="other")
-    assert refusal(lambda: node.made().claim(1)) == "Log directory /two was formatted for cluster other, not for c."
+    assert rejection(lambda: node.made().claim(1)) == "Log directory /two was formatted for cluster other, not for c."
     formatted(node.disk, TWO, ID_TWO, node=2)
-    assert refusal(lambda: node.made().claim(1)) == (
+    assert rejection(lambda: node.made().claim(1)) == (
         "Log directory /two was formatted for node 2, and this node's id is 1."
     )
-    assert "for cluster c, not for mine" in refusal(lambda: node.made().claim(1, "mine"))
+    assert "for cluster c, not for mine" in rejection(lambda: node.made().claim(1, "mine"))
     assert not node.disk.locks
 
 
 def test_log_directory_with_a_duplicate_directory_id_is_rejected() -> None:
     node = Node()
     formatted(node.disk, TWO, ID_ONE)
-    assert "/one and /two have the same directory.id" in refusal(lambda: node.made().claim(1))
+    assert "/one and /two have the same directory.id" in rejection(lambda: node.made().claim(1))
 
 
 def test_log_directory_locked_by_another_process_is_rejected() -> None:
     node = Node()
     first = node.started()
-    assert refusal(lambda: node.made().claim(1)) == ("Log directory /one is in use: another process holds /one/.lock.")
+    assert rejection(lambda: node.made().claim(1)) == (
+        "Log directory /one is in use: another process holds /one/.lock."
+    )
     first.close()
     node.started()
 
@@ -83,14 +85,14 @@ def test_log_directory_locked_by_another_process_is_rejected() -> None:
 def test_log_directory_written_in_zookeeper_mode_is_rejected() -> None:
     node = Node()
     node.disk.replace(f"{ONE}/meta.properties", b"version=0\nbroker.id=1\n")
-    assert "ZooKeeper" in refusal(lambda: node.made().claim(1))
+    assert "ZooKeeper" in rejection(lambda: node.made().claim(1))
 
 
 def test_corrupt_meta_properties_is_not_mistaken_for_an_old_version() -> None:
     """Formatting would orphan the data in the directory, so the message does not suggest it."""
     node = Node()
     node.disk.replace(f"{ONE}/meta.properties", b"")
-    assert refusal(lambda: node.made().claim(1)) == (
+    assert rejection(lambda: node.made().claim(1)) == (
         "/one/meta.properties is corrupt: it contains neither a version nor a node id. Restore it from a backup."
     )
 
@@ -98,7 +100,9 @@ def test_corrupt_meta_properties_is_not_mistaken_for_an_old_version() -> None:
 def test_file_in_place_of_a_log_directory_is_rejected() -> None:
     node = Node()
     node.disk.replace("/file", b"")
-    assert refusal(lambda: node.made("/file").claim(1)) == ("Cannot use log directory /file: /file is not a directory.")
+    assert rejection(lambda: node.made("/file").claim(1)) == (
+        "Cannot use log directory /file: /file is not a directory."
+    )
 
 
 def test_directories_without_an_id_get_one() -> None:
@@ -128,7 +132,7 @@ def test_an_unreadable_directory_goes_offline_unless_it_has_the_metadata_log() -
     assert node.offline == [TWO]
     assert [directory.error is None for directory in dirs.describe()] == [True, False]
     dirs.close()
-    assert "Cannot use log directory /two" in refusal(lambda: node.made(TWO).claim(1))
+    assert "Cannot use log directory /two" in rejection(lambda: node.made(TWO).claim(1))
 
 
 def test_a_directory_restored_from_a_backup_is_reported(caplog: pytest.LogCaptureFixture) -> None:

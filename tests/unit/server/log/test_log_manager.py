@@ -11,7 +11,7 @@ from kcli_server.log import log_manager as log_dirs
 from kcli_server.log.log_manager import DEFAULT_CONFIGS, LogSize
 from kcli_server.log.partition_log import StorageFailed
 from kcli_server.model.log_configs import LogConfig
-from tests.support.log_dirs import CONFIGS, EIO, ID_ONE, ID_TWO, ONE, TOPIC, TWO, Node, formatted, refusal
+from tests.support.log_dirs import CONFIGS, EIO, ID_ONE, ID_TWO, ONE, TOPIC, TWO, Node, formatted, rejection
 from tests.support.logs import NOW, content, idempotent, records
 
 # -- logs
@@ -142,9 +142,9 @@ def test_directory_with_another_topic_id_fails_with_inconsistent_topic_id() -> N
     dirs.close()
     dirs = node.made()
     dirs.claim(1)
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         dirs.create_log("t", 0, TopicId(UUID(int=5000)), CONFIGS)
-    assert refused.value.code is ErrorCode.INCONSISTENT_TOPIC_ID
+    assert rejected.value.code is ErrorCode.INCONSISTENT_TOPIC_ID
     assert dirs.get("t", 0) is None
 
 
@@ -154,7 +154,7 @@ def test_partition_in_two_log_directories_fails_the_load() -> None:
     node.disk.make_dirs("/two/t-0")
     dirs = node.made()
     dirs.claim(1)
-    assert refusal(lambda: dirs.load(lambda topic: CONFIGS)) == "Partition t-0 is in /one/t-0 and in /two/t-0."
+    assert rejection(lambda: dirs.load(lambda topic: CONFIGS)) == "Partition t-0 is in /one/t-0 and in /two/t-0."
 
 
 def test_metadata_log_is_not_listed_with_the_partition_logs() -> None:

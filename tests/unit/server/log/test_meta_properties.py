@@ -44,10 +44,10 @@ def test_version_0_is_read() -> None:
     ],
 )
 def test_invalid_meta_properties_are_rejected_with_field_and_path(text: str, words: str) -> None:
-    with pytest.raises(UnusableDirectory, match=words) as refusal:
+    with pytest.raises(UnusableDirectory, match=words) as rejection:
         meta_properties.parse(text, "/data/meta.properties")
-    assert "/data/meta.properties" in str(refusal.value)
-    assert "\n" not in str(refusal.value)
+    assert "/data/meta.properties" in str(rejection.value)
+    assert "\n" not in str(rejection.value)
 
 
 @given(st.text(st.characters(max_codepoint=0xFFFF, exclude_categories=["Cs"]), min_size=1))

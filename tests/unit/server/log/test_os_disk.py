@@ -79,10 +79,10 @@ def test_a_short_write_is_continued(tmp_path: Path, monkeypatch: pytest.MonkeyPa
 
 
 @pytest.mark.parametrize(
-    ("refusal", "expected"), [(None, ["full"]), (errno.ENOTSUP, ["full", "plain"]), (errno.EIO, ["full"])]
+    ("rejection", "expected"), [(None, ["full"]), (errno.ENOTSUP, ["full", "plain"]), (errno.EIO, ["full"])]
 )
 def test_sync_uses_f_fullfsync_on_macos(
-    refusal: int | None, expected: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    rejection: int | None, expected: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Per macOS fsync(2), only F_FULLFSYNC flushes the drive's cache.
 
@@ -93,13 +93,13 @@ def test_sync_uses_f_fullfsync_on_macos(
     def full(fd: int, command: int) -> None:
         calls.append("full")
         assert command == 51
-        if refusal is not None:
-            raise OSError(refusal, "refused")
+        if rejection is not None:
+            raise OSError(rejection, "refused")
 
     monkeypatch.setattr(real, "_FULL", 51)
     monkeypatch.setattr(fcntl, "fcntl", full)
     monkeypatch.setattr(os, "fsync", lambda fd: calls.append("plain"))
-    with contextlib.nullcontext() if refusal != errno.EIO else pytest.raises(OSError, match="refused"):
+    with contextlib.nullcontext() if rejection != errno.EIO else pytest.raises(OSError, match="refused"):
         OsDisk().sync_dir(str(tmp_path))
     assert calls == expected
 

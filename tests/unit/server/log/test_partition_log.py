@@ -18,10 +18,10 @@ EIO = 5
 
 def rejection_code(log: PartitionLog, data: bytearray, origin: AppendOrigin = AppendOrigin.CLIENT) -> ErrorCode:
     before = (log.leo, log.size, log.producers.snapshot_entries(), log.epochs.entries)
-    with pytest.raises(Rejected) as refusal:
+    with pytest.raises(Rejected) as rejection:
         log.append(data, 0, NOW, origin=origin)
     assert (log.leo, log.size, log.producers.snapshot_entries(), log.epochs.entries) == before
-    return refusal.value.code
+    return rejection.value.code
 
 
 def test_an_append_gets_the_next_offsets_and_the_leader_epoch() -> None:
@@ -157,15 +157,15 @@ def test_a_follower_ignores_batches_of_a_later_epoch_than_its_leader() -> None:
 def test_follower_rejects_decreasing_offsets_and_corrupt_batches() -> None:
     log = open_log(new_disk())
     log.append(records(3), 0, NOW)
-    with pytest.raises(Rejected) as refusal:
+    with pytest.raises(Rejected) as rejection:
         log.append_as_follower(content(log))
-    assert refusal.value.code is ErrorCode.OFFSET_OUT_OF_RANGE
+    assert rejection.value.code is ErrorCode.OFFSET_OUT_OF_RANGE
     data = records(1)
     batch.stamp(data, 0, 3, 0)
     data[-1] ^= 1
-    with pytest.raises(Rejected) as refusal:
+    with pytest.raises(Rejected) as rejection:
         log.append_as_follower(data)
-    assert (refusal.value.code, log.leo) == (ErrorCode.CORRUPT_MESSAGE, 3)
+    assert (rejection.value.code, log.leo) == (ErrorCode.CORRUPT_MESSAGE, 3)
 
 
 def test_a_follower_accepts_a_first_batch_that_contains_its_log_start() -> None:
@@ -228,9 +228,9 @@ def test_read_outside_the_log_raises_offset_out_of_range() -> None:
     log.append(records(5), 0, NOW)
     log.advance_log_start(2)
     for offset in (-1, 1, 6):
-        with pytest.raises(Rejected) as refusal:
+        with pytest.raises(Rejected) as rejection:
             log.read(offset, 100, 5)
-        assert refusal.value.code is ErrorCode.OFFSET_OUT_OF_RANGE
+        assert rejection.value.code is ErrorCode.OFFSET_OUT_OF_RANGE
     assert log.read(5, 100, 5).data == b""
     assert log.read(2, 100, 5).next_offset == 5
 

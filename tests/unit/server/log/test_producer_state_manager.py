@@ -48,10 +48,10 @@ def appended(*heads: Header) -> Appender:
 
 def rejection_code(appender: Appender, head: Header, origin: AppendOrigin = AppendOrigin.CLIENT) -> ErrorCode:
     before = appender.states.snapshot_entries()
-    with pytest.raises(Rejected) as refusal:
+    with pytest.raises(Rejected) as rejection:
         appender.append(head, origin)
     assert appender.states.snapshot_entries() == before
-    return refusal.value.code
+    return rejection.value.code
 
 
 def test_sequences_must_be_consecutive() -> None:
@@ -142,12 +142,12 @@ def test_a_marker_with_a_new_epoch_restarts_the_sequence() -> None:
 def test_markers_with_stale_coordinator_or_producer_epoch_are_rejected() -> None:
     appender = appended(head_of(0, epoch=3, txn=True))
     appender.end(ABORT, epoch=3, coordinator_epoch=5)
-    with pytest.raises(Rejected) as refusal:
+    with pytest.raises(Rejected) as rejection:
         appender.end(ABORT, epoch=3, coordinator_epoch=4)
-    assert refusal.value.code is ErrorCode.TRANSACTION_COORDINATOR_FENCED
-    with pytest.raises(Rejected) as refusal:
+    assert rejection.value.code is ErrorCode.TRANSACTION_COORDINATOR_FENCED
+    with pytest.raises(Rejected) as rejection:
         appender.end(ABORT, epoch=2, coordinator_epoch=5)
-    assert refusal.value.code is ErrorCode.INVALID_PRODUCER_EPOCH
+    assert rejection.value.code is ErrorCode.INVALID_PRODUCER_EPOCH
 
 
 def test_an_idle_producer_expires_unless_it_has_an_open_transaction() -> None:

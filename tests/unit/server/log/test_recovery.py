@@ -341,9 +341,9 @@ def test_pre_0_11_message_format_is_rejected_and_the_file_is_kept() -> None:
     message = bytes([1, 0]) + bytes(8) + b"\xff\xff\xff\xff" + b"\0\0\0\1v"
     data = bytes(8) + (len(message) + 4).to_bytes(4, "big") + zlib.crc32(message).to_bytes(4, "big") + message
     overwrite(disk, path(0), data + data + data)
-    with pytest.raises(Rejected) as refusal:
+    with pytest.raises(Rejected) as rejection:
         open_log(disk)
-    assert refusal.value.code is ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT
+    assert rejection.value.code is ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT
     assert disk.size(path(0)) == 3 * len(data)
 
 

@@ -45,8 +45,8 @@ def push_result(
 ) -> str:
     try:
         known.push_telemetry(PRODUCERS, FIVES, client(), at_ms, number=number, codec=codec, terminates=ends)
-    except Rejected as refused:
-        return ErrorCode(refused.code).name
+    except Rejected as error:
+        return ErrorCode(error.code).name
     return "taken"
 
 

@@ -30,40 +30,40 @@ def node() -> NodeConfig:
     return config.load(FILE, "server.properties")
 
 
-def refusal(node: NodeConfig, controller: RandomController, name: str, **changes: str) -> str | None:
+def rejection(node: NodeConfig, controller: RandomController, name: str, **changes: str) -> str | None:
     configs = {key.replace("_", "."): value for key, value in changes.items()}
     try:
         reconfiguration_checks.check_reconfiguration(node, controller.image, name, configs)
-    except Rejected as refused:
-        return refused.message
+    except Rejected as error:
+        return error.message
     return None
 
 
 def test_a_thread_pool_can_at_most_double_from_the_current_size(node: NodeConfig) -> None:
     controller = RandomController(0)
-    assert refusal(node, controller, "1", num_io_threads="32") is None
+    assert rejection(node, controller, "1", num_io_threads="32") is None
     controller.append((ConfigRecord(ResourceType.BROKER, "1", "num.io.threads", "32"),))
-    assert refusal(node, controller, "1", num_io_threads="64") is None
-    assert "double the current value 32" in (refusal(node, controller, "1", num_io_threads="65") or "")
-    assert refusal(node, controller, "", num_io_threads="65") is None, "its own value stays above that of all brokers"
+    assert rejection(node, controller, "1", num_io_threads="64") is None
+    assert "double the current value 32" in (rejection(node, controller, "1", num_io_threads="65") or "")
+    assert rejection(node, controller, "", num_io_threads="65") is None, "its own value stays above that of all brokers"
 
 
 def test_config_change_is_validated_together_with_the_other_configs(node: NodeConfig) -> None:
     controller = RandomController(0)
-    assert refusal(node, controller, "1", cordoned_log_dirs="/a") is None
-    assert "Missing entries : /c" in (refusal(node, controller, "1", cordoned_log_dirs="/c") or "")
+    assert rejection(node, controller, "1", cordoned_log_dirs="/a") is None
+    assert "Missing entries : /c" in (rejection(node, controller, "1", cordoned_log_dirs="/c") or "")
     unlimited = {"max_connections_per_ip": "0"}
-    assert "can be set to zero only if" in (refusal(node, controller, "", **unlimited) or "")
-    assert refusal(node, controller, "", max_connections_per_ip_overrides="10.0.0.1:5", **unlimited) is None
+    assert "can be set to zero only if" in (rejection(node, controller, "", **unlimited) or "")
+    assert rejection(node, controller, "", max_connections_per_ip_overrides="10.0.0.1:5", **unlimited) is None
 
 
 def test_changes_that_cannot_be_applied_are_rejected_with_a_reason(node: NodeConfig) -> None:
     controller = RandomController(0)
-    assert refusal(node, controller, "1", listeners="PLAINTEXT://localhost:9092") is None, "no change"
+    assert rejection(node, controller, "1", listeners="PLAINTEXT://localhost:9092") is None, "no change"
     assert "listeners are fixed at startup" in (
-        refusal(node, controller, "1", listeners="PLAINTEXT://localhost:1") or ""
+        rejection(node, controller, "1", listeners="PLAINTEXT://localhost:1") or ""
     )
-    assert "not host names: db1" in (refusal(node, controller, "", max_connections_per_ip_overrides="db1:5") or "")
+    assert "not host names: db1" in (rejection(node, controller, "", max_connections_per_ip_overrides="db1:5") or "")
 
 
 def test_broker_ignores_stored_configs_that_it_would_have_rejected(node: NodeConfig) -> None:

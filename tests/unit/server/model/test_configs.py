@@ -58,8 +58,8 @@ def answer(config: ConfigDefinition, text: str | None) -> str:
     try:
         value = checked(config, None if text is None else read(config, text))
         return f"ok {text_of(value)}".replace("ok None", "ok null")
-    except Rejected as refused:
-        return f"ERR {refused.message}" if refused.code is ErrorCode.INVALID_CONFIG else refused.code.name
+    except Rejected as error:
+        return f"ERR {error.message}" if error.code is ErrorCode.INVALID_CONFIG else error.code.name
 
 
 @pytest.mark.parametrize("kind", TABLES)
@@ -152,18 +152,18 @@ def test_doubles_are_printed_as_in_java(value: float, java: str) -> None:
 
 
 def test_unknown_topic_config_is_rejected_with_kafkas_message() -> None:
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         topic.check({"retention.ms": "1", "no.such.config": "1"})
-    assert (refused.value.code, refused.value.message) == (
+    assert (rejected.value.code, rejected.value.message) == (
         ErrorCode.INVALID_CONFIG,
         "Unknown topic config name: no.such.config",
     )
 
 
 def test_the_minimum_compaction_lag_must_not_exceed_the_maximum() -> None:
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         topic.check({"min.compaction.lag.ms": "10", "max.compaction.lag.ms": "5"})
-    assert refused.value.message == (
+    assert rejected.value.message == (
         "conflict topic config setting min.compaction.lag.ms (10) > max.compaction.lag.ms (5)"
     )
 
@@ -179,9 +179,9 @@ def test_the_minimum_compaction_lag_must_not_exceed_the_maximum() -> None:
     ],
 )
 def test_invalid_client_metrics_subscriptions_are_rejected(values: dict[str, str], message: str) -> None:
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         group.check_client_metrics(values)
-    assert refused.value.message == message
+    assert rejected.value.message == message
 
 
 def test_valid_metrics_subscriptions_are_accepted() -> None:
@@ -235,9 +235,9 @@ def test_invalid_group_configs_are_rejected_with_invalid_config(values: dict[str
         "group.streams.max.standby.replicas": 2,
         "group.streams.min.task.offset.interval.ms": 15_000,
     }
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         group.check_group(values, bounds)
-    assert (refused.value.code, refused.value.message) == (ErrorCode.INVALID_CONFIG, message)
+    assert (rejected.value.code, rejected.value.message) == (ErrorCode.INVALID_CONFIG, message)
 
 
 def test_group_configs_are_clamped_to_the_brokers_current_bounds() -> None:

@@ -22,10 +22,10 @@ def test_valid_topic_names_are_accepted(name: str) -> None:
     ],
 )
 def test_invalid_topic_names_get_invalid_topic_exception(name: str, complaint: str) -> None:
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         topic_names.check(name)
-    assert refused.value.code is ErrorCode.INVALID_TOPIC_EXCEPTION
-    assert refused.value.message == f"Topic name is invalid: {complaint}"
+    assert rejected.value.code is ErrorCode.INVALID_TOPIC_EXCEPTION
+    assert rejected.value.message == f"Topic name is invalid: {complaint}"
 
 
 def test_names_that_differ_in_dots_and_underscores_collide() -> None:

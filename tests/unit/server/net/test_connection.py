@@ -133,10 +133,10 @@ def test_earlier_responses_are_sent_before_the_server_closes_the_connection(capl
     async def main() -> None:
         world = World()
 
-        def refuse() -> ServiceResult:
+        def reject() -> ServiceResult:
             raise Disconnect("api key 999 is not served")
 
-        world.answers["bad"] = refuse
+        world.answers["bad"] = reject
         wire = world.connect()
         wire.send(frame(b"a") + frame(b"bad") + frame(b"b"))
         assert (wire.sent, wire.closed) == (b"A;", True)

@@ -83,9 +83,9 @@ async def test_requests_have_the_newest_version_that_both_nodes_know() -> None:
 async def test_request_without_a_common_api_version_gets_unsupported_version() -> None:
     world = World(lambda *_: groups(), {ApiKey.LIST_GROUPS: (9, 9)})
     await world.up()
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 1000)
-    assert refused.value.code == ErrorCode.UNSUPPORTED_VERSION
+    assert rejected.value.code == ErrorCode.UNSUPPORTED_VERSION
 
 
 async def test_requests_are_pipelined_over_one_connection() -> None:
@@ -133,13 +133,13 @@ async def test_receive_buffer_is_reused_when_no_memoryview_refers_to_it(size: in
 
 async def test_econnrefused_is_distinguished_from_a_response_timeout() -> None:
     world = World(lambda *_: groups())
-    with pytest.raises(Unreachable, match="b:1 refuses connections") as refused:
+    with pytest.raises(Unreachable, match="b:1 refuses connections") as rejected:
         await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 1000)
-    assert refused.value.refused
+    assert rejected.value.rejected
     world.net.cut("a", "b")
     with pytest.raises(Unreachable, match="did not answer within 1000 ms") as silent:
         await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 1000)
-    assert not silent.value.refused
+    assert not silent.value.rejected
 
 
 async def test_a_client_reconnects_when_the_other_node_is_back() -> None:

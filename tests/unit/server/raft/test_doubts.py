@@ -147,11 +147,11 @@ def test_static_voters_do_not_vote_for_an_unconfigured_candidate() -> None:
 def test_a_leader_is_not_deposed_by_a_node_that_elected_itself() -> None:
     raft = elected()
     begin = BeginEpochRequest(raft.epoch, NodeId(1), key(3), (endpoint(1),))
-    refusal = BeginEpochResponse(ErrorCode.FENCED_LEADER_EPOCH, RaftEpoch(8), NodeId(3), peer(3))
-    raft.step(ResponseReceived(peer(3), begin, refusal), ELECTION_MS)
+    rejection = BeginEpochResponse(ErrorCode.FENCED_LEADER_EPOCH, RaftEpoch(8), NodeId(3), peer(3))
+    raft.step(ResponseReceived(peer(3), begin, rejection), ELECTION_MS)
     assert (raft.is_leader, raft.epoch) == (True, 1)
     # A second voter reports the same later epoch.
-    raft.step(ResponseReceived(peer(2), replace(begin, voter=key(2)), refusal), ELECTION_MS)
+    raft.step(ResponseReceived(peer(2), replace(begin, voter=key(2)), rejection), ELECTION_MS)
     assert (raft.is_leader, raft.epoch) == (False, 8)
 
 
@@ -178,6 +178,6 @@ def test_duplicate_node_does_not_campaign_until_a_leader_accepts_it() -> None:
 
 def test_node_does_not_campaign_if_a_duplicate_of_it_is_leader() -> None:
     raft = started(persisted=state(5), log=log_of((5, 3)))
-    refusal = VoteResponse(ErrorCode.FENCED_LEADER_EPOCH, RaftEpoch(6), NodeId(1), False)
-    raft.step(ResponseReceived(peer(2), VoteRequest(RaftEpoch(5), key(1), key(2), at(3, 5), True), refusal), 1)
+    rejection = VoteResponse(ErrorCode.FENCED_LEADER_EPOCH, RaftEpoch(6), NodeId(1), False)
+    raft.step(ResponseReceived(peer(2), VoteRequest(RaftEpoch(5), key(1), key(2), at(3, 5), True), rejection), 1)
     assert sent(raft.step(Ticked(), LATER), VoteRequest) == []

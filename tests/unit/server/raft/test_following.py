@@ -159,8 +159,8 @@ def test_committed_records_are_not_truncated() -> None:
 def test_follower_switches_to_the_leader_given_in_a_fetch_response() -> None:
     raft = follower((1, 4))
     moved = RaftPeer(NodeId(3), "elsewhere", 7)
-    refusal = FetchResponse(ErrorCode.FENCED_LEADER_EPOCH, RaftEpoch(5), NodeId(3), leader=moved)
-    effects = deliver(raft, fetch_request(4, 1), refusal)
+    rejection = FetchResponse(ErrorCode.FENCED_LEADER_EPOCH, RaftEpoch(5), NodeId(3), leader=moved)
+    effects = deliver(raft, fetch_request(4, 1), rejection)
     assert Persist(state(5, leader=3)) in effects
     assert sent(effects, FetchRequest) == [fetch_request(4, 1, epoch=5)]
     assert raft.leader_peer == moved
@@ -199,8 +199,8 @@ def test_observer_without_a_leader_fetches_from_bootstrap_servers() -> None:
     effects = observer.step(Started(), 0)
     assert [effect.peer for effect in effects if isinstance(effect, Send)] == [RaftPeer(NodeId(-2), "seed", 1)]
     request = sent(effects, FetchRequest)[0]
-    refusal = FetchResponse(ErrorCode.NOT_LEADER_OR_FOLLOWER, RaftEpoch(0), NodeId(3))
-    effects = observer.step(ResponseReceived(RaftPeer(NodeId(-2), "seed", 1), request, refusal), 1)
+    rejection = FetchResponse(ErrorCode.NOT_LEADER_OR_FOLLOWER, RaftEpoch(0), NodeId(3))
+    effects = observer.step(ResponseReceived(RaftPeer(NodeId(-2), "seed", 1), request, rejection), 1)
     assert [effect.peer for effect in effects if isinstance(effect, Send)] == [peer(3)]
 
 
@@ -220,7 +220,7 @@ def test_observer_tries_bootstrap_servers_if_connecting_to_leader_fails() -> Non
     seed = RaftPeer(NodeId(-2), "seed", 1)
     observer = node(me=9, bootstrap=(seed,), persisted=state(EPOCH, leader=2))
     (first,) = [effect for effect in observer.step(Started(), 0) if isinstance(effect, Send)]
-    observer.step(RequestFailed(first.peer, first.request, refused=True), 10)
+    observer.step(RequestFailed(first.peer, first.request, rejected=True), 10)
     request = [effect for effect in observer.step(Ticked(), 10 + CONFIGS.retry_backoff_ms) if isinstance(effect, Send)]
     assert [effect.peer for effect in request] == [seed]
 

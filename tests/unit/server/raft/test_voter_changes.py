@@ -261,12 +261,12 @@ def configured() -> RaftNode:
 
 def test_the_voters_are_written_to_the_log_once_all_have_reported_their_directories() -> None:
     raft = configured()
-    refusal = "Invalid upgrade of kraft.version to 1 because not all of the voters support it"
-    assert raft.upgrade_refusal(1) == refusal
+    rejection = "Invalid upgrade of kraft.version to 1 because not all of the voters support it"
+    assert raft.upgrade_rejection(1) == rejection
     send_voter_updates(raft, 2)
-    assert raft.upgrade_refusal(1) == refusal
+    assert raft.upgrade_rejection(1) == rejection
     send_voter_updates(raft, 3)
-    assert raft.upgrade_refusal(1) is None
+    assert raft.upgrade_rejection(1) is None
     (append,) = of(raft.step(Upgrade(1), NOW), AppendControl)
     assert append.controls == (control.KRaftVersion(1), VoterSet(map(voter, (1, 2, 3))).record())
     assert (raft.history.kraft_version, raft.voters) == (1, VoterSet(map(voter, (1, 2, 3))))
@@ -282,13 +282,13 @@ def test_kraft_version_upgrade_is_rejected_after_the_leader_resigns() -> None:
     raft = configured()
     send_voter_updates(raft, 2, 3)
     raft.step(Resign(), NOW)
-    assert raft.upgrade_refusal(1) == "Upgrade kraft version failed because the replica is not the current leader"
+    assert raft.upgrade_rejection(1) == "Upgrade kraft version failed because the replica is not the current leader"
 
 
 def test_kraft_version_is_not_raised_during_a_voter_change() -> None:
     raft = leader()
     raft.step(RequestReceived("remove", RemoveVoterRequest(key(3))), NOW)
-    assert raft.upgrade_refusal(2) == "Invalid concurrent upgrade of kraft.version from version 1 to 2"
+    assert raft.upgrade_rejection(2) == "Invalid concurrent upgrade of kraft.version from version 1 to 2"
 
 
 def test_rejected_voter_changes_have_kafkas_error_messages() -> None:

@@ -46,7 +46,7 @@ def vote(
     return VoteRequest(RaftEpoch(epoch), key(candidate), key(voter), at(*last), pre)
 
 
-def refusing(request: VoteRequest, leader: int | None = None) -> ResponseReceived:
+def rejecting(request: VoteRequest, leader: int | None = None) -> ResponseReceived:
     leader_id = None if leader is None else NodeId(leader)
     return ResponseReceived(peer(request.voter.id), request, VoteResponse(NONE, request.epoch, leader_id, False))
 
@@ -130,9 +130,9 @@ def test_an_error_response_is_not_a_vote() -> None:
 def test_voter_becomes_unattached_when_a_majority_rejects_its_pre_vote() -> None:
     raft = started()
     pre = sent(raft.step(Ticked(), ELECTION_MS), VoteRequest)
-    raft.step(refusing(pre[0]), ELECTION_MS)
+    raft.step(rejecting(pre[0]), ELECTION_MS)
     assert raft.role == "prospective"
-    raft.step(refusing(pre[1]), ELECTION_MS)
+    raft.step(rejecting(pre[1]), ELECTION_MS)
     assert (raft.role, raft.epoch) == ("unattached", 0)
 
 
@@ -141,7 +141,7 @@ def test_a_candidate_that_lost_sends_pre_votes_again_after_a_while() -> None:
     effects = raft.step(Ticked(), ELECTION_MS)
     effects = raft.step(grant(sent(effects, VoteRequest)[0]), ELECTION_MS)
     for request in sent(effects, VoteRequest):
-        raft.step(refusing(request), ELECTION_MS)
+        raft.step(rejecting(request), ELECTION_MS)
     assert (raft.role, raft.epoch, raft.next_deadline_ms) == ("candidate", 1, ELECTION_MS + 1)
     effects = raft.step(Ticked(), ELECTION_MS + 1)
     assert [request.pre_vote for request in sent(effects, VoteRequest)] == [True, True]
@@ -151,8 +151,8 @@ def test_a_candidate_that_lost_sends_pre_votes_again_after_a_while() -> None:
 def test_a_follower_without_a_majority_of_pre_votes_returns_to_its_leader() -> None:
     raft = started(persisted=state(3, leader=2))
     pre = sent(raft.step(Ticked(), FETCH_MS), VoteRequest)
-    raft.step(refusing(pre[0], leader=2), FETCH_MS)
-    effects = raft.step(refusing(pre[1], leader=2), FETCH_MS)
+    raft.step(rejecting(pre[0], leader=2), FETCH_MS)
+    effects = raft.step(rejecting(pre[1], leader=2), FETCH_MS)
     assert (raft.role, raft.leader_id) == ("follower", 2)
     assert {effect.peer.id for effect in effects if isinstance(effect, Send)} == {2}
 
@@ -345,8 +345,8 @@ def test_voters_of_a_bootstrap_snapshot_are_written_to_the_log() -> None:
 def test_connection_refused_by_the_leader_starts_an_election_at_once() -> None:
     """A refused connection means that the leader's process has exited, so it no longer leads this epoch."""
     raft = started(persisted=state(3, leader=2))
-    refused = RequestFailed(peer(2), FetchRequest(RaftEpoch(3), key(1), 0, RaftEpoch(0)), refused=True)
-    effects = raft.step(refused, 10)
+    rejected = RequestFailed(peer(2), FetchRequest(RaftEpoch(3), key(1), 0, RaftEpoch(0)), rejected=True)
+    effects = raft.step(rejected, 10)
     assert (raft.role, raft.epoch) == ("prospective", 3)
     assert [request.pre_vote for request in sent(effects, VoteRequest)] == [True, True]
 
@@ -359,13 +359,13 @@ def test_failed_fetch_from_a_slow_leader_does_not_start_an_election() -> None:
 
 def test_a_stopped_node_that_does_not_lead_causes_no_election() -> None:
     raft = started(persisted=state(3, leader=2))
-    raft.step(RequestFailed(peer(3), FetchRequest(RaftEpoch(3), key(1), 0, RaftEpoch(0)), refused=True), 10)
+    raft.step(RequestFailed(peer(3), FetchRequest(RaftEpoch(3), key(1), 0, RaftEpoch(0)), rejected=True), 10)
     assert raft.role == "follower"
 
 
 def test_a_follower_that_knows_that_the_leader_has_stopped_grants_pre_votes() -> None:
     raft = started(persisted=state(3, leader=2))
-    raft.step(RequestFailed(peer(2), FetchRequest(RaftEpoch(3), key(1), 0, RaftEpoch(0)), refused=True), 10)
+    raft.step(RequestFailed(peer(2), FetchRequest(RaftEpoch(3), key(1), 0, RaftEpoch(0)), rejected=True), 10)
     response = response_to(raft, vote(3, 3, pre=True, voter=1), 11)
     assert isinstance(response, VoteResponse)
     assert response.granted

@@ -54,7 +54,7 @@ def test_rejected_isr_expansion_no_longer_holds_back_the_hw() -> None:
     p.fetched(THREE, 0, now_ms=1)
     p.appended(10)
     p.fetched(TWO, 10, now_ms=2)
-    assert p.proposal_refused() == (HwAdvanced(10),)
+    assert p.proposal_rejected() == (HwAdvanced(10),)
 
 
 def test_hw_never_decreases() -> None:

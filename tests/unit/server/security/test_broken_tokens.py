@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kcli_security import web_token
-from kcli_server.security.bearer_tokens import TokenRefused
+from kcli_server.security.bearer_tokens import TokenRejected
 from kcli_server.security.key_sets import KeySet
 from kcli_server.security.published_keys import PublishedKeys
 from kcli_server.security.token_validators import SignedTokenValidator, UnsecuredTokenValidator
@@ -62,7 +62,7 @@ def test_arbitrary_token_claims_give_a_principal_or_a_clean_rejection(
             UnsecuredTokenValidator({"unsecuredValidatorRequiredScope": "x"}),
         ):
             for text in (f"{part(header)}.{part(claims)}.", f"{part({'alg': 'none'})}.{part(claims)}."):
-                with contextlib.suppress(TokenRefused):
+                with contextlib.suppress(TokenRejected):
                     owner = await validator.owner(text, 1000)
                     assert owner.name
                     assert owner.ends_s * 1000 < 2**63

@@ -42,6 +42,6 @@ def test_a_new_certificate_must_have_the_old_names(new: str, configs: dict[str, 
     if complaint is None:
         certificate_renewal.check(OLD, new, configs)
     else:
-        with pytest.raises(SecurityError) as refused:
+        with pytest.raises(SecurityError) as rejected:
             certificate_renewal.check(OLD, new, configs)
-        assert complaint in refused.value.message
+        assert complaint in rejected.value.message

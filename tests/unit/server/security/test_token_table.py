@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from kcli_server.model.listener_config import Listener
-from kcli_server.security.bearer_tokens import TokenRefused
+from kcli_server.security.bearer_tokens import TokenRejected
 from kcli_server.security.listener_access import listener_access
 from tests.support.token_table import CONFIG, TABLE, UNSECURED, UNVERIFIED, Row, key_set, token
 
@@ -21,7 +21,7 @@ def owner(case: Row, configs: dict[str, str]) -> str | None:
     assert tokens is not None
     try:
         return asyncio.run(tokens.owner(token(case, NOW_S), NOW_S)).name
-    except TokenRefused:
+    except TokenRejected:
         return None
 
 

@@ -69,5 +69,5 @@ RIGHT = DeadLetterTopic("dlq.orders", exists=True, enabled=True, prefix="dlq.", 
     ],
 )
 def test_dead_letter_topic_must_exist_be_enabled_and_have_the_prefix(topic, words):
-    refusal = topic.refusal("workers")
-    assert refusal is None if words is None else words in refusal
+    rejection = topic.rejection("workers")
+    assert rejection is None if words is None else words in rejection

@@ -70,9 +70,9 @@ def test_records_are_not_delivered_while_their_state_is_being_written():
     acquire(deliveries, "a", 0, 4)
     change = deliveries.acknowledge("a", [Acknowledgement(0, 4, [RELEASE])], LIMITS, 0)
     assert acquire(deliveries, "b", 0, 4) == []
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         deliveries.acknowledge("a", [Acknowledgement(0, 4, [ACCEPT])], LIMITS, 0)
-    assert refused.value.code == ErrorCode.INVALID_RECORD_STATE
+    assert rejected.value.code == ErrorCode.INVALID_RECORD_STATE
     deliveries.complete_change(change)
     assert acquire(deliveries, "b", 0, 4) == [AcquiredRecords(0, 4, 2)]
 
@@ -83,9 +83,9 @@ def test_acknowledgement_after_lock_expiry_is_rejected_even_if_record_is_done():
     deliveries.expire_locks(LIMITS, LIMITS.lock_duration_ms)
     acquire(deliveries, "b", 0, 4, now_ms=LIMITS.lock_duration_ms)
     acknowledge(deliveries, "b", 0, 4, ACCEPT)
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         acknowledge(deliveries, "a", 0, 4, ACCEPT)
-    assert refused.value.code == ErrorCode.INVALID_RECORD_STATE
+    assert rejected.value.code == ErrorCode.INVALID_RECORD_STATE
 
 
 def test_a_failed_write_leaves_the_records_acquired_until_their_lock_expires():
@@ -208,9 +208,9 @@ def test_acknowledging_the_records_of_another_member_is_rejected():
         ((10, 11, ACCEPT), ErrorCode.INVALID_REQUEST),
         ((4, 10, ACCEPT), ErrorCode.INVALID_REQUEST),
     ):
-        with pytest.raises(Rejected) as refused:
+        with pytest.raises(Rejected) as rejected:
             acknowledge(deliveries, "a", *acknowledgement)
-        assert refused.value.code == code
+        assert rejected.value.code == code
         assert list(deliveries.state_batches()) == before
     assert acknowledge(deliveries, "a", 0, 4, ACCEPT) is not None
 

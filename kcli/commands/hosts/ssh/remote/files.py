@@ -14,7 +14,7 @@ import tarfile
 from collections.abc import Iterator
 from typing import IO
 
-from kcli.commands.hosts.ssh.remote.messages import Answer, Refusal, Request
+from kcli.commands.hosts.ssh.remote.messages import Answer, Rejection, Request
 
 CHUNK = 1 << 20
 
@@ -46,7 +46,7 @@ def _writing(path: str) -> Iterator[None]:
         if error.errno != errno.ENOSPC:
             raise
         directory = mount_point(path)
-        raise Refusal(f"Cannot write {path}: no space left on the disk that is mounted at {directory}") from error
+        raise Rejection(f"Cannot write {path}: no space left on the disk that is mounted at {directory}") from error
 
 
 def mount_point(path: str) -> str:
@@ -137,7 +137,7 @@ def _unpack_whole(request: Request, attachment: Attachment) -> None:
 def _make_directory(path: str) -> None:
     """Create a directory with its parents. Raises Refusal if there is a file with this name."""
     if os.path.lexists(path) and not os.path.isdir(path):
-        raise Refusal(f"{path} is a file, not a directory.")
+        raise Rejection(f"{path} is a file, not a directory.")
     with _writing(path):
         os.makedirs(path, exist_ok=True)
 
@@ -147,7 +147,7 @@ def _unpack(attachment: Attachment, directory: str, below: str) -> None:
         for member in archive:
             name = f"{member.name}/".removeprefix("./").removeprefix(below).rstrip("/")
             if name.startswith("/") or ".." in name.split("/"):
-                raise Refusal(f"{member.name}: this path is outside the target directory.")
+                raise Rejection(f"{member.name}: this path is outside the target directory.")
             path = os.path.join(directory, name)
             with _writing(path):
                 _extract(archive, member, path)
@@ -160,6 +160,6 @@ def _extract(archive: tarfile.TarFile, member: tarfile.TarInfo, path: str) -> No
     os.makedirs(os.path.dirname(path), exist_ok=True)
     content = archive.extractfile(member)
     if content is None:
-        raise Refusal(f"{member.name} is neither a file nor a directory.")
+        raise Rejection(f"{member.name} is neither a file nor a directory.")
     _replace(path, member.mode & 0o777, content)
     os.utime(path, (member.mtime, member.mtime))

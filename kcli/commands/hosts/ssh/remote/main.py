@@ -6,7 +6,7 @@ import sys
 from collections.abc import Callable
 
 from kcli.commands.hosts.ssh.remote import files, host_state, operator_lock, ports, service
-from kcli.commands.hosts.ssh.remote.messages import MARK, Answer, Refusal, Request
+from kcli.commands.hosts.ssh.remote.messages import MARK, Answer, Rejection, Request
 
 
 def main() -> None:
@@ -29,8 +29,8 @@ def main() -> None:
         request = json.loads(line)
         try:
             response = handlers[request["action"]](request)
-        except Refusal as refusal:
-            response = {"refused": str(refusal)}
+        except Rejection as rejection:
+            response = {"refused": str(rejection)}
         except EOFError:  # the session has ended
             return
         except OSError as error:

@@ -8,5 +8,5 @@ Request = dict[str, Any]
 Answer = dict[str, Any]
 
 
-class Refusal(Exception):
+class Rejection(Exception):
     """A request cannot be carried out. The message is shown to the user."""

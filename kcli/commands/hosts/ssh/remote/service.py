@@ -20,7 +20,7 @@ from typing import Any
 from kcli.commands.hosts.ssh.remote import processes
 from kcli.commands.hosts.ssh.remote.cluster_home import forget_home, note_home
 from kcli.commands.hosts.ssh.remote.files import locked, mount_point, read_text
-from kcli.commands.hosts.ssh.remote.messages import Answer, Refusal, Request
+from kcli.commands.hosts.ssh.remote.messages import Answer, Rejection, Request
 from kcli.commands.hosts.ssh.remote.processes import has_ended, send_signal, wait_for
 
 FAILED = "kcli hosts: the node has ended with"  # as kcli.commands.hosts.ssh.keeper writes it
@@ -48,7 +48,7 @@ def call(request: Request) -> Answer:
 def _run(words: list[str]) -> str:
     result = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace")
     if result.returncode:
-        raise Refusal((result.stderr or result.stdout).strip() or f"{words[0]} exited with {result.returncode}.")
+        raise Rejection((result.stderr or result.stdout).strip() or f"{words[0]} exited with {result.returncode}.")
     return result.stdout
 
 
@@ -127,7 +127,7 @@ def _kill(pids: list[int]) -> None:
     """Kill processes. Raises Refusal if a process does not exit, usually because it is blocked on a disk."""
     if not _signal_and_wait(pids, signal.SIGKILL, KILL_S):
         left = next(pid for pid in pids if not has_ended(pid))
-        raise Refusal(f"Process {left} is still running after it was killed. Check for a hung disk.")
+        raise Rejection(f"Process {left} is still running after it was killed. Check for a hung disk.")
 
 
 def _start(home: str, unit: str | None) -> None:
@@ -149,7 +149,7 @@ def _start(home: str, unit: str | None) -> None:
             reason = _exit_reason(home, node, log_ends[_log(node)])
             if not running:
                 _stop(home, unit)
-            raise Refusal(reason) from None
+            raise Rejection(reason) from None
 
 
 def _config_path(node: dict[str, Any]) -> str:
@@ -237,7 +237,7 @@ def _wait_until_listening(home: str, node: dict[str, Any], log_end: int) -> None
             raise _Ended
         if waited_s >= START_S:
             port = node["port"]
-            raise Refusal(f"Its node is not listening on port {port} after {START_S:.0f} s. Its log: {_log(node)}")
+            raise Rejection(f"Its node is not listening on port {port} after {START_S:.0f} s. Its log: {_log(node)}")
         time.sleep(processes.POLL_S)
 
 

@@ -23,7 +23,7 @@ from kcli.client.model import (
     TopicListing,
     TopicPartition,
 )
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.messages import create_partitions as growing
 from kcli_protocol.messages import create_topics as creating
 from kcli_protocol.messages import delete_topics as deleting
@@ -66,9 +66,9 @@ def test_the_newest_version_that_both_sides_speak_is_used() -> None:
 
 def test_no_common_api_version_raises_unsupported_version() -> None:
     with ScriptedBroker({"Metadata": listed()}, {"Metadata": (90, 91)}) as broker, admin(broker) as kafka:
-        with pytest.raises(Refused, match="does not support Metadata") as refused:
+        with pytest.raises(BrokerError, match="does not support Metadata") as rejected:
             kafka.list_topics()
-        assert (refused.value.name, refused.value.advice) == ("UNSUPPORTED_VERSION", None)
+        assert (rejected.value.name, rejected.value.advice) == ("UNSUPPORTED_VERSION", None)
 
 
 def test_describe_topics_merges_a_topic_split_across_pages() -> None:
@@ -146,7 +146,7 @@ def test_describe_topics_raises_on_topic_authorization_failure() -> None:
     with (
         ScriptedBroker({"Metadata": response}) as broker,
         admin(broker) as kafka,
-        pytest.raises(Refused, match="Topic authorization failed"),
+        pytest.raises(BrokerError, match="Topic authorization failed"),
     ):
         kafka.describe_topics(["a"])
 
@@ -160,7 +160,7 @@ def test_create_topics_returns_a_result_or_error_per_topic() -> None:
             [NewTopic("a", configs={"k": "v"}), NewTopic("b", assignment=((1, 2), (2, 1)))], validate_only=True
         )
     assert first == CreatedTopic("a", TEXT_ID, 2, 1)
-    assert isinstance(second, Refused)
+    assert isinstance(second, BrokerError)
     assert (second.code, second.message) == (36, "Topic 'b' already exists.")
     request = broker.asked[1][2]
     requested = [(t.name, t.num_partitions, t.replication_factor, len(t.assignments)) for t in request.topics]
@@ -179,7 +179,7 @@ def test_topics_are_deleted_by_name_in_every_version(version: int) -> None:
     response = deleting.DeleteTopicsResponse(responses=topics)
     with ScriptedBroker({"DeleteTopics": response}, {"DeleteTopics": (1, version)}) as broker, admin(broker) as kafka:
         errors = kafka.delete_topics(["a", "b"])
-    assert {name: refused and refused.name for name, refused in errors.items()} == {
+    assert {name: rejected and rejected.name for name, rejected in errors.items()} == {
         "a": None,
         "b": "TOPIC_DELETION_DISABLED",
     }
@@ -202,7 +202,7 @@ def test_partitions_are_added_with_or_without_an_assignment() -> None:
     )
     with ScriptedBroker({"CreatePartitions": response}) as broker, admin(broker) as kafka:
         errors = kafka.create_partitions({"a": 3, "b": 4}, {"b": [(1, 2)]})
-    assert {name: refused and refused.code for name, refused in errors.items()} == {"a": None, "b": 37}
+    assert {name: error and error.code for name, error in errors.items()} == {"a": None, "b": 37}
     requested = [
         (t.name, t.count, t.assignments and [tuple(x.broker_ids) for x in t.assignments])
         for t in broker.asked[1][2].topics
@@ -234,7 +234,7 @@ def test_describe_configs_returns_sources_synonyms_and_errors() -> None:
         ),
         ConfigEntry("secret", None, "DEFAULT_CONFIG", sensitive=True),
     )
-    assert isinstance(described[ConfigResource("topic", "b")], Refused)
+    assert isinstance(described[ConfigResource("topic", "b")], BrokerError)
     request = broker.asked[1][2]
     assert (request.include_synonyms, [tuple(r.configuration_keys) for r in request.resources]) == (True, [("x",)] * 2)
 
@@ -316,6 +316,6 @@ def test_describe_quorum_raises_on_cluster_authorization_failure() -> None:
     with (
         ScriptedBroker({"DescribeQuorum": response}) as broker,
         admin(broker) as kafka,
-        pytest.raises(Refused, match="Cluster authorization failed"),
+        pytest.raises(BrokerError, match="Cluster authorization failed"),
     ):
         kafka.describe_quorum()

@@ -3,7 +3,7 @@
 import pytest
 
 from kcli.client.model import NewTopic
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.create_topics import CreatableTopicResult, CreateTopicsResponse
 from kcli_protocol.messages.unregister_controller import UnregisterControllerResponse
@@ -29,14 +29,14 @@ def test_update_features_dry_run_is_not_sent_to_a_v0_broker() -> None:
         admin(broker) as kafka,
     ):
         (result,) = kafka.update_features({"metadata.version": 3}, "upgrade", validate_only=True).values()
-    assert isinstance(result, Refused)
+    assert isinstance(result, BrokerError)
     assert [name for name, *_ in broker.asked] == ["ApiVersions"]
 
 
 def test_unsupported_unregister_controller_advises_kafka_4_4() -> None:
-    with ScriptedBroker({}) as broker, admin(broker) as kafka, pytest.raises(Refused) as refused:
+    with ScriptedBroker({}) as broker, admin(broker) as kafka, pytest.raises(BrokerError) as rejected:
         kafka.unregister_controller(1)
-    assert refused.value.advice == "Apache Kafka 4.4 or newer is needed for this."
+    assert rejected.value.advice == "Apache Kafka 4.4 or newer is needed for this."
 
 
 def test_a_cluster_with_an_old_metadata_version_gets_advice_on_how_to_raise_it() -> None:
@@ -44,10 +44,10 @@ def test_a_cluster_with_an_old_metadata_version_gets_advice_on_how_to_raise_it()
     with (
         ScriptedBroker({"UnregisterController": response}) as broker,
         admin(broker) as kafka,
-        pytest.raises(Refused) as refused,
+        pytest.raises(BrokerError) as rejected,
     ):
         kafka.unregister_controller(1)
-    assert refused.value.command == ("features", "upgrade", "--release-version", "4.4")
+    assert rejected.value.command == ("features", "upgrade", "--release-version", "4.4")
 
 
 @pytest.mark.parametrize(
@@ -61,5 +61,5 @@ def test_unknown_config_error_advises_the_required_kafka_version(config: str, ad
     message = f"Unknown topic config name: {config}"
     row = CreatableTopicResult("t", error_code=ErrorCode.INVALID_CONFIG, error_message=message)
     with ScriptedBroker({"CreateTopics": CreateTopicsResponse(topics=[row])}) as broker, admin(broker) as kafka:
-        (refused,) = kafka.create_topics([NewTopic("t", configs={config: "1"})])
-    assert refused.advice == advice
+        (rejected,) = kafka.create_topics([NewTopic("t", configs={config: "1"})])
+    assert rejected.advice == advice

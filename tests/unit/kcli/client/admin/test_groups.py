@@ -9,7 +9,7 @@ from kcli.client.admin import groups
 from kcli.client.admin.retries import ELECTION_S, FAILOVER_S
 from kcli.client.model import Broker, TopicPartition
 from kcli.client.model.groups import CommittedOffset, FailedItem, Group, GroupListing, GroupMember
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.messages import consumer_group_describe as modern
 from kcli_protocol.messages import delete_groups as deleting
 from kcli_protocol.messages import describe_groups as classic
@@ -53,7 +53,7 @@ def test_failed_or_missing_coordinator_omits_only_its_groups_from_the_list() -> 
     partitions = tuple(metadata.MetadataResponsePartition(partition_index=at, leader_id=-at) for at in (0, 1))
     topics = (metadata.MetadataResponseTopic(name="__consumer_offsets", partitions=partitions),)
     response = listing.ListGroupsResponse(groups=(listing.ListedGroup("b", "consumer", "Stable", "consumer"),))
-    missing: dict[FailedItem, Refused] = {}
+    missing: dict[FailedItem, BrokerError] = {}
     with (
         ScriptedBroker({"ListGroups": response}) as second,
         ScriptedBroker({"ListGroups": listing.ListGroupsResponse(error_code=31)}) as third,
@@ -79,7 +79,7 @@ def test_list_groups_raises_when_authorization_fails() -> None:
         ScriptedBroker({"ListGroups": listing.ListGroupsResponse(error_code=31)}) as second,
         ScriptedBroker({"Metadata": lambda _: cluster(second)}) as first,
         admin(first) as kafka,
-        pytest.raises(Refused),
+        pytest.raises(BrokerError),
     ):
         kafka.list_groups()
 
@@ -118,7 +118,7 @@ def test_wait_for_a_coordinator_is_limited_to_election_or_failover_time(leader: 
         ) as first,
         admin(first, time=time) as kafka,
     ):
-        assert isinstance(kafka.list_group_offsets(["g"])["g"], Refused)
+        assert isinstance(kafka.list_group_offsets(["g"])["g"], BrokerError)
     assert seconds <= sum(time.slept) < 2 * seconds
 
 
@@ -149,8 +149,8 @@ def test_describe_groups_falls_back_to_the_classic_api_for_other_groups() -> Non
         groups = dict(kafka.describe_groups(["new", "old", "absent", "secret"]))
         coordinator = Broker(1, *second.address)
     gone, secret = groups.pop("absent"), groups.pop("secret")
-    assert isinstance(gone, Refused)
-    assert isinstance(secret, Refused)
+    assert isinstance(gone, BrokerError)
+    assert isinstance(secret, BrokerError)
     assert (gone.code, gone.message, secret.code) == (69, "Group absent not found.", 30)
     assigned = (TopicPartition("t", 0), TopicPartition("t", 1))
     assert groups == {
@@ -196,7 +196,7 @@ def test_committed_offsets_are_returned_by_name() -> None:
     ):
         offsets = kafka.list_group_offsets(["g", "h"])
     assert offsets["g"] == {("t", 0): CommittedOffset(5, 2, "note"), ("t", 2): CommittedOffset(7)}
-    assert isinstance(offsets["h"], Refused)
+    assert isinstance(offsets["h"], BrokerError)
     _, version, request = second.asked[-1]
     assert (version, [(requested.group_id, requested.topics) for requested in request.groups]) == (
         9,
@@ -284,7 +284,7 @@ def test_offset_delete_returns_partition_errors_and_raises_group_errors() -> Non
         admin(first) as kafka,
     ):
         results = kafka.delete_group_offsets("g", [TopicPartition("t", 0), TopicPartition("t", 1)])
-        with pytest.raises(Refused):
+        with pytest.raises(BrokerError):
             kafka.delete_group_offsets("g", [TopicPartition("t", 0)])
     assert {partition: error and error.code for partition, error in results.items()} == {("t", 0): None, ("t", 1): 86}
 

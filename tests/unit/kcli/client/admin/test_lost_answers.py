@@ -54,12 +54,12 @@ class World:
         fate = self._rng.choice(["answered", "not done", "answer lost", "refused"])
         if fate == "not done":
             return HANG_UP
-        response = change(asked, refused=fate == "refused")
+        response = change(asked, rejected=fate == "refused")
         return HANG_UP if fate == "answer lost" else response
 
-    def create(self, asked: Any, *, refused: bool) -> Any:
+    def create(self, asked: Any, *, rejected: bool) -> Any:
         (topic,) = asked.topics
-        code = NOT_CONTROLLER if refused else EXISTS if topic.name in self.topics else 0
+        code = NOT_CONTROLLER if rejected else EXISTS if topic.name in self.topics else 0
         if not code:
             self.topics[topic.name] = topic.num_partitions
         response = creating.CreatableTopicResult(
@@ -67,20 +67,20 @@ class World:
         )
         return creating.CreateTopicsResponse(topics=(response,))
 
-    def delete(self, request: Any, *, refused: bool) -> Any:
+    def delete(self, request: Any, *, rejected: bool) -> Any:
         (topic,) = request.topics
-        code = NOT_CONTROLLER if refused else 0 if self.topics.pop(topic.name, 0) else UNKNOWN_TOPIC
+        code = NOT_CONTROLLER if rejected else 0 if self.topics.pop(topic.name, 0) else UNKNOWN_TOPIC
         return deleting.DeleteTopicsResponse(responses=(deleting.DeletableTopicResult(topic.name, error_code=code),))
 
-    def grow(self, request: Any, *, refused: bool) -> Any:
+    def grow(self, request: Any, *, rejected: bool) -> Any:
         (topic,) = request.topics
-        code = NOT_CONTROLLER if refused else BAD_PARTITIONS if self.topics[topic.name] >= topic.count else 0
+        code = NOT_CONTROLLER if rejected else BAD_PARTITIONS if self.topics[topic.name] >= topic.count else 0
         if not code:
             self.topics[topic.name] = topic.count
         return growing.CreatePartitionsResponse(results=(growing.CreatePartitionsTopicResult(topic.name, code),))
 
-    def cancel(self, request: Any, *, refused: bool) -> Any:
-        if refused:
+    def cancel(self, request: Any, *, rejected: bool) -> Any:
+        if rejected:
             return altering.AlterPartitionReassignmentsResponse(error_code=NOT_CONTROLLER)
         code = 0 if self.moving else NOT_MOVING
         self.moving.clear()
@@ -89,9 +89,9 @@ class World:
             responses=(altering.ReassignableTopicResponse("t", partitions),)
         )
 
-    def forget(self, request: Any, *, refused: bool) -> Any:
-        code = LOADING if refused else 0 if self.groups else NOT_THERE
-        if not refused:
+    def forget(self, request: Any, *, rejected: bool) -> Any:
+        code = LOADING if rejected else 0 if self.groups else NOT_THERE
+        if not rejected:
             self.groups.clear()
         return forgetting.DeleteGroupsResponse(results=(forgetting.DeletableGroupResult("g", code),))
 

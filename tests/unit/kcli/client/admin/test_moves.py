@@ -6,7 +6,7 @@ import pytest
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
-from kcli.errors import Refused, Unreachable
+from kcli.errors import BrokerError, Unreachable
 from kcli_protocol.messages import alter_partition_reassignments as altering
 from kcli_protocol.messages import alter_replica_log_dirs as placing
 from kcli_protocol.messages import describe_log_dirs as describing
@@ -16,7 +16,7 @@ from tests.support.scripted import HANG_UP, ScriptedBroker
 from tests.support.scripted_admin import admin
 
 
-def errors_of(results: Mapping[tuple[str, int], Refused | None]) -> dict[tuple[str, int], tuple[int, str] | None]:
+def errors_of(results: Mapping[tuple[str, int], BrokerError | None]) -> dict[tuple[str, int], tuple[int, str] | None]:
     return {partition: None if error is None else (error.code, error.message) for partition, error in results.items()}
 
 
@@ -39,7 +39,7 @@ def test_leaders_are_elected_by_topic() -> None:
 
 def test_elect_leaders_raises_a_request_level_error() -> None:
     response = electing.ElectLeadersResponse(error_code=31)
-    with ScriptedBroker({"ElectLeaders": response}) as broker, admin(broker) as kafka, pytest.raises(Refused):
+    with ScriptedBroker({"ElectLeaders": response}) as broker, admin(broker) as kafka, pytest.raises(BrokerError):
         kafka.elect_leaders("PREFERRED", None)
 
 

@@ -6,7 +6,7 @@ from kcli.client.admin import routing
 from kcli.client.admin.retries import ELECTION_S
 from kcli.client.model import TopicPartition
 from kcli.client.model.offsets import LogPosition
-from kcli.errors import Refused, Unreachable
+from kcli.errors import BrokerError, Unreachable
 from kcli_protocol.messages import delete_records as deleting
 from kcli_protocol.messages import fetch as fetching
 from kcli_protocol.messages import list_offsets as listing
@@ -51,7 +51,9 @@ def row(index: int, code: int = 0, *, time: int = -1, offset: int = -1) -> listi
 
 def codes_of(results: object) -> object:
     assert isinstance(results, dict)
-    return {partition: result.code if isinstance(result, Refused) else result for partition, result in results.items()}
+    return {
+        partition: result.code if isinstance(result, BrokerError) else result for partition, result in results.items()
+    }
 
 
 def test_timestamp_lookups_are_batched_to_fit_the_tiered_storage_queue() -> None:

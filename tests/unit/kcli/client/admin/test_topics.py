@@ -7,7 +7,7 @@ import pytest
 
 from kcli.client.admin import routing
 from kcli.client.model import NewTopic, TopicPartition
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.messages import alter_partition_reassignments as altering
 from kcli_protocol.messages import create_topics as creating
 from kcli_protocol.messages import delete_topics as deleting
@@ -70,10 +70,10 @@ CHANGES: dict[str, tuple[Callable[[Any], Any], Any, Any]] = {
 @pytest.mark.parametrize("name", CHANGES)
 def test_not_controller_makes_the_client_find_and_use_the_controller(name: str) -> None:
     """Brokers of a ZooKeeper cluster do not forward requests. Source: KafkaAdminClient.ControllerNodeProvider."""
-    call, refusal, response = CHANGES[name]
+    call, rejection, response = CHANGES[name]
     with (
         ScriptedBroker({name: response}) as controller,
-        ScriptedBroker({name: refusal, "Metadata": lambda _: controlled(controller)}) as other,
+        ScriptedBroker({name: rejection, "Metadata": lambda _: controlled(controller)}) as other,
         admin(other) as kafka,
     ):
         assert call(kafka) in ("a", {"a": None}, {TopicPartition("a", 0): None}, ())
@@ -85,11 +85,11 @@ def test_not_controller_makes_the_client_find_and_use_the_controller(name: str) 
 def test_active_controller_is_found_through_describe_cluster() -> None:
     """With --bootstrap-controller: controllers do not serve Metadata, but know each other."""
     name = "ListPartitionReassignments"
-    refusal = moving.ListPartitionReassignmentsResponse(error_code=NOT_CONTROLLER)
+    rejection = moving.ListPartitionReassignmentsResponse(error_code=NOT_CONTROLLER)
     with ScriptedBroker({name: moving.ListPartitionReassignmentsResponse()}) as active:
         nodes = (clusters.DescribeClusterBroker(7, *active.address),)
         response = clusters.DescribeClusterResponse(endpoint_type=2, controller_id=7, brokers=nodes)
-        with ScriptedBroker({name: refusal, "DescribeCluster": response}) as other, admin(other) as kafka:
+        with ScriptedBroker({name: rejection, "DescribeCluster": response}) as other, admin(other) as kafka:
             assert kafka.list_partition_reassignments() == ()
     assert other.asked[-1][2].endpoint_type == 2
 
@@ -100,9 +100,9 @@ def test_not_controller_is_returned_after_30_seconds_without_a_controller(named:
     no_controller = metadata.MetadataResponse(controller_id=named, topics=())
     responses = {"DeleteTopics": deleted(NOT_CONTROLLER), "Metadata": no_controller}
     with ScriptedBroker(responses) as broker, admin(broker, time=time) as kafka:
-        (refused,) = kafka.delete_topics(["a"]).values()
-    assert isinstance(refused, Refused)
-    assert refused.code == NOT_CONTROLLER
+        (rejected,) = kafka.delete_topics(["a"]).values()
+    assert isinstance(rejected, BrokerError)
+    assert rejected.code == NOT_CONTROLLER
     assert 30 <= sum(time.slept) < 32
 
 
@@ -130,7 +130,7 @@ def test_many_topic_creations_are_split_into_several_requests(monkeypatch: pytes
         topics = kafka.create_topics(
             [NewTopic(name, count) for name, count in {"a": 2, "b": 2, "c": 9, "d": 1}.items()]
         )
-    assert [topic.name for topic in topics if not isinstance(topic, Refused)] == ["a", "b", "c", "d"]
+    assert [topic.name for topic in topics if not isinstance(topic, BrokerError)] == ["a", "b", "c", "d"]
     assert [[topic.name for topic in request.topics] for _, _, request in broker.asked[1:]] == [
         ["a", "b"],
         ["c"],

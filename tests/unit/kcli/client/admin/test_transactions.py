@@ -6,7 +6,7 @@ import pytest
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.transactions import ActiveProducer, Transaction, TransactionListing
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.messages import describe_producers as producing
 from kcli_protocol.messages import describe_transactions as describing
 from kcli_protocol.messages import find_coordinator as finding
@@ -62,7 +62,7 @@ def test_list_transactions_fails_if_the_broker_lacks_a_requested_filter() -> Non
         admin(first) as kafka,
     ):
         assert kafka.list_transactions(longer_than_ms=5) == ()
-        with pytest.raises(Refused, match="does not support this filter"):
+        with pytest.raises(BrokerError, match="does not support this filter"):
             kafka.list_transactions(pattern="x")
 
 
@@ -81,7 +81,7 @@ def test_a_transaction_is_described_by_its_coordinator() -> None:
     ):
         transactions = dict(kafka.describe_transactions(["a", "b", "c"]))
     gone = transactions.pop("c")
-    assert isinstance(gone, Refused)
+    assert isinstance(gone, BrokerError)
     assert transactions == {
         "a": Transaction("a", 1, 7, 2, "Ongoing", 60, 1000, (("t", 0), ("t", 1))),
         "b": Transaction("b", 1, 8, 0, "Empty", 60, None, ()),
@@ -118,7 +118,7 @@ def test_abort_transaction_writes_one_abort_marker_and_raises_errors() -> None:
         (marker,) = second.asked[-1][2].markers
         assert (marker.producer_id, marker.producer_epoch, marker.coordinator_epoch) == (7, 1, 4)
         assert not marker.transaction_result
-        with pytest.raises(Refused):
+        with pytest.raises(BrokerError):
             kafka.abort_transaction(TopicPartition("t", 0), 7, 1, 4)
 
 

@@ -7,7 +7,7 @@ from kcli.client.admin.blocking_connection import IDLE_S
 from kcli.client.connection import Connection
 from kcli.client.model import CreatedTopic, NewTopic
 from kcli.client.transport import parallel
-from kcli.errors import Refused, Setup, Unreachable
+from kcli.errors import BrokerError, Setup, Unreachable
 from kcli_protocol.messages import create_topics as creating
 from kcli_protocol.messages import delete_topics as deleting
 from kcli_protocol.messages import metadata
@@ -169,9 +169,9 @@ def test_long_wait_for_api_versions_prints_a_hint_about_the_address(
 def test_a_value_that_is_too_large_for_the_protocol_is_rejected() -> None:
     """Protocol strings are limited to 32,767 bytes, and offsets to 2^63."""
     with ScriptedBroker({"DeleteTopics": HANG_UP}) as broker, admin(broker) as kafka:
-        with pytest.raises(Refused, match="The values do not fit into a request DeleteTopics") as refused:
+        with pytest.raises(BrokerError, match="The values do not fit into a request DeleteTopics") as rejected:
             kafka.delete_topics(["a" * 40_000])
-        assert refused.value.name == "INVALID_REQUEST"
+        assert rejected.value.name == "INVALID_REQUEST"
     assert [name for name, *_ in broker.asked] == ["ApiVersions"]
 
 
@@ -286,6 +286,6 @@ def test_change_over_the_quota_waits_with_a_notice_or_fails_on_request(capsys) -
 
 def test_invalid_topic_error_includes_the_topic_name() -> None:
     response = metadata.MetadataResponse(topics=[metadata.MetadataResponseTopic(error_code=17, name="bad name")])
-    with ScriptedBroker({"Metadata": response}) as broker, admin(broker) as kafka, pytest.raises(Refused) as raised:
+    with ScriptedBroker({"Metadata": response}) as broker, admin(broker) as kafka, pytest.raises(BrokerError) as raised:
         kafka.describe_topics(["bad name"])
     assert raised.value.advice == "'bad name' is not the name of a topic."

@@ -52,9 +52,9 @@ def test_saving_contexts_keeps_a_symlinked_config_file_a_symlink(config: Path, t
 )
 def test_invalid_contexts_file_is_reported(text: str, complaint: str, config: Path) -> None:
     config.write_text(text)
-    with pytest.raises(Setup) as refusal:
+    with pytest.raises(Setup) as rejection:
         contexts.load()
-    assert complaint in refusal.value.message
+    assert complaint in rejection.value.message
 
 
 def test_contexts_path_that_is_a_directory_is_reported(config: Path) -> None:

@@ -97,9 +97,9 @@ def test_an_invalid_port_is_reported(port: int) -> None:
 
 
 def test_port_with_thousands_of_digits_is_rejected_with_a_short_message() -> None:
-    with pytest.raises(Setup, match=r"Invalid port in bootstrap\.servers: a:999") as refused:
+    with pytest.raises(Setup, match=r"Invalid port in bootstrap\.servers: a:999") as rejected:
         properties.parse_addresses("a:" + 5_000 * "9")
-    assert len(refused.value.message) < 300
+    assert len(rejected.value.message) < 300
     assert properties.parse_addresses("a:" + 5_000 * "0" + "9092") == (("a", 9092),)
 
 

@@ -10,7 +10,7 @@ from kcli.client.consumer.topic_subscription import Subscription, TopicSelection
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.api_versions import BY_DURATION
 from kcli.client.pipeline.decoding import Corrupt
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 from kcli_protocol.messages.fetch import AbortedTransaction
 from kcli_protocol.records.batch import Record
 from kcli_protocol.records.build import build
@@ -158,9 +158,9 @@ def test_topic_authorization_failed_on_fetch_is_reported() -> None:
     with LogCluster({"t": 1}) as cluster, reader(cluster) as consumer:
         cluster.fetch_error[T0] = [29]
         consumer.fetcher.assign({T0: 0})
-        with pytest.raises(Refused) as refused:
+        with pytest.raises(BrokerError) as rejected:
             consumer.until(T0, 4)
-    assert refused.value.message == "Not authorized to access topics: [t]"
+    assert rejected.value.message == "Not authorized to access topics: [t]"
 
 
 def test_a_corrupt_batch_ends_the_reading() -> None:

@@ -26,7 +26,7 @@ from kcli.client.pipeline.broker_connection import (
 from kcli.client.pipeline.encoding import RecordChunk
 from kcli.client.pipeline.meter import CLIENT, Meter
 from kcli.client.pipeline.network import Network
-from kcli.errors import Failure, Refused, Unreachable
+from kcli.errors import BrokerError, Failure, Unreachable
 from kcli_protocol import api, frames
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.api_versions import ApiVersion, ApiVersionsResponse, FinalizedFeatureKey
@@ -125,7 +125,7 @@ def test_meter_counts_socket_reads_and_writes() -> None:
 def test_topic_name_too_long_to_encode_is_rejected() -> None:
     with (
         linked(spoken={ApiKey.METADATA: (0, 13)}) as (link, _),
-        pytest.raises(Refused, match="do not fit into a request"),
+        pytest.raises(BrokerError, match="do not fit into a request"),
     ):
         link.request(ApiKey.METADATA, MetadataRequest([MetadataRequestTopic(name=40_000 * "x")]), 1000, [].append)
 

@@ -15,7 +15,7 @@ from kcli.client.pipeline.broker_connection import BrokerConnection, BrokerVersi
 from kcli.client.pipeline.topology import Topic
 from kcli.client.producer import produce_request
 from kcli.client.producer.produce_request import ProduceResult, SingleBatchRequest
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol import api
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages import fetch as fetch_messages
@@ -205,7 +205,9 @@ def test_a_broker_without_a_common_version_is_reported() -> None:
     link = object.__new__(BrokerConnection)
     link.address, link._versions, link._common_versions = ("h", 1), {ApiKey.FETCH: (0, 3)}, {}
     for key in (ApiKey.FETCH, ApiKey.PRODUCE):
-        with pytest.raises(Refused, match=r"The broker at h:1 and kcli support no common version of (Fetch|Produce)"):
+        with pytest.raises(
+            BrokerError, match=r"The broker at h:1 and kcli support no common version of (Fetch|Produce)"
+        ):
             link.version(key)
 
 

@@ -15,7 +15,7 @@ from kcli.client.pipeline.encoding import RecordChunk
 from kcli.client.pipeline.network import FOREVER_MS, Network
 from kcli.client.producer.partitioner import partition_for_key
 from kcli.client.producer.sender import AMPLE_BYTES, EASE_MS, FailedRecords
-from kcli.errors import Failure, Refused, Unreachable
+from kcli.errors import BrokerError, Failure, Unreachable
 from kcli_protocol.records import body
 from tests.support.log_broker import DROP, FORGET, LOSE, MOVE, STALL, LogCluster
 from tests.support.nodes import HOST
@@ -372,9 +372,9 @@ def test_an_unknown_topic_is_waited_for_and_then_reported() -> None:
 
 
 def test_an_invalid_topic_is_reported_at_once() -> None:
-    with LogCluster({}) as cluster, sender(cluster) as producer, pytest.raises(Refused) as refused:
+    with LogCluster({}) as cluster, sender(cluster) as producer, pytest.raises(BrokerError) as rejected:
         producer.producer.send("bad name", None, b"v")
-    assert refused.value.message == "Invalid topics: [bad name]"
+    assert rejected.value.message == "Invalid topics: [bad name]"
 
 
 def test_a_batch_without_a_response_expires() -> None:

@@ -10,7 +10,7 @@ from kcli.client.connection import Connection
 from kcli.client.pipeline.api_versions import VERSIONS, api_name
 from kcli.client.pipeline.network import Network
 from kcli.client.transport.request_kinds import READING, only_reads
-from kcli.guard import ChangeRefused
+from kcli.guard import ChangeNotAllowed
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.alter_client_quotas import AlterClientQuotasRequest
 from kcli_protocol.messages.by_hand import ALL
@@ -22,7 +22,7 @@ NAMES = {name for _, name, *_ in ALL.values()}
 
 class ReadOnly:
     def approve_change(self, connection, registry):
-        raise ChangeRefused("read-only")
+        raise ChangeNotAllowed("read-only")
 
 
 @pytest.fixture
@@ -51,7 +51,7 @@ def test_read_only_guard_blocks_mutating_requests_of_the_admin_client(connection
         for name in sorted(NAMES - READING):
             request = type(f"{name}Request", (), {})()
             for send in (admin.request_from, admin.change_at):
-                with pytest.raises(ChangeRefused):
+                with pytest.raises(ChangeNotAllowed):
                     send(0, request)
 
 
@@ -61,8 +61,8 @@ def test_read_only_guard_blocks_mutating_requests_of_pipelined_clients(connectio
         to_broker = network.any_connection()
         for api, (version, _) in VERSIONS.items():
             if api_name(api) not in READING:
-                with pytest.raises(ChangeRefused):
+                with pytest.raises(ChangeNotAllowed):
                     to_broker.request_encoded(api, version, [[b""]], 0, None)
-        with pytest.raises(ChangeRefused):
+        with pytest.raises(ChangeNotAllowed):
             to_broker.request(ApiKey.METADATA, MetadataRequest([], allow_auto_topic_creation=True), 0, print)
         assert not to_broker.has_unsent_data

@@ -54,9 +54,9 @@ from tests.support.login_frames import DONE, VERSIONS, WELCOME, broker, plain
     ],
 )
 def test_invalid_security_configs_are_rejected_before_connecting(configs: dict[str, str], complaint: str) -> None:
-    with pytest.raises(Setup) as refused:
+    with pytest.raises(Setup) as rejected:
         connect(("localhost", 1), configs, 5)
-    assert complaint in refused.value.message
+    assert complaint in rejected.value.message
 
 
 @pytest.mark.parametrize(
@@ -113,18 +113,18 @@ def test_sasl_session_has_the_lifetime_that_the_broker_returns() -> None:
 
 
 def test_wrong_password_is_reported_with_the_broker_message() -> None:
-    refusal = struct.pack(">hh5siq", 58, 5, b"wrong", 0, 0)
+    rejection = struct.pack(">hh5siq", 58, 5, b"wrong", 0, 0)
     with (
-        broker(VERSIONS, WELCOME, refusal) as (port, _),
+        broker(VERSIONS, WELCOME, rejection) as (port, _),
         pytest.raises(Setup, match=r"Authentication at localhost:\d+ failed: wrong"),
     ):
         connect(("localhost", port), plain(), 5)
 
 
 def test_unsupported_sasl_mechanism_error_lists_the_supported_ones() -> None:
-    refusal = struct.pack(">hih5sh4s", 33, 2, 5, b"SCRAM", 4, b"NULL")
+    rejection = struct.pack(">hih5sh4s", 33, 2, 5, b"SCRAM", 4, b"NULL")
     with (
-        broker(VERSIONS, refusal) as (port, _),
+        broker(VERSIONS, rejection) as (port, _),
         pytest.raises(Setup, match="does not support PLAIN, only SCRAM, NULL"),
     ):
         connect(("localhost", port), plain(), 5)
@@ -295,10 +295,10 @@ def test_missing_client_certificate_is_reported_as_certificate_required(identity
     with (
         broker(b"hello", key=key, certificate=certificate, clients=certificate) as (port, _),
         connect(("localhost", port), configs, 5) as opened,
-        pytest.raises(ssl.SSLError) as refused,
+        pytest.raises(ssl.SSLError) as rejected,
     ):
         opened.recv(1)
-    failure = sockets.early_end(("localhost", port), refused.value, "ApiVersions")
+    failure = sockets.early_end(("localhost", port), rejected.value, "ApiVersions")
     assert isinstance(failure, Setup)
     assert failure.message.endswith("rejects this client: certificate required")
 

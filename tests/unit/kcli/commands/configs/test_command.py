@@ -40,7 +40,7 @@ def test_json_matches_its_schema(script: Script, tmp_path: Path) -> None:
 
 
 def test_no_password_is_printed_or_recorded(script: Script, tmp_path: Path) -> None:
-    script.world.refusals["describe_configs"] = 7
+    script.world.rejections["describe_configs"] = 7
     line = ["configs", "--alter", "--user", "ann", "--delete-config", "SCRAM-SHA-256", "--add-config"]
     _, err, code = run([*line, "SCRAM-SHA-512=[password=secret]"], script.world, tmp_path)
     assert code == 1

@@ -8,7 +8,7 @@ import jsonschema
 import pytest
 
 from kcli.client.model import Broker, NewTopic
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from tests.support.world import World, run
 
@@ -19,8 +19,8 @@ WORKER = "bootstrap.servers=host1:9092\n" + "".join(
 
 
 class WithoutRightToCreate(World):
-    def create_topics(self, topics: Sequence[NewTopic], *, validate_only: bool = False) -> tuple[Refused, ...]:
-        return (Refused(ErrorCode.TOPIC_AUTHORIZATION_FAILED, "Authorization failed."),)
+    def create_topics(self, topics: Sequence[NewTopic], *, validate_only: bool = False) -> tuple[BrokerError, ...]:
+        return (BrokerError(ErrorCode.TOPIC_AUTHORIZATION_FAILED, "Authorization failed."),)
 
 
 def create(world: World, home: Path, *options: str, encoding: str = "utf-8") -> tuple[str, str, int]:

@@ -145,7 +145,7 @@ def test_undo_restores_the_offsets_of_a_deleted_group(world: World, tmp_path: Pa
 
 
 def test_failed_offset_reset_is_not_recorded_in_the_journal(world: World, tmp_path: Path) -> None:
-    world.refusals["alter_group_offsets"] = 30
+    world.rejections["alter_group_offsets"] = 30
     _, err, code = run_command(f"{RESET} --execute", world, tmp_path)
     assert (err.startswith("app  t-0, t-1: Group authorization failed"), code) == (True, 1)
     assert run_command("history", world, tmp_path)[0] == "Nothing was changed from here.\n"

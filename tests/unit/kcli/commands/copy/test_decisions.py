@@ -139,9 +139,9 @@ def test_copy_to_an_internal_topic_is_rejected() -> None:
 
 
 def test_copy_onto_itself_is_detected_by_topic_id() -> None:
-    plan.refuse_loops({"a": Topic("a", "1", ())}, {"a": Topic("a", "2", ())})
+    plan.reject_loops({"a": Topic("a", "1", ())}, {"a": Topic("a", "2", ())})
     with pytest.raises(Setup, match="Topic a would be copied onto itself"):
-        plan.refuse_loops({"a": Topic("a", "1", ())}, {"a": Topic("a", "1", ())})
+        plan.reject_loops({"a": Topic("a", "1", ())}, {"a": Topic("a", "1", ())})
 
 
 def test_target_topic_fits_the_broker_count_and_keeps_source_retention() -> None:
@@ -182,7 +182,7 @@ def test_rejected_records_map_to_source_offsets_and_are_skipped_on_rerun(seed: i
     def values(result, tp) -> list[bytes]:
         return [record.value for batch in result.batches[tp] for record in own_records(batch)]
 
-    refused: list[LeftRecords] = []
+    rejected: list[LeftRecords] = []
     for _ in range(4):
         tp = rng.choice([tp for tp in first.batches if values(first, tp)])
         expected = values(first, tp)
@@ -191,8 +191,8 @@ def test_rejected_records_map_to_source_offsets_and_are_skipped_on_rerun(seed: i
         first.leave_out([left])
         assert expected.pop(index) == b"%d %d" % (left.offsets.partition, left.offsets.start)
         assert values(first, tp) == expected
-        refused.append(left)
-    later.leave_out(plan.merge_adjacent(refused))
+        rejected.append(left)
+    later.leave_out(plan.merge_adjacent(rejected))
     assert later.batches == first.batches
 
 

@@ -52,7 +52,7 @@ def pruned(place, *names):
         return []
     plan = diff.make_plan(manifest, read_state(place.world, manifest.resources, manifest.scope), prune=True)
     plan = pruning.with_safeguards(plan, manifest, ANONYMOUS, ANONYMOUS)
-    return [] if plan.refusals else [kinds.title(change.resource) for change in plan.changes]
+    return [] if plan.rejections else [kinds.title(change.resource) for change in plan.changes]
 
 
 @pytest.mark.parametrize("output", ["text", "json", "yaml"])
@@ -127,8 +127,8 @@ def test_schemas_topic_is_never_exported_pruned_or_altered_unsafely(place):
     assert place.data(*PRUNE)["equal"]
     for fields in ("{partitions: 6}", "{cleanup.policy: delete}"):
         place.write(f"defaults: {fields}\ntopics: {{_schemas: {{}}}}")
-        (refusal,) = place.data("apply", "kafka.yaml", "--yes")["refusals"]
-        assert refusal.startswith("_schemas is an internal topic")
+        (rejection,) = place.data("apply", "kafka.yaml", "--yes")["refusals"]
+        assert rejection.startswith("_schemas is an internal topic")
 
 
 def test_undo_keeps_the_schemas_topic_even_with_prune(place):
@@ -162,8 +162,8 @@ PASSWORD = "{scram-sha-512: x}"
 def test_prune_keeps_the_credentials_of_the_current_user_and_the_brokers(login, before, after, expected):
     manifest = read(f"{after}\nmanages: {{users: ['*']}}")
     plan = diff.make_plan(manifest, read(before).resources, prune=True)
-    refusals = pruning.with_safeguards(plan, manifest, login, Authentication("User:node", "SCRAM-SHA-512")).refusals
-    assert [refusal[: len(expected or "")] for refusal in refusals] == ([expected] if expected else [])
+    rejections = pruning.with_safeguards(plan, manifest, login, Authentication("User:node", "SCRAM-SHA-512")).rejections
+    assert [rejection[: len(expected or "")] for rejection in rejections] == ([expected] if expected else [])
 
 
 @pytest.fixture

@@ -168,7 +168,7 @@ def test_a_removed_controller_is_unregistered(home: Path) -> None:
 
 def test_a_removal_is_reported_even_if_the_controller_stays_registered(home: Path) -> None:
     world = Controllers()
-    world.refusals["unregister_controller"] = INVALID_REQUEST
+    world.rejections["unregister_controller"] = INVALID_REQUEST
     line = ("remove-controller", "-i", "9", "-d", DIRECTORY, "--unregister", "--output", "json")
     out, err, code = run(home, *line, world=world)
     jsonschema.Draft202012Validator(SCHEMA).validate(json.loads(out))
@@ -178,7 +178,7 @@ def test_a_removal_is_reported_even_if_the_controller_stays_registered(home: Pat
 
 def test_an_error_of_the_quorum_comes_with_advice(home: Path) -> None:
     world = Controllers()
-    world.refusals["remove_raft_voter"] = VOTER_NOT_FOUND
+    world.rejections["remove_raft_voter"] = VOTER_NOT_FOUND
     out, err, code = run(home, "remove-controller", "-i", "9", "-d", DIRECTORY, world=world)
     assert (out, code) == ("", 1)
     assert err.splitlines()[1:] == [

@@ -78,6 +78,6 @@ def test_add_controller_rejects_properties_that_are_not_a_controllers(
     change: dict[str, str | None], words: str
 ) -> None:
     arguments = {name: value for name, value in (NEW | change).items() if value is not None}
-    with pytest.raises(Failure) as refused:
+    with pytest.raises(Failure) as rejected:
         plan.added(arguments)
-    assert refused.value.message == words
+    assert rejected.value.message == words

@@ -139,9 +139,9 @@ def test_rack_aware_placement_requires_racks_on_all_brokers_or_none() -> None:
      ("0, 1", 'For input string: " 1"'), ("0,0,1,1", "Broker list contains duplicate entries: [0, 1]")],
 )  # fmt: skip
 def test_invalid_broker_list_is_rejected_with_kafkas_message(text: str, message: str) -> None:
-    with pytest.raises(Failure) as refused:
+    with pytest.raises(Failure) as rejected:
         assignment.parse_broker_list(text)
-    assert refused.value.message == message
+    assert rejected.value.message == message
 
 
 def test_a_broker_list_may_end_with_a_comma() -> None:

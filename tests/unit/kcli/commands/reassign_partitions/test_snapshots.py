@@ -116,9 +116,9 @@ def test_log_dir_that_is_a_url_does_not_count_as_a_disk():
     ],
 )
 def test_invalid_snapshot_is_reported_with_the_location_of_the_error(text, complaint):
-    with pytest.raises(Setup) as refusal:
+    with pytest.raises(Setup) as rejection:
         read(text)
-    assert refusal.value.message == f"s.json is invalid\n{complaint}"
+    assert rejection.value.message == f"s.json is invalid\n{complaint}"
 
 
 def test_added_brokers_fill_the_smallest_racks_and_have_the_median_capacity():

@@ -102,13 +102,13 @@ def test_schemas_check_follows_the_subjects_compatibility_level(schemas):
     assert schemas("check check v1.avsc") == ("check has no versions, so v1.avsc would be its first.\n", "", 0)
     schemas("register check v1.avsc")
     assert schemas("check check v2.avsc") == ("v2.avsc is compatible with check (BACKWARD).\n", "", 0)
-    refusal = (
+    rejection = (
         "breaking.avsc is not compatible with check version 1 (BACKWARD):\n  The field 'price' at path '/fields/1' in "
         "the new schema has no default value and is missing in the old schema [READER_FIELD_MISSING_DEFAULT_VALUE]\n"
     )
-    assert schemas("check check breaking.avsc") == (refusal, "", 1)
+    assert schemas("check check breaking.avsc") == (rejection, "", 1)
     advice = "Nothing was registered. See: kcli schemas diff check breaking.avsc\n"
-    assert schemas("register check breaking.avsc") == ("", refusal + advice, 1)
+    assert schemas("register check breaking.avsc") == ("", rejection + advice, 1)
     assert schemas("compatibility check --set forward") == ("check: FORWARD, before: BACKWARD\n", "", 0)
     assert schemas("check check breaking.avsc --output json")[0]["compatible"]
     data = schemas("compatibility check --reset --output json")[0]
@@ -135,8 +135,8 @@ def test_references_are_inherited_by_new_versions_and_block_deletion(schemas):
     assert schemas("register cart cart.avsc --reference shop.Order=part")[2] == 0
     assert schemas("register cart cart2.avsc")[2] == 0
     assert schemas("show cart")[1].endswith("\nreference shop.Order=part@1\n")
-    refusal = "Version 1 of part is referenced by cart version 1, cart version 2\nDelete those first.\n"
-    assert schemas("delete part --yes") == ("", refusal, 1)
+    rejection = "Version 1 of part is referenced by cart version 1, cart version 2\nDelete those first.\n"
+    assert schemas("delete part --yes") == ("", rejection, 1)
 
 
 def test_schemas_delete_needs_confirmation_and_can_be_soft_or_permanent(schemas):

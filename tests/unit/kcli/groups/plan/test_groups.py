@@ -44,9 +44,9 @@ def test_topic_argument_selects_all_or_the_listed_partitions() -> None:
     ],
 )
 def test_invalid_partition_in_topic_argument_is_rejected(text: str, complaint: str) -> None:
-    with pytest.raises(Usage) as refused:
+    with pytest.raises(Usage) as rejected:
         groups.parse_scopes([text])
-    assert refused.value.message == complaint
+    assert rejected.value.message == complaint
 
 
 def test_members_are_sorted_by_partitions_and_unassigned_partitions_come_last() -> None:

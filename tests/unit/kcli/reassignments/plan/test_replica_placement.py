@@ -240,9 +240,9 @@ def test_partitions_are_placed_by_rules() -> None:
     ],
 )
 def test_impossible_plans_are_rejected(plan: Callable[[ReplicaLayout], object], words: str) -> None:
-    with pytest.raises(Failure) as refused:
+    with pytest.raises(Failure) as rejected:
         plan(text("0:12 1:23"))
-    assert refused.value.message.startswith(words)
+    assert rejected.value.message.startswith(words)
 
 
 def test_an_impossible_drain_does_not_advise_a_lower_replication_factor() -> None:

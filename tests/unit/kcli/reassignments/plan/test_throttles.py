@@ -4,7 +4,7 @@ import pytest
 
 from kcli.client.model import ConfigEntry, ConfigResource, Reassignment, TopicPartition
 from kcli.client.model.moves import LeftoverThrottles, TargetReplicas
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from kcli.reassignments.plan import throttles
 from kcli.reassignments.plan.throttles import FOLLOWERS, LEADERS, ReplicationRoute
 from kcli.text.quantities import parse_rate
@@ -70,10 +70,10 @@ def test_throttled_replica_list_too_long_for_a_config_becomes_a_wildcard() -> No
 
 def test_only_explicitly_set_configs_count_as_leftover_throttles() -> None:
     rate = "leader.replication.throttled.rate"
-    configs: dict[ConfigResource, tuple[ConfigEntry, ...] | Refused] = {
+    configs: dict[ConfigResource, tuple[ConfigEntry, ...] | BrokerError] = {
         ConfigResource("broker", "1"): (ConfigEntry(rate, "5", "DYNAMIC_BROKER_CONFIG"),),
         ConfigResource("broker", "2"): (ConfigEntry(rate, "9223372036854775807", "DEFAULT_CONFIG"),),
-        ConfigResource("broker", "3"): Refused(29),
+        ConfigResource("broker", "3"): BrokerError(29),
         ConfigResource("topic", "a"): (ConfigEntry(LEADERS, "0:1", "DYNAMIC_TOPIC_CONFIG"),),
         ConfigResource("topic", "b"): (ConfigEntry(FOLLOWERS, "", "DYNAMIC_TOPIC_CONFIG"),),
         ConfigResource("topic", "c"): (ConfigEntry("retention.ms", "5", "DYNAMIC_TOPIC_CONFIG"),),

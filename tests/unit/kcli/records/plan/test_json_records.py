@@ -93,9 +93,9 @@ def test_partition_field_is_ignored_unless_partitions_are_kept() -> None:
     ],
 )
 def test_invalid_json_line_is_reported_with_its_line_number(line: str, problem: str) -> None:
-    with pytest.raises(Failure) as refused:
+    with pytest.raises(Failure) as rejected:
         parse(line)
-    assert refused.value.message.startswith(f"Line 7 {problem}")
+    assert rejected.value.message.startswith(f"Line 7 {problem}")
 
 
 @pytest.mark.parametrize(

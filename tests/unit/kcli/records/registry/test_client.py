@@ -10,7 +10,7 @@ from threading import Thread
 import pytest
 
 from kcli.errors import Setup
-from kcli.records.registry import RegistryRefused, RegistryUnreachable, Schema
+from kcli.records.registry import RegistryError, RegistryUnreachable, Schema
 from kcli.records.registry.client import RegistryClient
 from kcli.records.registry.login import RegistryLogin
 from kcli.records.registry.references import referenced_schemas
@@ -102,7 +102,7 @@ def test_next_registry_instance_is_tried_if_one_is_down():
     with socket.socket() as silent, serving((404, {"error_code": 40401, "message": "No subject"})) as (url, requests):
         silent.bind(("127.0.0.1", 0))
         client = RegistryClient({URL: f"http://127.0.0.1:{silent.getsockname()[1]}, {url}"})
-        with pytest.raises(RegistryRefused, match="No subject") as error:
+        with pytest.raises(RegistryError, match="No subject") as error:
             client.version("shop/order.proto", 2, deleted=True)
     assert (error.value.code, client.url) == (40401, url)
     assert requests == [("/subjects/shop%2Forder.proto/versions/2?deleted=true", None)]

@@ -6,7 +6,7 @@ import pytest
 
 from kcli.client.connection import Connection
 from kcli.errors import Setup
-from kcli.records.registry import AVRO, PROTOBUF, Reference, RegistryRefused, Schema, SchemaVersion, discovery
+from kcli.records.registry import AVRO, PROTOBUF, Reference, RegistryError, Schema, SchemaVersion, discovery
 from kcli.records.registry.directory import SchemaDirectory
 
 FIRST = SchemaVersion("orders-value", 2, 7, Schema(AVRO, '"string"', metadata='{"tags": {}}', guid="a-guid"), "a-guid")
@@ -29,9 +29,9 @@ def test_saved_schemas_can_be_read_through_a_file_url(tmp_path: Path) -> None:
         assert (source.version("orders-value"), source.version("orders-value", "2")) == (LATEST, FIRST)
         assert source.schema_by_id(7) == source.schema_by_guid("a-guid") == FIRST.schema
         assert source.schema_by_id(11).text == '"long"'
-    with pytest.raises(RegistryRefused, match="has no schema 8") as refusal:
+    with pytest.raises(RegistryError, match="has no schema 8") as rejection:
         source.schema_by_id(8)
-    assert refusal.value.status == 404
+    assert rejection.value.status == 404
 
 
 def test_schema_id_is_resolved_in_the_context_of_the_subject(tmp_path: Path) -> None:

@@ -50,7 +50,7 @@ def test_null_key_and_value_print_as_empty_with_size_minus_one() -> None:
     [("%q", "there is no placeholder %q"), ("50%", "there is no placeholder %"), (r"\300", r"\300 is not a byte")],
 )
 def test_invalid_format_placeholder_is_rejected_with_advice(template: str, problem: str) -> None:
-    with pytest.raises(Setup) as refused:
+    with pytest.raises(Setup) as rejected:
         Template(template)
-    assert refused.value.message == f"--format: {problem}"
-    assert str(refused.value.advice).startswith("Use ")
+    assert rejected.value.message == f"--format: {problem}"
+    assert str(rejected.value.advice).startswith("Use ")

@@ -63,6 +63,6 @@ def test_inter_broker_sasl_mechanism_must_be_enabled_on_the_listener() -> None:
     """As in Apache Kafka. Without this check, the nodes would start but replicate nothing."""
     text = PROPERTIES.format(*["SASL_PLAINTEXT", "localhost:9092"], *["SASL_PLAINTEXT"] * 2, "", "")
     text = text.replace("protocol=PLAIN", "protocol=SCRAM-SHA-256")
-    with pytest.raises(SecurityError, match=r"must be included in sasl\.enabled\.mechanisms") as refused:
+    with pytest.raises(SecurityError, match=r"must be included in sasl\.enabled\.mechanisms") as rejected:
         ListenerSecurity(config.load(text, "server.properties"), MemoryNetwork(Random(0)).host("node"))
-    assert refused.value.advice == "Listener SASL_PLAINTEXT supports PLAIN, but not SCRAM-SHA-256."
+    assert rejected.value.advice == "Listener SASL_PLAINTEXT supports PLAIN, but not SCRAM-SHA-256."

@@ -93,7 +93,7 @@ def play(main: Coroutine[Any, Any, None]) -> None:
     simulate(main)
 
 
-async def refused(waiting: Coroutine[Any, Any, Any]) -> ErrorCode:
+async def rejected(waiting: Coroutine[Any, Any, Any]) -> ErrorCode:
     with pytest.raises(Rejected) as caught:
         await waiting
     return caught.value.code
@@ -112,12 +112,12 @@ async def test_writes_reads_and_errors_all_wait_for_the_commit() -> None:
     life.follower_has(0)
     adding = asyncio.create_task(shard.decide(lambda core, _: core.add(5)))
     reading = asyncio.create_task(shard.decide(lambda core, _: Decision((), core.total)))
-    refusing = asyncio.create_task(refused(shard.decide(_refuse)))
+    rejecting = asyncio.create_task(rejected(shard.decide(_reject)))
     await asyncio.sleep(1)
     assert shard.core.total == 5
-    assert [task.done() for task in (adding, reading, refusing)] == [False] * 3
+    assert [task.done() for task in (adding, reading, rejecting)] == [False] * 3
     life.follower_has(1)
-    assert (await adding, await reading, await refusing) == (5, 5, ErrorCode.UNKNOWN_MEMBER_ID)
+    assert (await adding, await reading, await rejecting) == (5, 5, ErrorCode.UNKNOWN_MEMBER_ID)
 
 
 async def test_staged_decisions_are_written_together_and_settle_on_commit() -> None:
@@ -126,7 +126,7 @@ async def test_staged_decisions_are_written_together_and_settle_on_commit() -> N
     life.follower_has(0)
     staged = [
         shard.stage(lambda core, _: core.add(5)),
-        shard.stage(_refuse),
+        shard.stage(_reject),
         shard.stage(lambda core, _: core.add(7)),
     ]
     assert (shard.core.total, shard.partition.leo) == (12, 0), "replayed, and not yet written"
@@ -167,7 +167,7 @@ def _wait(core: Sum, now: Now, token: int) -> Decision[str | None]:
     return Decision((), None)
 
 
-def _refuse(core: Sum, now: Now) -> Decision[int]:
+def _reject(core: Sum, now: Now) -> Decision[int]:
     raise Rejected(ErrorCode.UNKNOWN_MEMBER_ID)
 
 
@@ -175,7 +175,7 @@ async def test_commit_timeout_gives_coordinator_not_available() -> None:
     life = Life(followers=True)
     shard = await life.lead()
     began = life.clock.now_ms()
-    assert await refused(shard.decide(lambda core, _: core.add(5))) is ErrorCode.COORDINATOR_NOT_AVAILABLE
+    assert await rejected(shard.decide(lambda core, _: core.add(5))) is ErrorCode.COORDINATOR_NOT_AVAILABLE
     assert 5000 <= life.clock.now_ms() - began <= 5100
     life.shards.close()
 
@@ -184,10 +184,10 @@ async def test_append_below_min_isr_fails_and_leaves_state_unchanged() -> None:
     life = Life(followers=True, min_isr=2)
     shard = await life.lead()
     life.become(registered(isr=(1,), replicas=(1, 2), partition_epoch=1), 2)
-    parked = asyncio.create_task(refused(shard.decide_or_park(_wait)))
+    parked = asyncio.create_task(rejected(shard.decide_or_park(_wait)))
     await asyncio.sleep(0)
     answer = Respond(1, "yes")
-    assert await refused(shard.decide(lambda core, _: core.add(5, answer))) is ErrorCode.COORDINATOR_NOT_AVAILABLE
+    assert await rejected(shard.decide(lambda core, _: core.add(5, answer))) is ErrorCode.COORDINATOR_NOT_AVAILABLE
     assert await parked is ErrorCode.COORDINATOR_NOT_AVAILABLE, "an answer that hung on it is that refusal"
     assert shard.core.total == 0
     life.shards.close()
@@ -197,7 +197,7 @@ def test_oversized_coordinator_record_gives_unknown_server_error(caplog: pytest.
     async def main() -> None:
         shard = await Life(config=LogConfig(max_message_bytes=200)).lead()
         large = Decision((Entry(b"number", b"0" * 300),), 0)
-        assert await refused(shard.decide(lambda core, _: large)) is ErrorCode.UNKNOWN_SERVER_ERROR
+        assert await rejected(shard.decide(lambda core, _: large)) is ErrorCode.UNKNOWN_SERVER_ERROR
 
     play(main())
     assert "exceeds the maximum configured value of 200" in caplog.text
@@ -220,12 +220,12 @@ async def test_parked_request_gets_response_when_a_later_decision_commits() -> N
 async def test_waiting_requests_get_not_coordinator_on_leader_change() -> None:
     life = Life(followers=True)
     shard = await life.lead()
-    adding = asyncio.create_task(refused(shard.decide(lambda core, _: core.add(5))))
-    parked = asyncio.create_task(refused(shard.decide_or_park(_wait)))
+    adding = asyncio.create_task(rejected(shard.decide(lambda core, _: core.add(5))))
+    parked = asyncio.create_task(rejected(shard.decide_or_park(_wait)))
     await asyncio.sleep(0)
     life.follow(epoch=1)
     assert (await adding, await parked) == (ErrorCode.NOT_COORDINATOR, ErrorCode.NOT_COORDINATOR)
-    assert await refused(shard.decide(lambda core, _: core.add(5))) is ErrorCode.NOT_COORDINATOR
+    assert await rejected(shard.decide(lambda core, _: core.add(5))) is ErrorCode.NOT_COORDINATOR
     assert list(life.shards) == []
     with pytest.raises(Rejected, match="NOT_COORDINATOR"):
         life.shards.shard_for("x")
@@ -265,7 +265,7 @@ async def test_requests_wait_while_the_coordinator_is_loading() -> None:
 async def test_reads_after_failover_wait_for_uncommitted_records() -> None:
     life = Life(followers=True)
     shard = await life.lead()
-    lost = asyncio.create_task(refused(shard.decide(lambda core, _: core.add(5))))
+    lost = asyncio.create_task(rejected(shard.decide(lambda core, _: core.add(5))))
     await asyncio.sleep(0)
     again = await life.lead(epoch=1)
     assert await lost is ErrorCode.NOT_COORDINATOR
@@ -298,7 +298,7 @@ async def test_conditional_timer_cancel_is_skipped_if_the_append_fails() -> None
     now = life.clock.now_ms()
     await shard.decide(lambda core, _: Decision((), None, (Timer("a", now + 50), Timer("b", now + 50))))
     cancels = Cancel("a"), Cancel("b", if_recorded=True)
-    assert await refused(shard.decide(lambda core, _: core.add(5, *cancels))) is ErrorCode.COORDINATOR_NOT_AVAILABLE
+    assert await rejected(shard.decide(lambda core, _: core.add(5, *cancels))) is ErrorCode.COORDINATOR_NOT_AVAILABLE
     await asyncio.sleep(0.1)
     assert {key for key, _ in shard.core.fired_at} == {"loaded", "b"}
     life.shards.close()
@@ -320,10 +320,10 @@ async def test_a_timer_fires_again_if_its_records_cannot_be_appended() -> None:
 async def test_a_log_write_failure_closes_the_coordinator_shard() -> None:
     life = Life()
     shard = await life.lead()
-    parked = asyncio.create_task(refused(shard.decide_or_park(_wait)))
+    parked = asyncio.create_task(rejected(shard.decide_or_park(_wait)))
     await asyncio.sleep(0)
     life.disk.before = _fail_writes
-    assert await refused(shard.decide(lambda core, _: core.add(5))) is ErrorCode.NOT_COORDINATOR
+    assert await rejected(shard.decide(lambda core, _: core.add(5))) is ErrorCode.NOT_COORDINATOR
     assert await parked is ErrorCode.NOT_COORDINATOR
     assert shard.state is ShardState.CLOSED
 

@@ -167,9 +167,9 @@ def test_closing_the_channel_fails_requests_with_broker_not_available() -> None:
         task = asyncio.create_task(world.create(timeout_ms=1000))
         await asyncio.sleep(1)
         world.channel.close()
-        with pytest.raises(Rejected) as refused:
+        with pytest.raises(Rejected) as rejected:
             await task
-        assert refused.value.code is ErrorCode.BROKER_NOT_AVAILABLE
+        assert rejected.value.code is ErrorCode.BROKER_NOT_AVAILABLE
 
     run(world, main)
 

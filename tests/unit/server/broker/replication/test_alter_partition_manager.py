@@ -139,14 +139,14 @@ async def test_rejected_isr_proposal_does_not_delay_other_partitions() -> None:
         return AlterPartitionResponse(topics=[ResponseTopicData(ID, partitions)])
 
     changes = AlterPartitionManager(US, lambda: BrokerEpoch(11), send)
-    refused, other = World().partition, World().partition
+    rejected, other = World().partition, World().partition
     other.index = 1
-    for partition in (refused, other):
+    for partition in (rejected, other):
         partition._host.propose_isr = changes.propose
         partition.become(registered(replicas=(1, 2, 3), isr=(1, 2), epoch=4, partition_epoch=7), US, 1, 30_000)
-    refused.follower_fetched(THREE, 0)
+    rejected.follower_fetched(THREE, 0)
     await asyncio.sleep(60)  # by now the proposal is retried once a second
     other.follower_fetched(THREE, 0)
     await asyncio.sleep(0.01)
-    assert (isr(refused), isr(other)) == ({US, TWO}, {US, TWO, THREE})
+    assert (isr(rejected), isr(other)) == ({US, TWO}, {US, TWO, THREE})
     changes.close()

@@ -84,6 +84,6 @@ def test_topology_with_unusable_topics_is_not_ready_and_reports_a_status(
     ids=["nothing is read", "a loop", "nobody writes it", "no such topic", "no such topic, from the end"],
 )
 def test_invalid_topology_is_rejected_with_streams_invalid_topology(subtopology: Subtopology) -> None:
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         configure_topology({"a": 1}, subtopology)
-    assert refused.value.code is ErrorCode.STREAMS_INVALID_TOPOLOGY
+    assert rejected.value.code is ErrorCode.STREAMS_INVALID_TOPOLOGY

@@ -230,9 +230,9 @@ def test_streams_and_other_protocols_cannot_join_the_same_group() -> None:
     assert (
         sim.heartbeat_error("c", 0, subscribed_topic_names=["t"], topic_partitions=[]) is ErrorCode.GROUP_ID_NOT_FOUND
     )
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         sim.join("d")
-    assert refused.value.code is ErrorCode.INCONSISTENT_GROUP_PROTOCOL
+    assert rejected.value.code is ErrorCode.INCONSISTENT_GROUP_PROTOCOL
     sim.streams_heartbeat("a", -1)
     assert sim.join("d", "") is not None
     assert sim.shard.groups["g"].group_type == "classic"
@@ -298,12 +298,12 @@ def test_members_commit_offsets_with_epochs_in_which_they_own_the_task() -> None
     check = sim.streams_group.check_commit
     check("a", None, since, transactional=False, partitions=[("lines", 0), ("words", 0)])
     for partition, epoch in ((("lines", 1), since), (("lines", 0), since - 1), (("other", 0), since)):
-        with pytest.raises(Rejected) as refused:
+        with pytest.raises(Rejected) as rejected:
             check("a", None, epoch, transactional=False, partitions=[partition])
-        assert refused.value.code is ErrorCode.STALE_MEMBER_EPOCH
-    with pytest.raises(Rejected) as refused:
+        assert rejected.value.code is ErrorCode.STALE_MEMBER_EPOCH
+    with pytest.raises(Rejected) as rejected:
         sim.shard.commit_offsets(OffsetCommitRequest("g", thread.epoch, "a"), 8, sim.now)
-    assert refused.value.code is ErrorCode.UNSUPPORTED_VERSION
+    assert rejected.value.code is ErrorCode.UNSUPPORTED_VERSION
     assert sim.shard.fetch_offsets(OffsetFetchRequestGroup("g", "a", thread.epoch), require_stable=True).topics == []
 
 

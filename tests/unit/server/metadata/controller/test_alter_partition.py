@@ -77,7 +77,7 @@ def code(before: Image, proposed: RequestPartitionData, **who: Any) -> ErrorCode
     return ErrorCode(response.topics[0].partitions[0].error_code)
 
 
-def refused(before: Image, proposed: RequestPartitionData) -> ErrorCode:
+def rejected(before: Image, proposed: RequestPartitionData) -> ErrorCode:
     """Assert that a rejected ISR proposal only bumps the partition epoch, and return the error code."""
     records, response = alter(before, proposed)
     partition = before.partition(TOPIC, 0)
@@ -160,7 +160,7 @@ def test_unknown_topics_and_partitions_are_reported() -> None:
 def test_fenced_or_stopping_brokers_cannot_join_the_isr(change: dict[str, Any]) -> None:
     """KIP-841."""
     before = apply_records(image(), (r.BrokerRegistrationChangeRecord(C, BrokerEpoch(13), **change),))
-    assert refused(before, proposal(A, B, C)) == ErrorCode.INELIGIBLE_REPLICA
+    assert rejected(before, proposal(A, B, C)) == ErrorCode.INELIGIBLE_REPLICA
 
 
 def test_late_duplicate_of_a_rejected_isr_change_is_not_applied() -> None:
@@ -175,7 +175,7 @@ def test_late_duplicate_of_a_rejected_isr_change_is_not_applied() -> None:
 def test_a_broker_that_restarted_after_catching_up_cannot_join_the_isr() -> None:
     """KIP-903."""
     states = [BrokerState(A, 11), BrokerState(B, 12), BrokerState(C, 9)]
-    assert refused(image(), proposal(new_isr_with_epochs=states)) == ErrorCode.INELIGIBLE_REPLICA
+    assert rejected(image(), proposal(new_isr_with_epochs=states)) == ErrorCode.INELIGIBLE_REPLICA
 
 
 def test_an_unknown_broker_epoch_is_accepted() -> None:

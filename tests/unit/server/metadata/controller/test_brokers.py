@@ -101,9 +101,9 @@ def test_reregistering_the_same_incarnation_keeps_the_broker_epoch() -> None:
 def test_new_broker_incarnation_is_rejected_until_old_session_expires() -> None:
     controller = RandomController(0)
     register(controller, request())
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         register(controller, request(incarnation=10), alive=True)
-    assert refused.value.code is ErrorCode.DUPLICATE_BROKER_REGISTRATION
+    assert rejected.value.code is ErrorCode.DUPLICATE_BROKER_REGISTRATION
     assert register(controller, request(incarnation=10)) > 9
 
 
@@ -154,9 +154,9 @@ def test_invalid_broker_registrations_are_rejected(
 ) -> None:
     controller = RandomController(0)
     register(controller, request())
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         register(controller, registration)
-    assert (refused.value.code, refused.value.message) == (code, message)
+    assert (rejected.value.code, rejected.value.message) == (code, message)
 
 
 def test_a_broker_that_has_caught_up_is_unfenced_by_its_heartbeat() -> None:
@@ -304,9 +304,9 @@ def test_broker_heartbeat_cordons_and_uncordons_log_dirs() -> None:
     [(0, 1, ErrorCode.STALE_BROKER_EPOCH), (7, 1, ErrorCode.BROKER_ID_NOT_REGISTERED)],
 )
 def test_heartbeats_of_unknown_brokers_or_epochs_are_rejected(broker: int, epoch: int, code: ErrorCode) -> None:
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         brokers.broker_heartbeat(single().image, {}, BrokerHeartbeatRequest(broker, epoch))
-    assert refused.value.code is code
+    assert rejected.value.code is code
 
 
 def test_a_running_broker_can_be_unregistered() -> None:
@@ -318,9 +318,9 @@ def test_a_running_broker_can_be_unregistered() -> None:
     partition = controller.image.partition(TOPIC, 0)
     assert partition is not None
     assert partition.leader == NO_LEADER
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         brokers.unregister_broker(controller.image, {}, UnregisterBrokerRequest(0))
-    assert refused.value.message == "Broker ID 0 is not currently registered"
+    assert rejected.value.message == "Broker ID 0 is not currently registered"
 
 
 def many() -> RandomController:

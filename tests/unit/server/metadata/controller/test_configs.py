@@ -276,8 +276,8 @@ def test_legacy_alter_configs_replaces_all_configs(controller: RandomController)
 
 
 def test_legacy_alter_configs_cannot_remove_cluster_min_isr_with_elr(controller: RandomController) -> None:
-    refused = replace(controller, BROKER, "", log_cleaner_threads="2")
-    assert refused.error_message == "Cluster-level min.insync.replicas cannot be removed while ELR is enabled."
+    rejected = replace(controller, BROKER, "", log_cleaner_threads="2")
+    assert rejected.error_message == "Cluster-level min.insync.replicas cannot be removed while ELR is enabled."
     assert replace(controller, BROKER, "", log_cleaner_threads="2", min_insync_replicas="1").error_code == 0
 
 

@@ -32,9 +32,9 @@ def test_a_controller_registration_is_recorded() -> None:
 
 
 def test_controller_registration_is_unsupported_on_old_metadata_version() -> None:
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         register_controller(Image(), ControllerRegistrationRequest(3))
-    assert refused.value.code is ErrorCode.UNSUPPORTED_VERSION
+    assert rejected.value.code is ErrorCode.UNSUPPORTED_VERSION
 
 
 def test_a_controller_is_unregistered() -> None:
@@ -53,6 +53,6 @@ def test_a_controller_is_unregistered() -> None:
 def test_invalid_unregister_controller_request_is_rejected(
     metadata_version: str, controller_id: int, code: ErrorCode
 ) -> None:
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         unregister_controller(cluster(metadata_version), UnregisterControllerRequest(controller_id), active_id=ACTIVE)
-    assert refused.value.code is code
+    assert rejected.value.code is code

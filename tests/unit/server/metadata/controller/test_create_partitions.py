@@ -118,9 +118,9 @@ def test_invalid_create_partitions_requests_are_rejected(
 
 
 def test_a_request_for_too_many_partitions_is_rejected_as_a_whole(controller: RandomController) -> None:
-    with pytest.raises(Rejected, match="Excessively large number of additional partitions per request") as refused:
+    with pytest.raises(Rejected, match="Excessively large number of additional partitions per request") as rejected:
         grow(controller, CreatePartitionsTopic("first", MAX_PARTITIONS_A_REQUEST + 4, None))
-    assert refused.value.code is ErrorCode.POLICY_VIOLATION
+    assert rejected.value.code is ErrorCode.POLICY_VIOLATION
 
 
 def test_create_partitions_rejects_duplicate_topics(controller: RandomController) -> None:

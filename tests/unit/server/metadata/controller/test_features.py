@@ -160,8 +160,8 @@ def test_feature_update_is_rejected_while_a_voter_is_unregistered() -> None:
     controller = RandomController(0)
     quorum = STATIC._replace(voters=frozenset({NodeId(0), NodeId(2)}))
     request = UpdateFeaturesRequest(feature_updates=[FeatureUpdateKey(ELR, 0, upgrade_type=DOWN)])
-    refused = features.update_features(controller.image, {}, request, node_id=NodeId(0), quorum=quorum)
-    assert refused == ControllerResult(
+    rejected = features.update_features(controller.image, {}, request, node_id=NodeId(0), quorum=quorum)
+    assert rejected == ControllerResult(
         (),
         UpdateFeaturesResponse(
             error_code=ErrorCode.INVALID_UPDATE_VERSION,

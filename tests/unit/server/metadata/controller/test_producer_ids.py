@@ -36,9 +36,9 @@ def test_producer_ids_are_allocated_in_blocks_of_1000() -> None:
 def test_only_registered_brokers_can_allocate_producer_ids(broker: int, epoch: int, code: ErrorCode) -> None:
     controller = RandomController(0)
     controller.add_brokers(0)
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         producer_ids.allocate_producer_ids(controller.image, AllocateProducerIdsRequest(broker, epoch))
-    assert refused.value.code is code
+    assert rejected.value.code is code
 
 
 def test_allocation_fails_when_no_producer_ids_are_left() -> None:

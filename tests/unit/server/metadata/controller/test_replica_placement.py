@@ -65,9 +65,9 @@ def test_fenced_brokers_come_last_in_their_rack_and_never_first() -> None:
     ],
 )
 def test_too_few_brokers_are_rejected(brokers: list[UsableBroker], factor: int, message: str) -> None:
-    with pytest.raises(Rejected) as refused:
+    with pytest.raises(Rejected) as rejected:
         place_replicas(brokers, 1, factor, first)
-    assert (refused.value.code, refused.value.message) == (ErrorCode.INVALID_REPLICATION_FACTOR, message)
+    assert (rejected.value.code, rejected.value.message) == (ErrorCode.INVALID_REPLICATION_FACTOR, message)
 
 
 racks = st.sampled_from([None, "a", "b", "c"])

@@ -55,7 +55,7 @@ def create(
     return decision.response.topics
 
 
-def refusal(controller: RandomController, row: CreatableTopic) -> tuple[ErrorCode, str | None]:
+def rejection(controller: RandomController, row: CreatableTopic) -> tuple[ErrorCode, str | None]:
     before = controller.image
     (result,) = create(controller, row)
     assert controller.image is before
@@ -139,15 +139,15 @@ def test_topic_listed_twice_in_create_topics_is_rejected(controller: RandomContr
 
 def test_existing_colliding_and_reserved_names_are_rejected(controller: RandomController) -> None:
     create(controller, wanted("with.dot"))
-    assert refusal(controller, wanted("with.dot")) == (
+    assert rejection(controller, wanted("with.dot")) == (
         ErrorCode.TOPIC_ALREADY_EXISTS,
         "Topic 'with.dot' already exists.",
     )
-    assert refusal(controller, wanted("with_dot")) == (
+    assert rejection(controller, wanted("with_dot")) == (
         ErrorCode.INVALID_TOPIC_EXCEPTION,
         "Topic 'with_dot' collides with existing topic: with.dot",
     )
-    assert refusal(controller, wanted("__cluster_metadata"))[0] is ErrorCode.INVALID_REQUEST
+    assert rejection(controller, wanted("__cluster_metadata"))[0] is ErrorCode.INVALID_REQUEST
 
 
 BAD = ErrorCode.INVALID_REPLICA_ASSIGNMENT
@@ -226,12 +226,12 @@ BAD = ErrorCode.INVALID_REPLICA_ASSIGNMENT
 def test_invalid_topics_are_rejected(
     controller: RandomController, row: CreatableTopic, code: ErrorCode, message: str
 ) -> None:
-    assert refusal(controller, row) == (code, message)
+    assert rejection(controller, row) == (code, message)
 
 
 def test_a_new_partition_needs_an_online_replica(controller: RandomController) -> None:
     controller.append(controller.register_broker(3).records)
-    assert refusal(controller, manual("x", [3])) == (
+    assert rejection(controller, manual("x", [3])) == (
         BAD,
         "All brokers specified in the manual partition assignment for partition 0 are fenced or in controlled "
         "shutdown.",

@@ -13,7 +13,7 @@ from kcli.client.consumer.shares.share_member import (
     ShareHeartbeat,
     ShareMember,
 )
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 
 BEAT_MS, NODE = 5000, 7
 ONE = frozenset({(UUID(int=1), 0)})
@@ -89,4 +89,4 @@ def test_loading_coordinator_is_reported_and_authorization_error_is_fatal() -> N
     member.on_time(member.next_ms)
     (end,) = member.on_coordinator(9000, NOT_AUTHORIZED, -1, None)
     assert isinstance(end, Fail)
-    assert isinstance(end.failure, Refused)
+    assert isinstance(end.failure, BrokerError)

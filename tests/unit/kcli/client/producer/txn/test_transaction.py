@@ -13,7 +13,7 @@ from kcli.client.producer.txn.transaction import (
     ProducerEpoch,
     Transaction,
 )
-from kcli.errors import Failure, Refused
+from kcli.errors import BrokerError, Failure
 
 CONFIGS = ProducerConfig(transactional_id="x")
 T0, T1 = TopicPartition("t", 0), TopicPartition("t", 1)
@@ -140,7 +140,7 @@ def test_producer_fenced_on_end_txn_is_fatal(error: int) -> None:
     transaction.on_time(0)
     assert transaction.on_transaction_ended(0, error, ProducerEpoch()) == []
     assert (transaction.phase, transaction.is_settled, transaction.on_time(1000)) == (Phase.DEAD, True, [])
-    assert isinstance(transaction.failure, Refused)
+    assert isinstance(transaction.failure, BrokerError)
     assert transaction.failure.code == 90
     transaction.abort()
     assert transaction.phase is Phase.DEAD
@@ -153,7 +153,7 @@ def test_topic_authorization_failed_makes_the_transaction_abortable() -> None:
     transaction.on_time(0)
     assert transaction.on_partitions_added(0, {T0: 55, T1: 29}) == []
     assert transaction.phase is Phase.OPEN
-    assert isinstance(transaction.failure, Refused)
+    assert isinstance(transaction.failure, BrokerError)
     assert transaction.failure.code == 29
     transaction.abort()
     assert (transaction.on_time(0), transaction.phase) == ([], Phase.READY)
@@ -202,5 +202,5 @@ def test_invalid_transaction_timeout_is_fatal() -> None:
     transaction.on_coordinator(0, 0, NODE)
     assert transaction.on_producer_id(0, 50, ProducerEpoch(), implicit=True) == []
     assert transaction.phase is Phase.DEAD
-    assert isinstance(transaction.failure, Refused)
+    assert isinstance(transaction.failure, BrokerError)
     assert transaction.failure.code == 50

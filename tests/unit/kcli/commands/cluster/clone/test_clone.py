@@ -165,9 +165,9 @@ def test_local_records_are_neither_overwritten_nor_mixed(kcli: Kcli, source: Bro
     assert [config.value for (config,) in configs.values()] == ["-1"]
     kcli("down")
 
-    refused = kcli("pull")
-    assert refused.code == 1
-    assert f"Not copied: {topic}-0 from offset 10 on: locally produced records occupy" in refused.err
+    rejected = kcli("pull")
+    assert rejected.code == 1
+    assert f"Not copied: {topic}-0 from offset 10 on: locally produced records occupy" in rejected.err
     discarded = kcli("pull", "--discard-local", "--output", "json")
     assert discarded.data["clone"]["partitions"][0]["copiedRecords"] == 5
     assert discarded.logs == {(topic, 0): (6, 15)}

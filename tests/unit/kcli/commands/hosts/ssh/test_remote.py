@@ -13,7 +13,7 @@ import pytest
 
 from kcli.commands.hosts.ssh import keeper, session
 from kcli.commands.hosts.ssh.remote import files, operator_lock, ports, processes
-from kcli.commands.hosts.ssh.remote.messages import MARK, Refusal
+from kcli.commands.hosts.ssh.remote.messages import MARK, Rejection
 from tests.support.waiting import free_port, until
 
 FULL = "/dev/full"  # each write to it fails as on a full disk
@@ -84,7 +84,7 @@ def test_archive_with_a_path_outside_the_target_directory_is_rejected(
         archive.addfile(tarfile.TarInfo("../outside"))
     monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(packed.getvalue())))
     request = {"bytes": len(packed.getvalue()), "into": f"{tmp_path}/new/inner", "whole": False, "below": ""}
-    with pytest.raises(Refusal, match="is outside the target directory"):
+    with pytest.raises(Rejection, match="is outside the target directory"):
         files.unpack(request)
     assert not (tmp_path / "new/outside").exists()
 

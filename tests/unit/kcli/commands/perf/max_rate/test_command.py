@@ -80,8 +80,8 @@ def test_perf_max_keeps_the_records_of_a_user_specified_topic(broker: Node) -> N
     kcli("topics", "--create", "--partitions", "1", "--config", "retention.bytes=1GB", *place)
     assert kcli("perf", "max", *BRIEF, *place).returncode == 0
     assert int(kcli("get-offsets", *place).stdout.rpartition(b":")[2]) >= 10
-    refused = kcli("perf", "max", *BRIEF, *place)
-    assert (refused.returncode, refused.stderr.decode().splitlines()) == (
+    rejected = kcli("perf", "max", *BRIEF, *place)
+    assert (rejected.returncode, rejected.stderr.decode().splitlines()) == (
         1,
         [
             "Topic kept-by-perf-max has retention.bytes, so new records can cause existing ones to be deleted.",

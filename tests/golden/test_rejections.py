@@ -2,7 +2,7 @@
 
 The output of `--explain` for such responses is the same on both brokers (tests/golden/explained).
 
-`pytest tests/golden/test_refusals.py --kafka --rewrite` records Apache Kafka's responses again.
+`pytest tests/golden/test_rejections.py --kafka --rewrite` records Apache Kafka's responses again.
 """
 
 import shlex
@@ -17,7 +17,7 @@ from kcli.client.admin import Admin, connect
 from kcli.client.connection import Connection
 from kcli.client.model import NewTopic
 from kcli.client.model.acls import CLUSTER, EVERY, Acl, AclEntry, AclRemoval, ResourcePattern
-from kcli.errors import Refused
+from kcli.errors import BrokerError
 from tests.support import datadriven
 from tests.support.calls import Calls
 from tests.support.clients import WAIT_S
@@ -65,7 +65,7 @@ def node(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node], port
     }
     with node as running, super_user(port) as admin:
         created_topics = admin.create_topics([NewTopic(name, 1, 1) for name in ("hidden", "read", "seen")])
-        assert not [topic for topic in created_topics if isinstance(topic, Refused)]
+        assert not [topic for topic in created_topics if isinstance(topic, BrokerError)]
         with Asker(running.bootstrap) as asker, allowed(admin, "ALL CLUSTER, ALL GROUP x, ALL TRANSACTIONAL_ID x"):
             asker.wait_for_coordinators()
             until(
@@ -138,6 +138,6 @@ def test_explain_option_lists_the_acls_missing_for_a_denied_command(
 def test_authorization_error_is_not_mistaken_for_an_unsupported_api(node: Node, port: int) -> None:
     with connect(Connection(((HOST, node.port),), {})) as anonymous, super_user(port) as admin:
         assert (anonymous.lacks_cluster_acls(), admin.lacks_cluster_acls()) == (True, False)
-        with pytest.raises(Refused) as denied:
+        with pytest.raises(BrokerError) as denied:
             anonymous.describe_log_dirs(node.node_id)
         assert not is_not_offered(anonymous, denied.value)

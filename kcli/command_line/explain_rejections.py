@@ -23,12 +23,12 @@ TOPIC_NOTE = (
     f"Replace {UNKNOWN_NAME} with a topic that the group consumes; the brokers do not report which one was denied."
 )
 DENIED = "If this ACL exists, another one denies the operation. To see which:"
-NOTHING_REFUSED = (
+NOTHING_REJECTED = (
     "No broker reported a missing permission. Lists omit the resources that you are not allowed to describe."
 )
 
 
-class RefusalListener:
+class RejectionListener:
     """A `request_trace.RequestTracer` that collects missing permissions; `lines` explains them."""
 
     def __init__(self, command: str) -> None:
@@ -64,7 +64,7 @@ class RefusalListener:
         missing = [right for right in self._rights.missing if failed or right.name not in INTERNAL_TOPICS]
         if not missing:
             if failed:
-                yield NOTHING_REFUSED
+                yield NOTHING_REJECTED
             return
         yield "This ACL is missing:" if len(missing) == 1 else "These ACLs are missing:"
         questions = []
@@ -84,8 +84,8 @@ class RefusalListener:
 
 
 @contextmanager
-def collect_refusals(command: str) -> Iterator[RefusalListener]:
-    request_trace.tracer = listener = RefusalListener(command)
+def collect_rejections(command: str) -> Iterator[RejectionListener]:
+    request_trace.tracer = listener = RejectionListener(command)
     try:
         yield listener
     finally:
