@@ -96,7 +96,7 @@ def read_change(tool: str, entry_id: str) -> ToolChange:
     return ToolChange(tool, entry, history.summary_of(entry) + change_history.outcome_note(entry))
 
 
-def readable_changes(damaged: list[Failure]) -> Iterator[ToolChange]:
+def readable_changes(corrupt: list[Failure]) -> Iterator[ToolChange]:
     """Yield all changes, newest first, reading each lazily.
 
     The errors of unreadable entries are added to the given list.
@@ -106,7 +106,7 @@ def readable_changes(damaged: list[Failure]) -> Iterator[ToolChange]:
         try:
             change = read_change(tool, entry_id)
         except Failure as failure:
-            damaged.append(failure)
+            corrupt.append(failure)
             continue
         if not change.is_step:
             yield change._replace(undo=undone[tool, change.entry.cluster_id].undo_of(change.entry))

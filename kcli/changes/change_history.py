@@ -29,9 +29,9 @@ class Identified(Protocol):
 Change = TypeVar("Change", bound=Identified)
 
 
-def unreadable_entries(damaged: Sequence[Failure]) -> tuple[str, ...]:
+def unreadable_entries(corrupt: Sequence[Failure]) -> tuple[str, ...]:
     """The lines of `history` about entries that cannot be read."""
-    return tuple(line for failure in damaged for line in failure.lines)
+    return tuple(line for failure in corrupt for line in failure.lines)
 
 
 def undo_parameters(list_ids: Callable[[], Iterable[str]]) -> options.Decorator:
@@ -107,13 +107,13 @@ def history_command(
     )
     @options.output
     def history() -> Report:
-        changes, damaged = journal.entries()
+        changes, corrupt = journal.entries()
         text = "".join(
             f"{line}\n" for change in changes for line in _fitted_lines(line_of(change) + outcome_note(change))
         )
         action = {"action": "history"} if names_action else {}
         data = {**action, field: [data_of(change) for change in changes]}
-        return Report(text or empty_text, data, unreadable_entries(damaged))
+        return Report(text or empty_text, data, unreadable_entries(corrupt))
 
     return history
 

@@ -241,7 +241,7 @@ def remove_rules(cluster: LocalCluster, ids: Collection[int] | None = None) -> l
     with _locked(cluster):
         try:
             former = _read_rules(cluster)
-        except _DamagedRules:
+        except _CorruptRules:
             if ids is not None:
                 raise
             former = RulesFile()
@@ -335,7 +335,7 @@ class Fault:
         return f"<Fault {self.rule.id}: {rule_text(self.rule)}>"
 
 
-class _DamagedRules(Failure):
+class _CorruptRules(Failure):
     """The fault rules file is corrupt."""
 
 
@@ -349,7 +349,7 @@ def _read_rules(cluster: LocalCluster) -> RulesFile:
         return RulesFile()
     except ValueError as error:
         advice = f"Remove all faults with: kcli cluster fault --clear{dir_option(cluster)}"
-        raise _DamagedRules(f"{path} is corrupt.", advice) from error
+        raise _CorruptRules(f"{path} is corrupt.", advice) from error
 
 
 def _write_rules(cluster: LocalCluster, contents: RulesFile) -> None:

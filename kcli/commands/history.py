@@ -38,8 +38,8 @@ def command(connection: Connection, last: int | None, show_all: bool) -> Report:
     On a terminal, shows the last ten changes on the current cluster. Otherwise, shows the changes on all clusters
     without connecting, unless you specify a cluster. Each id is the time of the change in UTC.
     """
-    damaged: list[Failure] = []
-    changes = all_changes.readable_changes(damaged)
+    corrupt: list[Failure] = []
+    changes = all_changes.readable_changes(corrupt)
     is_brief = is_on_terminal() and not show_all
     cluster_id = _chosen_cluster(connection, is_brief=is_brief)
     if cluster_id is not ALL_CLUSTERS:
@@ -50,7 +50,7 @@ def command(connection: Connection, last: int | None, show_all: bool) -> Report:
         text = f"At {cluster_names.current()}:\n{text}"
     advice = MORE_CHANGES if is_brief and last is None and len(shown) in (0, RECENT_CHANGES) else None
     data = {"changes": [_data(change) for change in shown]}
-    return Report(text, data, change_history.unreadable_entries(damaged), advice=advice)
+    return Report(text, data, change_history.unreadable_entries(corrupt), advice=advice)
 
 
 def _chosen_cluster(connection: Connection, *, is_brief: bool) -> object:

@@ -134,8 +134,8 @@ def _difference(paths: tuple[str, str], comparison: Comparison) -> str:
         for file, position, value, sound in zip(
             difference.files, difference.positions, difference.values, difference.sound, strict=True
         ):
-            damage = "" if sound else " (damaged: the CRC of the batch does not match its bytes)"
-            lines.append(f"  {file}, batch at position {position}: {render.short_value(value)}{damage}")
+            corruption = "" if sound else " (damaged: the CRC of the batch does not match its bytes)"
+            lines.append(f"  {file}, batch at position {position}: {render.short_value(value)}{corruption}")
     for path, end, other_end in zip(paths, comparison.ends, reversed(comparison.ends), strict=True):
         if end > other_end:
             lines.append(f"{path} continues to offset {end - 1}.")

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from typing import NamedTuple
 from zlib import crc32
 
-from kcli.logs.damage import DamagedFile, UnreadableBatch
+from kcli.logs.corruption import CorruptFile, UnreadableBatch
 from kcli_protocol.records.batch import (
     CODEC_MASK,
     CODECS,
@@ -117,7 +117,7 @@ def codec_name(attributes: int) -> str:
 def read_batches(
     read: Read, end: int, path: str, start: int = 0, chunk_bytes: int = CHUNK_BYTES
 ) -> Iterator[SegmentBatch]:
-    """Yield the complete batches of a segment between two positions. Raises DamagedFile: an impossible length.
+    """Yield the complete batches of a segment between two positions. Raises CorruptFile: an impossible length.
 
     chunk_bytes  how much to read at a time: little, if only the first batch is needed
     """
@@ -131,7 +131,7 @@ def read_batches(
         (length,) = _LENGTH(chunk, chunk_position + 8)
         if length < MIN_LENGTH:
             words = f"Found record size {length} smaller than minimum record overhead ({MIN_LENGTH}) in file {path}."
-            raise DamagedFile(words, path, position)
+            raise CorruptFile(words, path, position)
         size = LENGTH_END + length
         if position + size > end:
             return

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from kcli.client.pipeline import decoding
 from kcli.errors import Failure
 from kcli.logs.batches import SegmentBatch, sequence
-from kcli.logs.damage import UnreadableBatch
+from kcli.logs.corruption import UnreadableBatch
 from kcli_protocol.records.batch import SNAPPY, Header
 
 STRUCTURE = "Found invalid record structure"

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 from kcli.errors import Failure
 from kcli.logs import jackson
 from kcli.logs.checked_records import DumpedRecord
-from kcli.logs.damage import UnreadableBatch
+from kcli.logs.corruption import UnreadableBatch
 from kcli.text import utf8
 
 API = "org.apache.kafka.tools.api."

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 from kcli.errors import Setup
 from kcli.logs import checked_records, indexes, old_messages, record_spans
 from kcli.logs.batches import SegmentBatch, read_batches
-from kcli.logs.damage import DamagedFile, UnreadableBatch
+from kcli.logs.corruption import CorruptFile, UnreadableBatch
 from kcli.logs.open_files import OpenFile, open_file, read_file
 from kcli.text import java
 from kcli_protocol.records.batch import MAGIC
@@ -149,7 +149,7 @@ class _BatchSearch:
     def reaching(self, offset: int, position: int) -> SegmentBatch | None:
         """Return the first batch from `position` on whose last offset is at least `offset`.
 
-        Raises DamagedFile, UnreadableBatch.
+        Raises CorruptFile, UnreadableBatch.
         """
         file = self._log
         _check_position(file, file.path, position, MAX_INT)
@@ -185,7 +185,7 @@ def dump_transaction_index(path: str, add_line: AddLine) -> None:
             )
             entry_count += 1
     except indexes.CorruptIndex as error:
-        raise DamagedFile(str(error), path, entry_count * indexes.TXN_BYTES) from error
+        raise CorruptFile(str(error), path, entry_count * indexes.TXN_BYTES) from error
 
 
 def dump_producer_snapshot(path: str, add_line: AddLine) -> None:
@@ -231,7 +231,7 @@ def _index_content(path: str) -> bytes:
 
 
 def _check_position(log: OpenFile, index: str, position: int, size: int) -> None:
-    """Reject a range that cannot be part of the segment. Raises DamagedFile."""
+    """Reject a range that cannot be part of the segment. Raises CorruptFile."""
     description = f"FileRecords(size={log.size}, file={log.path}, start=0, end={MAX_INT})"
     message = None
     if position < 0:
@@ -241,22 +241,22 @@ def _check_position(log: OpenFile, index: str, position: int, size: int) -> None
     elif size < 0:
         raise Setup(f"Invalid size: {size} in read from {description}")
     if message:
-        raise DamagedFile(message, index, 0)
+        raise CorruptFile(message, index, 0)
 
 
 def _batch_at(log: OpenFile, index: str, position: int, size: int) -> SegmentBatch:
-    """The batch at the position from an index. Raises DamagedFile."""
+    """The batch at the position from an index. Raises CorruptFile."""
     _check_position(log, index, position, size)
     batch = next(read_batches(log.read, min(log.size, position + size), log.path, position, FIRST_BATCH_BYTES), None)
     if batch is None:
-        raise DamagedFile(
+        raise CorruptFile(
             f"No complete batch of at most {size} bytes starts at position {position}", log.path, position
         )
     return batch
 
 
 def _largest_timestamp(batch: SegmentBatch, path: str) -> int:
-    """The largest timestamp of the records of a batch. Raises DamagedFile."""
+    """The largest timestamp of the records of a batch. Raises CorruptFile."""
     try:
         if batch.magic < MAGIC:
             times = [
@@ -272,7 +272,7 @@ def _largest_timestamp(batch: SegmentBatch, path: str) -> int:
                 times = [record.timestamp_ms for record in checked_records.read_records(data, header)]
             times = [header.max_timestamp] if header.has_append_time else times
     except UnreadableBatch as error:
-        raise DamagedFile(str(error), path, batch.position) from error
+        raise CorruptFile(str(error), path, batch.position) from error
     return max(times, default=NO_TIMESTAMP)
 
 
@@ -289,7 +289,7 @@ def _check_offsets(path: str, data: bytes, last: int, base: int) -> None:
             f"{indexes.OFFSET_BYTES}"
         )
     if message:
-        raise DamagedFile(message, path, len(data) - len(data) % indexes.OFFSET_BYTES)
+        raise CorruptFile(message, path, len(data) - len(data) % indexes.OFFSET_BYTES)
 
 
 def _check_times(path: str, data: bytes, entries: list[indexes.TimeEntry], base: int) -> None:
@@ -307,4 +307,4 @@ def _check_times(path: str, data: bytes, entries: list[indexes.TimeEntry], base:
             f"{indexes.TIME_BYTES}"
         )
     if message:
-        raise DamagedFile(message, path, len(data) - len(data) % indexes.TIME_BYTES)
+        raise CorruptFile(message, path, len(data) - len(data) % indexes.TIME_BYTES)

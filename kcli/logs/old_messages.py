@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from kcli.client.consumer import old_messages
 from kcli.client.consumer.old_messages import OldMessage, UnreadableMessage
 from kcli.logs.checked_records import DumpedRecord, decompress_with_kafka_errors
-from kcli.logs.damage import UnreadableBatch
+from kcli.logs.corruption import UnreadableBatch
 
 
 def read_message(data: bytes) -> OldMessage:

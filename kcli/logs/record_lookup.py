@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 from kcli.logs import checked_records, indexes, old_messages
 from kcli.logs.batches import SegmentBatch, read_batches
 from kcli.logs.checked_records import DumpedRecord
-from kcli.logs.damage import DamagedFile, UnreadableBatch
+from kcli.logs.corruption import CorruptFile, UnreadableBatch
 from kcli.logs.open_files import open_file, read_file
 from kcli.logs.partition_directory import Segment
 from kcli.text.format_timestamps import format_utc
@@ -37,7 +37,7 @@ class LookupResult(NamedTuple):
 
 
 def find_by_offset(segments: Sequence[Segment], offset: int) -> LookupResult:
-    """Find the record with an offset, or the next one if it no longer exists. Raises DamagedFile, Setup."""
+    """Find the record with an offset, or the next one if it no longer exists. Raises CorruptFile, Setup."""
     if offset < segments[0].base:
         message = f"Offset {offset} is before the first segment, {segments[0].name}: it has been deleted."
         return LookupResult((), None, f"{message} A broker answers OFFSET_OUT_OF_RANGE.")
@@ -65,7 +65,7 @@ def find_by_offset(segments: Sequence[Segment], offset: int) -> LookupResult:
 
 
 def find_by_time(segments: Sequence[Segment], moment_ms: int) -> LookupResult:
-    """Find the first record that is not older than a timestamp. Raises DamagedFile, Setup."""
+    """Find the first record that is not older than a timestamp. Raises CorruptFile, Setup."""
     steps: list[LookupStep] = []
     searched_time = format_utc(moment_ms)
     for segment in segments:
@@ -134,7 +134,7 @@ def _scan(
     with open_file(segment.log) as file:
         if position > file.size:
             words = f"The offset index leads to position {position}, after the end of the segment"
-            raise DamagedFile(words, f"{segment.stem}.index", 0)
+            raise CorruptFile(words, f"{segment.stem}.index", 0)
         for batch in read_batches(file.read, file.size, segment.log, position, NEAR_BYTES):
             description = f"position {batch.position}: {_range(batch)}"
             if is_wanted(batch):
@@ -170,7 +170,7 @@ def _records(batch: SegmentBatch, segment: Segment) -> Iterator[DumpedRecord]:
                 checked_records.decompressed_records(batch, batch.head()), batch.head()
             )
     except UnreadableBatch as error:
-        raise DamagedFile(str(error), segment.log, batch.position) from error
+        raise CorruptFile(str(error), segment.log, batch.position) from error
 
 
 def _result_text(record: DumpedRecord, batch: SegmentBatch, offset: int) -> str:

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 from kcli.logs import checked_records
 from kcli.logs.batches import SegmentBatch
 from kcli.logs.checked_records import DumpedRecord
-from kcli.logs.damage import UnreadableBatch
+from kcli.logs.corruption import UnreadableBatch
 from kcli.logs.partition_directory import Segment, batches_from
 from kcli_protocol.records.batch import MAGIC, Header
 

@@ -8,7 +8,7 @@ from kcli.logs import checked_records, old_messages
 from kcli.logs.batches import SegmentBatch, time_type
 from kcli.logs.checked_records import DumpedRecord
 from kcli.logs.content_formats import ContentFormat
-from kcli.logs.damage import DamagedFile, UnreadableBatch
+from kcli.logs.corruption import CorruptFile, UnreadableBatch
 from kcli.logs.internal_records import control_records
 from kcli.logs.render import bytes_data
 from kcli_protocol.records.batch import MAGIC, Header
@@ -17,7 +17,7 @@ NONE = -1
 
 
 def record_objects(batch: SegmentBatch, path: str, contents: ContentFormat) -> Iterator[dict[str, Any]]:
-    """Yield a JSON object for each record of a batch. Raises DamagedFile after the records before the invalid one."""
+    """Yield a JSON object for each record of a batch. Raises CorruptFile after the records before the invalid one."""
     try:
         if batch.magic < MAGIC:
             message = old_messages.read_message(bytes(batch.whole))
@@ -30,7 +30,7 @@ def record_objects(batch: SegmentBatch, path: str, contents: ContentFormat) -> I
                 record, path, batch, time_type(header), None if header.is_control else contents
             ) | _batch_fields(header)
     except (UnreadableBatch, Failure) as error:
-        raise DamagedFile(str(error), path, batch.position) from error
+        raise CorruptFile(str(error), path, batch.position) from error
 
 
 def _record(

@@ -9,7 +9,7 @@ from kcli.logs import checked_records, control_text, old_messages, record_spans
 from kcli.logs.batches import NO_SEQUENCE, SegmentBatch, codec_name, last_sequence, sequence, time_type
 from kcli.logs.checked_records import DumpedRecord
 from kcli.logs.content_formats import ContentFormat, content_text
-from kcli.logs.damage import DamagedFile, UnreadableBatch
+from kcli.logs.corruption import CorruptFile, UnreadableBatch
 from kcli.text import utf8
 from kcli_protocol.records.batch import CODEC_MASK, CODECS, MAGIC, Header
 
@@ -39,14 +39,14 @@ class SegmentText:
         self.gaps: dict[int, int] = {}
 
     def add_batch(self, batch: SegmentBatch) -> None:
-        """Print a batch, up to the first invalid record. Raises DamagedFile."""
+        """Print a batch, up to the first invalid record. Raises CorruptFile."""
         try:
             if batch.magic < MAGIC:
                 self._message(batch)
             else:
                 self._batch(batch)
         except (UnreadableBatch, Failure) as error:
-            raise DamagedFile(str(error), self._path, batch.position) from error
+            raise CorruptFile(str(error), self._path, batch.position) from error
 
     def _write(self, text: str) -> None:
         self._output(text.encode(errors="replace"))

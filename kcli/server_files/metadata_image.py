@@ -44,7 +44,7 @@ class LoadedImage(NamedTuple):
     unsaid: frozenset[NodeId] = frozenset()
 
 
-class _Damage(Exception):
+class _Corruption(Exception):
     """The file is corrupt from position `at` on. `torn` means that it ends early, as a file still being written may."""
 
     def __init__(self, at: int, reason: str, *, torn: bool = False) -> None:
@@ -178,9 +178,9 @@ class _Replayer:
             raise Failure(f"{path} is a directory", f"Use: --directory {path}") from error
         except OSError as error:
             raise Failure(f"Cannot read {path}: {error.strerror}") from error
-        except _Damage as damage:
-            if not (live and damage.torn):
-                self.troubles.append(f"{path}: position {damage.at}: {damage}")
+        except _Corruption as corruption:
+            if not (live and corruption.torn):
+                self.troubles.append(f"{path}: position {corruption.at}: {corruption}")
         except Rejected as rejection:
             self.troubles.append(f"{path}: position {at}: {rejection.message}")
         else:
@@ -227,16 +227,18 @@ def _batches(file: BinaryIO) -> Iterator[tuple[int, batch.Header, bytes]]:
     while at < size:
         start = file.read(batch.HEADER_SIZE)
         if len(start) < batch.HEADER_SIZE:
-            raise _Damage(at, "the file ends within a record batch" if at else "there is no record batch", torn=True)
+            raise _Corruption(
+                at, "the file ends within a record batch" if at else "there is no record batch", torn=True
+            )
         head = batch.header(start)
         if head.magic != batch.MAGIC or head.batch_length < batch.MIN_BATCH_LENGTH:
-            raise _Damage(at, "there is no record batch")
+            raise _Corruption(at, "there is no record batch")
         if at + head.size > size:
-            raise _Damage(at, "the file ends within a record batch", torn=True)
+            raise _Corruption(at, "the file ends within a record batch", torn=True)
         data = start + file.read(head.size - batch.HEADER_SIZE)
         try:
             batch.verify(data)
         except Rejected as error:
-            raise _Damage(at, "the record batch is corrupt") from error
+            raise _Corruption(at, "the record batch is corrupt") from error
         yield at, head, data
         at += head.size

@@ -25,7 +25,7 @@ MAX_ITERATIONS = 5_000_000  # Java's own limit for JCEKS
 OBJECT = 0x06  # the DER tag of an object identifier
 
 
-class Damaged(ValueError):
+class Corrupt(ValueError):
     """The data is not a JKS or JCEKS keystore, or is truncated."""
 
 
@@ -58,7 +58,7 @@ def read(data: bytes, password: str | None) -> Store:
     try:
         return _entries(body)
     except (struct.error, IndexError) as error:
-        raise Damaged("the file is truncated") from error
+        raise Corrupt("the file is truncated") from error
 
 
 def private_key(key: Key, password: str) -> bytes:
@@ -74,8 +74,8 @@ def private_key(key: Key, password: str) -> bytes:
     except (IndexError, ValueError) as error:
         if isinstance(error, WrongPassword):
             raise
-        raise Damaged("it contains a corrupt key") from error
-    raise Damaged("a key is protected by an unknown algorithm")
+        raise Corrupt("it contains a corrupt key") from error
+    raise Corrupt("a key is protected by an unknown algorithm")
 
 
 def _unmask(content: bytes, password: str) -> bytes:
@@ -123,7 +123,7 @@ def _decrypt(content: bytes, password: str, salt: bytes, iterations: int) -> byt
 def _entries(body: bytes) -> Store:
     magic, version, count = struct.unpack_from(">4sII", body)
     if magic not in (JKS, JCEKS) or version not in (1, 2):
-        raise Damaged(f"its version is {version}")
+        raise Corrupt(f"its version is {version}")
     trusted = list[bytes]()
     keys = list[Key]()
     at = 12
@@ -143,7 +143,7 @@ def _entries(body: bytes) -> Store:
                 chain.append(certificate)
             keys.append(Key(protected, tuple(chain)))
         else:
-            raise Damaged("it has entries other than keys and certificates")
+            raise Corrupt("it has entries other than keys and certificates")
     return Store(tuple(trusted), tuple(keys))
 
 

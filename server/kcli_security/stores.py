@@ -192,7 +192,7 @@ def _read_jks(path: str, read: Callable[[], Any], config: str) -> Any:
         return read()
     except jks.WrongPassword as error:
         raise _wrong_password_error(path, config) from error
-    except jks.Damaged as error:
+    except jks.Corrupt as error:
         raise SecurityError(f"Cannot use the TLS files {path}: {error}") from error
 
 

@@ -6,7 +6,7 @@ from typing import Any
 from kcli_protocol.errors import Rejected
 from kcli_protocol.records import batch, body, build
 from kcli_protocol.records.batch import APPEND_TIME, CODECS, CONTROL, NO_TIMESTAMP, Header, Record
-from tests.support.damage import damaged, with_linked_lz4_blocks
+from tests.support.corruption import corrupt, with_linked_lz4_blocks
 
 MINUTE_MS = 60_000
 NOW_MINUTES = 12 * 60  # a timestamp this close to the origin comes from the broker's clock
@@ -14,7 +14,7 @@ VALUE_SIZES = {"": 20, "+": 5000}  # the large one gets an index entry
 
 
 def _with_header(**fields: Callable[[Header], int]) -> Callable[[bytes], bytes]:
-    return lambda data: damaged(data, **{name: value(batch.header(data)) for name, value in fields.items()})
+    return lambda data: corrupt(data, **{name: value(batch.header(data)) for name, value in fields.items()})
 
 
 ODDITIES: dict[str, Callable[[bytes], bytes]] = {

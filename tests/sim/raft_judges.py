@@ -42,7 +42,7 @@ class Disk:
     fetched: int = 0  # number of snapshot chunks fetched
     cut_at: int = 0  # number of the last event before the log was truncated, at which point it was fully flushed
     promised: OffsetAndEpoch = NOTHING
-    damaged: dict[int, Entry] = field(default_factory=dict)  # entries lost to disk corruption, by offset
+    corrupt: dict[int, Entry] = field(default_factory=dict)  # entries lost to disk corruption, by offset
 
     @property
     def end(self) -> int:
@@ -154,7 +154,7 @@ class Judges:
             held = disk.start >= offset or (
                 disk.start + len(durable) >= offset and durable[offset - 1 - disk.start] == last
             )
-            holding += held or disk.damaged.get(offset - 1) == last
+            holding += held or disk.corrupt.get(offset - 1) == last
         assert holding >= quorum.voters.majority, f"{offset} is on {holding} disks of {len(quorum.voters)}"
 
     def judge_logs(self) -> None:

@@ -32,7 +32,7 @@ def play(seed: int) -> World:
     try:
         if seed % 3:
             voters = (3, 3, 5, 2, 4)[seed % 5]
-            world = World(seed, weather, voters, seed % 2, snapshots=seed % 4 > 0, damage=voters > 2)
+            world = World(seed, weather, voters, seed % 2, snapshots=seed % 4 > 0, corruption=voters > 2)
         else:
             world = World(seed, weather, voters=1 + seed % 4, observers=2, dynamic=True)
         run_scenario(world)

@@ -52,7 +52,7 @@ class World(Wire, Judges):
     """A simulated Raft quorum of `voters` initial voters and `observers` fetch-only nodes. With `dynamic`, the voter
     set is stored in the log and can change.
 
-    damage  sometimes one disk loses written records; no other disk does before these are restored
+    corruption  sometimes one disk loses written records; no other disk does before these are restored
     """
 
     def __init__(
@@ -64,11 +64,11 @@ class World(Wire, Judges):
         *,
         dynamic: bool = False,
         snapshots: bool = True,
-        damage: bool = False,
+        corruption: bool = False,
     ) -> None:
         Wire.__init__(self, Random(seed), weather, [NodeId(node) for node in range(1, voters + observers + 1)])
         self.initial = VoterSet(voter_of(node) for node in range(1, voters + 1))
-        self.dynamic, self.snapshots, self.damage = dynamic, snapshots, damage
+        self.dynamic, self.snapshots, self.corruption = dynamic, snapshots, corruption
         self.losses = 0
         Judges.__init__(self, self.ids)
         self.crashes = 0
@@ -116,7 +116,7 @@ class World(Wire, Judges):
             snapshots=disk.snapshots,
             promised=disk.promised,
         )
-        assert log.is_whole or disk.damaged, f"node {node} misses records that it never had"
+        assert log.is_whole or disk.corrupt, f"node {node} misses records that it never had"
         self.nodes[node] = RaftNode(
             key_of(node),
             disk.state,
@@ -145,7 +145,7 @@ class World(Wire, Judges):
         disk = self.disks[node]
         disk.cut(disk.start + self.rng.randint(disk.flushed, len(disk.entries)))
         disk.unfinished = b""
-        if self.damage and not self.calm and self.rng.random() < 0.5:
+        if self.corruption and not self.calm and self.rng.random() < 0.5:
             self.lose(disk)
         self.nodes[node] = None
         self.crashes += 1
@@ -158,11 +158,11 @@ class World(Wire, Judges):
             quorum = self.nodes.get(node)
             is_complete = quorum is not None and quorum.log.is_whole
             if is_complete and node_disk.start + node_disk.flushed >= len(self.committed):
-                node_disk.damaged.clear()
+                node_disk.corrupt.clear()
         first_offset = max([disk.start, *(snapshot.offset for snapshot in disk.snapshots)])
-        if not any(other.damaged for other in self.disks.values()) and first_offset < disk.end:
+        if not any(other.corrupt for other in self.disks.values()) and first_offset < disk.end:
             end = self.rng.randrange(first_offset, disk.end)
-            disk.damaged = dict(enumerate(disk.entries[end - disk.start :], end))
+            disk.corrupt = dict(enumerate(disk.entries[end - disk.start :], end))
             disk.cut(end)
             self.losses += 1
 

@@ -33,7 +33,9 @@ def test_dynamic_quorum_never_loses_committed_records_under_heavy_faults(seed: i
 
 def test_voter_with_a_corrupt_log_elects_no_leader_that_lacks_its_lost_records() -> None:
     """It would form a majority with a lagging voter, and the records that it had helped to commit would be lost."""
-    worlds = [World(seed, (GUSTY, STORM)[seed % 2], voters=3 + 2 * (seed % 3 == 0), damage=True) for seed in range(80)]
+    worlds = [
+        World(seed, (GUSTY, STORM)[seed % 2], voters=3 + 2 * (seed % 3 == 0), corruption=True) for seed in range(80)
+    ]
     for world in worlds:
         run_scenario(world)
     assert sum(world.losses for world in worlds) > 50

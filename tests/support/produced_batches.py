@@ -6,7 +6,7 @@ from typing import Any
 from kcli_protocol.records import build
 from kcli_protocol.records.batch import Record
 from kcli_server.log.partition_log import PartitionLog
-from tests.support.damage import damaged
+from tests.support.corruption import corrupt
 from tests.support.logs import records
 
 CONFIGS: dict[str, dict[str, str]] = {
@@ -53,7 +53,7 @@ class Producers:
         if fate == "torn":
             del data[rng.randrange(len(data)) :]
         elif fate == "broken":
-            data = bytearray(damaged(bytes(data), more=b"?"))
+            data = bytearray(corrupt(bytes(data), more=b"?"))
         elif fate == "flipped":
             data[rng.randrange(len(data))] ^= 1 << rng.randrange(8)
         self._last = bytes(data)

@@ -32,7 +32,7 @@ from kcli_protocol.messages.by_hand import ALL
 from kcli_protocol.records import batch, body
 from kcli_protocol.records.build import build
 from tests.support.asking import KEYS, WAIT_S, RawClient
-from tests.support.damage import damaged
+from tests.support.corruption import corrupt
 from tests.support.waiting import until
 
 QUESTION = re.compile(r"(\w+) ([\d-]+) (\{.*\})(?: \| (\w+)=(\S+))?")
@@ -164,7 +164,7 @@ def _records(value: Any) -> bytes:
     timestamps = how.pop("timestamps", [at_ms] * len(values))
     max_timestamp = how.pop("max_timestamp", max(timestamps))
     records = [batch.Record(0, time, None, str(text).encode()) for time, text in zip(timestamps, values, strict=True)]
-    return damaged(build(records, **how), max_timestamp=max_timestamp)
+    return corrupt(build(records, **how), max_timestamp=max_timestamp)
 
 
 FROM_TEXT: dict[str, Callable[[Any], Any]] = {

@@ -109,7 +109,7 @@ def contexts_with(key: str) -> dict[str, dict[str, str]]:
     try:
         named = parse_contexts(data).named
     except ValueError:
-        named = read_damaged(data)[0].named
+        named = read_corrupt(data)[0].named
     return {name: configs for name, configs in named.items() if key in configs}
 
 
@@ -162,7 +162,7 @@ def parse_contexts(data: bytes) -> Contexts:
     return Contexts(current, contexts)
 
 
-def read_damaged(data: bytes) -> tuple[Contexts, tuple[str, ...]]:
+def read_corrupt(data: bytes) -> tuple[Contexts, tuple[str, ...]]:
     """The contexts that can be read from a corrupt file, line by line, and the lines that cannot be read."""
     current_context = None
     contexts = dict[str, dict[str, str]]()
@@ -194,7 +194,7 @@ def repair() -> tuple[Contexts, tuple[str, ...], str | None]:
         try:
             return parse_contexts(data), (), None
         except ValueError:
-            contexts, unreadable_lines = read_damaged(data)
+            contexts, unreadable_lines = read_corrupt(data)
         backup = f"{path()}.broken-{time.strftime('%Y%m%d-%H%M%S')}"
         with open(backup, "wb") as copy:
             copy.write(data)

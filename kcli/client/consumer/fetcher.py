@@ -125,7 +125,7 @@ class Fetcher:
         self._failures: deque[Failure] = deque()
         self.skipped_offsets = Counter[TopicPartition]()  # by auto.offset.reset, since a position was out of range
         # If this is a list, batches with a wrong CRC are added to it and skipped.
-        self.damaged: CorruptBatches | None = None
+        self.corrupt: CorruptBatches | None = None
 
     # --- assignment
 
@@ -233,7 +233,7 @@ class Fetcher:
         """Like `poll`, but return the batches grouped in chunks, which is faster for small batches."""
         ready = self._wait_for_data(timeout_ms)
         configs = self._config
-        rules = BatchRules(configs.committed, configs.check_crcs, configs.markers, self.damaged)
+        rules = BatchRules(configs.committed, configs.check_crcs, configs.markers, self.corrupt)
         chunks: list[FetchedChunk] = []
         while self._responses and not chunks:
             for state, data in self._next_response():

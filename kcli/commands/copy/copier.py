@@ -118,7 +118,7 @@ class Copier:
         self._journal.save(to_document(self.state))
         remaining = list(self.state.remaining.values())
         reader = self._source.read(remaining, follow=task.follow, rate=task.rate, after=self.state.read)
-        damaged = reader.skip_corrupt_batches()
+        corrupt = reader.skip_corrupt_batches()
         while not reader.is_finished:
             batches = self._read_round(reader)
             moved = [left._replace(end=reader.position(tp)) for tp, left in self.state.remaining.items()]
@@ -129,7 +129,7 @@ class Copier:
                 self.deleted += reader.deleted
                 reader.deleted.clear()
                 self.state = self.state._replace(read={**self.state.read, **reader.log_positions()})
-                self._write_round(ranges, self._pack(batches, task.routes, ranges, damaged))
+                self._write_round(ranges, self._pack(batches, task.routes, ranges, corrupt))
             else:
                 self._save()
             if task.follow:
@@ -140,16 +140,16 @@ class Copier:
         batches: Sequence[FetchedBatch],
         routes: Mapping[str, Route],
         ranges: Sequence[OffsetRange],
-        damaged: list[tuple[FetchedBatch, Corrupt]],
+        corrupt: list[tuple[FetchedBatch, Corrupt]],
     ) -> Packed:
-        """Pack batches for the target. `damaged` is the reader's list of batches with a wrong CRC, and is emptied."""
+        """Pack batches for the target. `corrupt` is the reader's list of batches with a wrong CRC, and is emptied."""
         packed = packing.pack(batches, routes, self._task.filter, self._task.translate)
         ends = {offset_range.key: offset_range.end for offset_range in ranges}
-        for batch, damage in damaged:
+        for batch, corruption in corrupt:
             batch.end = min(batch.end, ends.get(batch.key, 0))
             if batch.end > max(batch.start, batch.head.base_offset):
-                packed.unreadable.append(packing.left_batch(batch, damage))
-        damaged.clear()
+                packed.unreadable.append(packing.left_batch(batch, corruption))
+        corrupt.clear()
         return packed
 
     def _read_round(self, reader: RangeReader) -> list[FetchedBatch]:
@@ -176,8 +176,8 @@ class Copier:
 
     def _finish_interrupted(self, interrupted: Round) -> None:
         reader = self._source.read(interrupted.ranges, rate=self._task.rate, after=self.state.read)
-        damaged = reader.skip_corrupt_batches()
-        packed = self._pack(list(reader), interrupted.routes, interrupted.ranges, damaged)
+        corrupt = reader.skip_corrupt_batches()
+        packed = self._pack(list(reader), interrupted.routes, interrupted.ranges, corrupt)
         packed.leave_out(interrupted.rejected)
         with topics.at_target(self._target_cluster):
             arrived = self._read_interrupted(interrupted)

@@ -101,8 +101,8 @@ def pack(
         source = batch.key
         try:
             records = _records_to_encode(batch, route, record_filter, translate)
-        except Corrupt as damage:
-            unreadable.append(left_batch(batch, damage))
+        except Corrupt as corruption:
+            unreadable.append(left_batch(batch, corruption))
             continue
         if records is None:
             target = TopicPartition(route.target, batch.partition)
@@ -126,9 +126,9 @@ def pack(
     return Packed(packed, origins, unreadable)
 
 
-def left_batch(batch: FetchedBatch, damage: Corrupt) -> LeftRecords:
+def left_batch(batch: FetchedBatch, corruption: Corrupt) -> LeftRecords:
     start = max(batch.start, batch.head.base_offset)
-    return LeftRecords(OffsetRange(batch.topic, batch.partition, start, batch.end), damage.message)
+    return LeftRecords(OffsetRange(batch.topic, batch.partition, start, batch.end), corruption.message)
 
 
 def _records_to_encode(

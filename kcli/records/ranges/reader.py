@@ -75,8 +75,8 @@ class RangeReader:
 
     def skip_corrupt_batches(self) -> list[tuple[FetchedBatch, Corrupt]]:
         """Skip batches with a wrong CRC instead of failing, and return the list in which they are collected."""
-        self._fetcher.damaged = []
-        return self._fetcher.damaged
+        self._fetcher.corrupt = []
+        return self._fetcher.corrupt
 
     def add(self, offset_range: OffsetRange) -> None:
         """Add a range to read, replacing any current range of the same partition."""

@@ -42,7 +42,7 @@ def alter(response: Any, rule: Rule, topic_names: TopicNames, former_topics: Map
             if rule.effect.stale:
                 partitions[position] = _with_former_leader(partition, former_topics.get(name))
             else:
-                partitions[position] = _with_damage(partition, _corrupt if rule.effect.corrupt else _truncate)
+                partitions[position] = _with_corruption(partition, _corrupt if rule.effect.corrupt else _truncate)
             is_altered |= partitions[position] != partition
         topics.append(replace(topic, partitions=partitions))
     return replace(response, **{array: topics}) if is_altered else None
@@ -61,18 +61,18 @@ def _with_former_leader(partition: Any, former_topic: Topic | None) -> Any:
     return replace(partition, leader_id=former.leader, leader_epoch=min(former.leader_epoch, partition.leader_epoch))
 
 
-def _with_damage(partition: Any, damage: Callable[[bytes], bytes]) -> Any:
+def _with_corruption(partition: Any, corruption: Callable[[bytes], bytes]) -> Any:
     records = bytes(partition.records or b"")
     # An older rule may have left no complete batch.
-    return replace(partition, records=damage(records)) if any(batch.frames(records)) else partition
+    return replace(partition, records=corruption(records)) if any(batch.frames(records)) else partition
 
 
 def _corrupt(records: bytes) -> bytes:
     """Flip a bit in the first batch, so that its CRC is wrong. Without compression and headers, it is in a value."""
     _, size, _ = next(batch.frames(records))
-    damaged = bytearray(records)
-    damaged[size - 2] ^= 1
-    return bytes(damaged)
+    corrupt = bytearray(records)
+    corrupt[size - 2] ^= 1
+    return bytes(corrupt)
 
 
 def _truncate(records: bytes) -> bytes:

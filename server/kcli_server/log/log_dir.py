@@ -121,8 +121,8 @@ class LogDir:
             ) from error
         except OSError as error:
             self.fail(error)
-        except UnusableDirectory as damage:
-            self.fail(OSError(str(damage).rstrip(".")))
+        except UnusableDirectory as corruption:
+            self.fail(OSError(str(corruption).rstrip(".")))
         return True
 
     def has_directory(self, directory: str) -> bool:
@@ -217,8 +217,8 @@ class LogDir:
                 self._files, path, config, checkpoint, timestamp_ms, self._workers
             )
             return PartitionLog.from_loaded(self._context, path, config, loaded, now_ms)
-        except Rejected as damage:
-            logger.error("Cannot open the log in %s: %s", path, damage)
+        except Rejected as corruption:
+            logger.error("Cannot open the log in %s: %s", path, corruption)
             return None
 
     def create(

@@ -181,8 +181,8 @@ class _Loader:
         """Read the end of the last segment. Returns False if it is corrupt."""
         try:
             self.leo = self.segments[-1].next_offset()
-        except Rejected as damage:
-            log.warning("%s is corrupt despite a clean shutdown: %s", self.directory, damage)
+        except Rejected as corruption:
+            log.warning("%s is corrupt despite a clean shutdown: %s", self.directory, corruption)
             return False
         return True
 

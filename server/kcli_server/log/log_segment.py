@@ -423,12 +423,12 @@ class LogSegment:
         Raises Rejected(CORRUPT_MESSAGE), OSError.
         """
         relative = offset - self.base
-        damaged = 0
+        corrupt = 0
         while (walk := self._headers(*self.offsets.entry_before(relative))) is None:
             # Corrupt entries are adjacent on disk. Dropping a few extra only makes the search read a little more.
-            damaged = 2 * damaged or 1
-            self.offsets.forget(relative, damaged)
-        if damaged:
+            corrupt = 2 * corrupt or 1
+            self.offsets.forget(relative, corrupt)
+        if corrupt:
             log.warning("Removing corrupt entries of %s%s: they point to no batch", self.stem, file_names.INDEX)
             self.save_indexes()
         return next((entry for entry in walk if entry[1].last_offset >= offset), None)

@@ -69,7 +69,7 @@ def open_quorum(
 ) -> OpenedQuorum:
     """Open the log, and create everything around it. `peers` creates the connections to other nodes.
 
-    Raises Rejected, OSError: the log cannot be opened; DamagedSnapshot, ValueError: another file cannot be read.
+    Raises Rejected, OSError: the log cannot be opened; CorruptSnapshot, ValueError: another file cannot be read.
     """
     log, removed_bytes = _open_log(config, logs, disk)
     snapshots = Snapshots(disk, log.path)
@@ -90,7 +90,7 @@ def open_quorum(
     promised = PromisedEnd(disk, log.path)
     view = _view(log, ids, promised.read())
     if not view.is_whole and len(history.latest) > 1:
-        promised.log_damage(config.node_id, view)
+        promised.log_corruption(config.node_id, view)
     elif removed_bytes:
         _warn_of_removed_bytes(log, removed_bytes)
     core = RaftNode(

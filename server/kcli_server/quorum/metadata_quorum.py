@@ -31,7 +31,7 @@ from kcli_server.metadata.loader import TURN_RECORDS, MetadataLoader, Published
 from kcli_server.metadata.record_format import decode
 from kcli_server.net.node_client import NodeTraffic
 from kcli_server.ports import Clock
-from kcli_server.quorum.metadata_snapshots import DamagedSnapshot, SnapshotId, reading
+from kcli_server.quorum.metadata_snapshots import CorruptSnapshot, SnapshotId, reading
 from kcli_server.quorum.promised_end import PromisedEnd
 from kcli_server.quorum.quorum_warnings import QuorumWarnings
 from kcli_server.quorum.raft_peers import OnEvent, RaftPeers
@@ -266,7 +266,7 @@ class MetadataQuorum:
                     self._execute(self._effects.popleft())
                 else:
                     self._effects.extend(self.core.step(self._events.popleft(), self._clock.now_ms()))
-        except (OSError, Rejected, DamagedSnapshot, InconsistentRecord) as e:
+        except (OSError, Rejected, CorruptSnapshot, InconsistentRecord) as e:
             self._effects.clear()
             self._node.broken(e)
         finally:
@@ -369,7 +369,7 @@ class MetadataQuorum:
             loaded = await run_in_steps(
                 self._loader.load_snapshot(snapshot.records, id_.end_offset - 1, id_.epoch, snapshot.last_timestamp_ms)
             )
-        except (OSError, DamagedSnapshot, InconsistentRecord) as e:
+        except (OSError, CorruptSnapshot, InconsistentRecord) as e:
             self._node.broken(e)
             return
         self._loaded = snapshot.controls, loaded

@@ -57,7 +57,7 @@ class Snapshot(NamedTuple):
     controls: tuple[control.Control, ...]
 
 
-class DamagedSnapshot(Exception):
+class CorruptSnapshot(Exception):
     """A snapshot cannot be used. The message has the file name and the reason."""
 
 
@@ -79,7 +79,7 @@ class Snapshots:
         return self._disk.modified_ms(self._path(id_))
 
     def read(self, id_: SnapshotId) -> Snapshot:
-        """Read the snapshot with this id from its file. Raises DamagedSnapshot."""
+        """Read the snapshot with this id from its file. Raises CorruptSnapshot."""
         return read(self._disk, self._path(id_))
 
     def write(self, id_: SnapshotId, data: bytes) -> None:
@@ -159,12 +159,12 @@ def pieces(
 
 
 def read(disk: Disk, path: str) -> Snapshot:
-    """Read a snapshot file. Raises DamagedSnapshot if it is not a complete snapshot, or FileNotFoundError."""
+    """Read a snapshot file. Raises CorruptSnapshot if it is not a complete snapshot, or FileNotFoundError."""
     return run_to_end(reading(disk.read(path), path))
 
 
 def reading(data: bytes, name: str) -> Generator[None, None, Snapshot]:
-    """Read the content of a file, one batch in each step; errors contain `name`. Raises DamagedSnapshot."""
+    """Read the content of a file, one batch in each step; errors contain `name`. Raises CorruptSnapshot."""
     records: list[Record] = []
     controls: list[control.Control] = []
     at = 0
@@ -179,9 +179,9 @@ def reading(data: bytes, name: str) -> Generator[None, None, Snapshot]:
             at += head.size
             yield
     except Rejected as e:
-        raise DamagedSnapshot(f"{name}: {e.message}") from e
+        raise CorruptSnapshot(f"{name}: {e.message}") from e
     if not controls or not isinstance(controls[0], control.SnapshotHeader):
-        raise DamagedSnapshot(f"{name}: no snapshot header at its start")
+        raise CorruptSnapshot(f"{name}: no snapshot header at its start")
     if not isinstance(controls[-1], control.SnapshotFooter):
-        raise DamagedSnapshot(f"{name}: no snapshot footer at its end")
+        raise CorruptSnapshot(f"{name}: no snapshot footer at its end")
     return Snapshot(controls[0].last_contained_log_timestamp, tuple(records), tuple(controls[1:-1]))

@@ -49,7 +49,7 @@ class PromisedEnd:
             self._file.close()
             self._file = None
 
-    def log_damage(self, node: NodeId, log: LogView) -> None:
+    def log_corruption(self, node: NodeId, log: LogView) -> None:
         """Log an error because the metadata log lacks records that this node has acknowledged."""
         logger.error(
             "The metadata log of node %d is corrupt: it ends at offset %d, but was acknowledged up to %d. This node "

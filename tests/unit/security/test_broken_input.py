@@ -27,7 +27,7 @@ JSON = st.recursive(
 
 
 @st.composite
-def damaged(draw: Any, data: bytes) -> bytes:
+def corrupt(draw: Any, data: bytes) -> bytes:
     """Return `data` with a few bytes changed, and possibly truncated."""
     changes = draw(st.lists(st.tuples(st.integers(0, len(data) - 1), st.integers(0, 255)), max_size=4))
     changed = bytearray(data)
@@ -37,16 +37,16 @@ def damaged(draw: Any, data: bytes) -> bytes:
 
 
 @quick
-@given(st.sampled_from(STORES).flatmap(damaged))
+@given(st.sampled_from(STORES).flatmap(corrupt))
 def test_corrupt_java_keystore_is_read_or_rejected_cleanly(data: bytes) -> None:
-    with contextlib.suppress(jks.Damaged):
+    with contextlib.suppress(jks.Corrupt):
         jks.read(data, None)
 
 
 @quick
-@given(damaged(jks.read(STORES[0], None).keys[0].protected))
+@given(corrupt(jks.read(STORES[0], None).keys[0].protected))
 def test_corrupt_jks_private_key_is_read_or_rejected_cleanly(protected: bytes) -> None:
-    with contextlib.suppress(jks.Damaged, jks.WrongPassword):
+    with contextlib.suppress(jks.Corrupt, jks.WrongPassword):
         jks.private_key(jks.Key(protected, ()), "pencil2")
 
 

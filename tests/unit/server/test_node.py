@@ -99,11 +99,11 @@ async def test_corrupt_metadata_log_is_truncated_with_advice_on_recovering_the_r
     size = world.disk.size(LOG)
     assert await create(world, "second") == [0]
     world.power_cut()
-    damaged = world.disk.open(LOG)
-    lost = damaged.size() - size
-    damaged.pwritev([b"x" * 40], size + 30)
-    damaged.sync()
-    damaged.close()
+    corrupt = world.disk.open(LOG)
+    lost = corrupt.size() - size
+    corrupt.pwritev([b"x" * 40], size + 30)
+    corrupt.sync()
+    corrupt.close()
     await world.start()
     assert list(world.node.broker.image.topics) == ["first"]
     messages = next(message for message in caplog.messages if "cannot be read beyond" in message)

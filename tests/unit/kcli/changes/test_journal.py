@@ -28,8 +28,8 @@ def test_entries_of_one_second_keep_their_order() -> None:
 
 
 def test_corrupt_journal_entry_does_not_block_the_other_entries() -> None:
-    first, damaged = (FEATURES.add("c", "upgrade", former={}) for _ in range(2))
-    Path(FEATURES.directory, f"{damaged}.json").write_text("{")
+    first, corrupt = (FEATURES.add("c", "upgrade", former={}) for _ in range(2))
+    Path(FEATURES.directory, f"{corrupt}.json").write_text("{")
     with pytest.raises(Failure, match="is not JSON") as rejected:  # it may be the last change
         FEATURES.find(None, "c")
     assert rejected.value.advice is not None

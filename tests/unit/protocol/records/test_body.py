@@ -37,7 +37,7 @@ def header_for(count: int) -> batch.Header:
     return batch.header(build.build([Record(0, 0, None, None)] * count))
 
 
-def damaged(change: Callable[[bytearray], object]) -> bytes:
+def corrupt(change: Callable[[bytearray], object]) -> bytes:
     """Return the encoded body of one record with a key, a value and a header, after `change` has corrupted it."""
     data = bytearray()
     body.put_record(data, 0, 0, b"key", b"value", [("name", b"content")])
@@ -66,7 +66,7 @@ def damaged(change: Callable[[bytearray], object]) -> bytes:
 )
 def test_corrupt_record_is_rejected_with_corrupt_message(change: Callable[[bytearray], object], count: int) -> None:
     with pytest.raises(Rejected) as rejected:
-        list(body.records(damaged(change), header_for(count)))
+        list(body.records(corrupt(change), header_for(count)))
     assert rejected.value.code is ErrorCode.CORRUPT_MESSAGE
 
 

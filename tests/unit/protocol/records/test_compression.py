@@ -63,10 +63,10 @@ def test_snappy_block_with_a_huge_decompressed_size_is_rejected() -> None:
 
 
 @pytest.mark.parametrize("codec", [GZIP, SNAPPY, LZ4, ZSTD])
-@pytest.mark.parametrize("damage", ["cut", "noise", "nothing"])
-def test_corrupt_compressed_streams_are_rejected(codec: int, damage: str) -> None:
+@pytest.mark.parametrize("corruption", ["cut", "noise", "nothing"])
+def test_corrupt_compressed_streams_are_rejected(codec: int, corruption: str) -> None:
     packed = compression.compress(codec, TEXT)
-    broken = {"cut": packed[:-9], "noise": b"\x01\x02\x03" * 30, "nothing": packed[:3]}[damage]
+    broken = {"cut": packed[:-9], "noise": b"\x01\x02\x03" * 30, "nothing": packed[:3]}[corruption]
     with pytest.raises(Rejected) as rejected:
         compression.decompress(codec, broken)
     assert rejected.value.code is ErrorCode.CORRUPT_MESSAGE

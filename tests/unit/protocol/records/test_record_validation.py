@@ -9,7 +9,7 @@ from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records import batch, body, build
 from kcli_protocol.records.batch import HEADER_SIZE, Record, RecordsRejected
 from kcli_protocol.records.record_validation import MAX_ERRORS, MAX_TIMESTAMP, check_records
-from tests.support.damage import damaged
+from tests.support.corruption import corrupt
 from tests.support.thorough import seeds
 
 NOW = 1_700_000_000_000
@@ -50,7 +50,7 @@ def errors(data: bytes, *, keyed: bool = False) -> list[int]:
 )
 def test_malformed_records_are_rejected_by_index(how: dict[str, Any], rejected: list[int]) -> None:
     """Same as Apache Kafka 4.3.1, except that Kafka checks offsets only in compressed batches."""
-    assert errors(damaged(PLAIN, **how)) == rejected
+    assert errors(corrupt(PLAIN, **how)) == rejected
 
 
 def test_compacted_topic_rejects_records_without_a_key() -> None:
@@ -95,7 +95,7 @@ def test_each_record_with_a_timestamp_out_of_range_has_an_error(timestamps, reje
 
 def test_a_timestamp_that_does_not_fit_into_the_header_is_rejected():
     data = build.build([Record(0, timestamp, None, None) for timestamp in (0, 1)])
-    data = damaged(data, base_timestamp=MAX_TIMESTAMP)
+    data = corrupt(data, base_timestamp=MAX_TIMESTAMP)
     with pytest.raises(RecordsRejected, match="invalid timestamp"):
         check_records(data, batch.header(data), times=(NOW - MAX_TIMESTAMP, NOW + MAX_TIMESTAMP))
 
@@ -121,7 +121,7 @@ def test_validation_accepts_exactly_the_batches_that_can_be_decoded(seed: int) -
     data = build.build(records)
     assert errors(data) == []
     for _ in range(100):
-        mutated = damaged(
+        mutated = corrupt(
             data, {rng.randrange(len(data) - HEADER_SIZE): rng.randrange(256) for _ in range(rng.choice((1, 3)))}
         )
         try:

@@ -91,7 +91,7 @@ async def test_fast_path_appends_fetched_batches_and_requests_the_next_offset() 
     assert not f.session.has_changes
 
 
-def damaged(f: Following) -> bytes:
+def corrupt(f: Following) -> bytes:
     data = f.batch(1)
     data[-1] ^= 1
     return bytes(data)
@@ -99,7 +99,7 @@ def damaged(f: Following) -> bytes:
 
 LEFT: dict[str, Callable[[Following], tuple[bytes, int, int]]] = {
     "nothing new": lambda f: (b"", 0, 0),
-    "a damaged batch": lambda f: (damaged(f), 0, 0),
+    "a damaged batch": lambda f: (corrupt(f), 0, 0),
     "a log that begins later": lambda f: (bytes(f.batch(1)), 1, 1),
 }
 

@@ -25,7 +25,7 @@ from kcli_server.broker.partitions.delayed_produce import RECORDS_PER_TURN
 from kcli_server.log.batch_validator import MAX_RECODED_BYTES, MAX_RECORDS
 from kcli_server.metadata import metadata_records as r
 from kcli_server.net.service import AfterWrite, Disconnect
-from tests.support.damage import damaged
+from tests.support.corruption import corrupt
 from tests.support.data_plane import DataPlane, topic_id
 from tests.support.logs import idempotent
 from tests.unit.server.handlers.worlds import memory, plane
@@ -287,7 +287,7 @@ async def test_large_batch_is_validated_off_the_event_loop() -> None:
 async def test_produce_with_many_records_is_validated_over_several_loop_turns() -> None:
     p = plane(b=6)
     full = build([Record(0, p.clock.timestamp_ms(), None, b"")] * (RECORDS_PER_TURN // 2))
-    batches: Rows = {("b", index): full for index in range(5)} | {("b", 5): damaged(full, cut=1)}
+    batches: Rows = {("b", index): full for index in range(5)} | {("b", 5): corrupt(full, cut=1)}
     pending = p.start(request(batches), 9)
     p.broker.staged_writes.flush()
     assert [p.partition("b", index).leo > 0 for index in range(6)] == [True] * 2 + [False] * 4
@@ -388,7 +388,7 @@ async def test_malformed_record_gets_invalid_record_and_is_not_stored(codec: int
     """The response has the index of the record, so that the client can find it."""
 
     p = plane(a=1)
-    data = bytearray(damaged(bytes(p.batch(b"x", b"y")), {8: 32}, codec=codec))
+    data = bytearray(corrupt(bytes(p.batch(b"x", b"y")), {8: 32}, codec=codec))
     rejected = await produce(p, data)
     assert (rejected.error_code, rejected.base_offset) == (ErrorCode.INVALID_RECORD, -1)
     assert [error.batch_index for error in rejected.record_errors] == [1]
@@ -397,5 +397,5 @@ async def test_malformed_record_gets_invalid_record_and_is_not_stored(codec: int
 
 async def test_a_batch_that_cannot_be_decompressed_is_rejected() -> None:
     p = plane(a=1)
-    data = damaged(bytes(p.batch(b"x")), attributes=batch.ZSTD)
+    data = corrupt(bytes(p.batch(b"x")), attributes=batch.ZSTD)
     assert (await produce(p, bytearray(data))).error_code == ErrorCode.INVALID_RECORD

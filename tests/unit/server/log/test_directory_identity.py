@@ -116,10 +116,12 @@ def test_directories_without_an_id_get_one() -> None:
     assert len({meta.directory_id for meta in metas} - {None}) == 2
 
 
-@pytest.mark.parametrize("damage", [b"version=7\n", b"version=1\nnode.id=1\n", b"version=1\nnode.id=x\ncluster.id=c\n"])
-def test_directory_with_corrupt_meta_properties_goes_offline_as_in_kafka(damage: bytes) -> None:
+@pytest.mark.parametrize(
+    "corruption", [b"version=7\n", b"version=1\nnode.id=1\n", b"version=1\nnode.id=x\ncluster.id=c\n"]
+)
+def test_directory_with_corrupt_meta_properties_goes_offline_as_in_kafka(corruption: bytes) -> None:
     node = Node()
-    node.disk.replace("/two/meta.properties", damage)
+    node.disk.replace("/two/meta.properties", corruption)
     dirs = node.started()
     assert (node.offline, dirs.describe()[0].error) == ([TWO], None)
     assert (dirs.describe()[1].error or "").startswith("Cannot read /two/meta.properties: ")

@@ -8,7 +8,7 @@ from kcli_protocol.records.batch import GZIP, LZ4, NONE, SNAPPY, ZSTD, Record
 from kcli_server.log.batch_examination import ExamineBatch
 from kcli_server.log.batch_validator import MAX_BYTES, MAX_RECORDS, BatchValidator
 from kcli_server.model.log_configs import LogConfig
-from tests.support.damage import damaged
+from tests.support.corruption import corrupt
 from tests.support.logs import NOW, new_disk, open_log
 
 
@@ -17,7 +17,7 @@ def valid_batch(count, value=b"v"):
 
 
 def without_last_byte(data, codec):
-    return bytearray(build.recompress(damaged(data, cut=1), codec, None))
+    return bytearray(build.recompress(corrupt(data, cut=1), codec, None))
 
 
 @pytest.mark.parametrize("codec", [NONE, GZIP, SNAPPY, LZ4, ZSTD])
@@ -64,7 +64,7 @@ def with_second_timestamp(timestamp, count, codec):
 @pytest.mark.parametrize(("codec", "compression_type"), [(NONE, "producer"), (ZSTD, "producer"), (NONE, "lz4")])
 @pytest.mark.parametrize("in_header", [-1, NOW, 2 * NOW])
 def test_batch_header_gets_the_largest_timestamp_of_its_records(count, codec, compression_type, in_header):
-    data = damaged(with_second_timestamp(NOW + 7, count, codec), max_timestamp=in_header)
+    data = corrupt(with_second_timestamp(NOW + 7, count, codec), max_timestamp=in_header)
     assert as_stored(data, compression_type=compression_type).max_timestamp == NOW + 7
 
 

@@ -118,9 +118,9 @@ class RecordingWorkers(InlineWorkers):
 
 
 @pytest.mark.parametrize("suffix", [".index", ".timeindex"])
-@pytest.mark.parametrize("damage", ["missing", "torn", "goes back"])
+@pytest.mark.parametrize("corruption", ["missing", "torn", "goes back"])
 def test_a_missing_index_is_built_in_a_worker_process(
-    suffix: str, damage: str, monkeypatch: pytest.MonkeyPatch
+    suffix: str, corruption: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(log_loader, "UNINDEXED_BYTES", 0)
     disk = new_disk()
@@ -128,9 +128,9 @@ def test_a_missing_index_is_built_in_a_worker_process(
     log.close()
     name = path(3, suffix)
     before = disk.read(name)
-    if damage == "missing":
+    if corruption == "missing":
         disk.remove(name)
-    elif damage == "torn":
+    elif corruption == "torn":
         cut(disk, name, len(before) - 1)
     else:
         overwrite(disk, name, b"\xff" * 12, len(before) - 12)
@@ -216,25 +216,25 @@ def test_recovery_truncates_at_an_offset_gap_unless_the_log_is_compacted() -> No
 
 
 @pytest.mark.parametrize("suffix", [".index", ".timeindex"])
-@pytest.mark.parametrize("damage", ["missing", "torn", "wrong", "empty room"])
-def test_corrupt_index_is_rebuilt_even_after_a_clean_shutdown(suffix: str, damage: str) -> None:
+@pytest.mark.parametrize("corruption", ["missing", "torn", "wrong", "empty room"])
+def test_corrupt_index_is_rebuilt_even_after_a_clean_shutdown(suffix: str, corruption: str) -> None:
     disk = new_disk()
     log = filled(disk)
     before = state(log)
     log.close()
     name = path(3, suffix)
-    if damage == "missing":
+    if corruption == "missing":
         disk.remove(name)
-    elif damage == "torn":
+    elif corruption == "torn":
         cut(disk, name, 7)
-    elif damage == "wrong":
+    elif corruption == "wrong":
         overwrite(disk, name, b"\0\0\0\1\0\0\0\2" if suffix == ".index" else b"\0" * 8)
     else:
         overwrite(disk, name, bytes(1000), disk.size(name))
     again = reopened(log, disk, clean=True, **SMALL)
     for offset in range(8):
         assert batch.header(again.read(offset, 1, 8).data).base_offset == offset
-    if damage != "wrong":
+    if corruption != "wrong":
         assert state(again) == before
 
 
@@ -253,13 +253,13 @@ def test_corrupt_batch_leaves_the_index_and_later_batches_usable() -> None:
     assert log.segments[0].offsets.offsets == before
 
 
-@pytest.mark.parametrize("damage", ["missing", "corrupt"])
-def test_missing_or_corrupt_producer_snapshot_is_rebuilt_from_the_log(damage: str) -> None:
+@pytest.mark.parametrize("corruption", ["missing", "corrupt"])
+def test_missing_or_corrupt_producer_snapshot_is_rebuilt_from_the_log(corruption: str) -> None:
     disk = new_disk()
     log = filled(disk)
     before = state(log)
     log.close()
-    if damage == "missing":
+    if corruption == "missing":
         disk.remove(path(8, ".snapshot"))
     else:
         overwrite(disk, path(8, ".snapshot"), b"X", 20)

@@ -106,13 +106,13 @@ def test_uncleanable_log_is_reported_and_its_recreated_topic_is_compacted() -> N
     node = Node(ONE)
     dirs = node.started()
 
-    def damaged_log(damage: bytes) -> PartitionLog:
+    def corrupt_log(corruption: bytes) -> PartitionLog:
         config = LogConfig(segment_bytes=90, cleanup_policy=frozenset({"compact"}))
         log = dirs.create_log("t", 0, TOPIC, config)
         for _ in range(3):
             log.append(bytearray(build.build([Record(0, NOW, b"key", b"value")])), 0, NOW)
         first = log.segments[0].file()
-        first.pwritev([damage], first.size() - len(damage))
+        first.pwritev([corruption], first.size() - len(corruption))
         log.hw = log.leo
         dirs.sync()
         return log
@@ -121,11 +121,11 @@ def test_uncleanable_log_is_reported_and_its_recreated_topic_is_compacted() -> N
         samples = {metric.prometheus_name: list(metric.rows) for metric in compaction.metrics(dirs)}
         return [value for _, value in samples["kafka_log_logcleanermanager_uncleanable_partitions_count"]]
 
-    damaged_log(b"!!")
+    corrupt_log(b"!!")
     assert uncleanable() == [1]
     dirs.delete_log("t", 0)
     node.clock.ms += 60_000
-    log = damaged_log(b"")
+    log = corrupt_log(b"")
     assert (uncleanable(), dirs.dir_of(log).cleaned_to(log)) == ([0], 2)
 
 

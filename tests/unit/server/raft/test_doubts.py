@@ -47,7 +47,7 @@ from tests.unit.server.raft.nodes import (
 LATER = 10 * ELECTION_MS
 
 
-def damaged() -> LogView:
+def corrupt() -> LogView:
     """Return a log that ends at 50, although its promised end was 100 in epoch 5."""
     return log_of((5, 50), promised=at(100, 5))
 
@@ -62,11 +62,11 @@ def votes(raft: RaftNode, last: tuple[int, int], now_ms: int = 1) -> bool:
     ("last", "granted"), [((50, 5), False), ((99, 5), False), ((100, 5), True), ((10, 6), True), ((200, 4), False)]
 )
 def test_voter_with_a_corrupt_log_votes_as_if_the_log_were_complete(last: tuple[int, int], granted: bool) -> None:
-    assert votes(started(persisted=state(5), log=damaged()), last) == granted
+    assert votes(started(persisted=state(5), log=corrupt()), last) == granted
 
 
 def test_voter_with_a_corrupt_log_is_no_candidate_until_it_catches_up() -> None:
-    raft = started(persisted=state(5, leader=2), log=damaged())
+    raft = started(persisted=state(5, leader=2), log=corrupt())
     effects = raft.step(Ticked(), LATER)
     assert sent(effects, VoteRequest) == []
     for end in (90, 101):
@@ -80,7 +80,7 @@ def test_voter_with_a_corrupt_log_is_no_candidate_until_it_catches_up() -> None:
 
 
 def test_truncation_by_a_later_leader_lowers_the_promised_log_end() -> None:
-    raft = started(persisted=state(7, leader=2), log=damaged())
+    raft = started(persisted=state(7, leader=2), log=corrupt())
     (request,) = sent(raft.step(Ticked(), CONFIGS.request_timeout_ms), FetchRequest)
     response = FetchResponse(NONE, RaftEpoch(7), NodeId(2), 40, diverging=at(40, 5))
     effects = raft.step(ResponseReceived(peer(2), request, response), CONFIGS.request_timeout_ms)
@@ -88,7 +88,7 @@ def test_truncation_by_a_later_leader_lowers_the_promised_log_end() -> None:
 
 
 def test_a_single_voter_becomes_leader_despite_a_corrupt_log() -> None:
-    effects = node(1, 1, persisted=state(5), log=damaged()).step(Started(), 0)
+    effects = node(1, 1, persisted=state(5), log=corrupt()).step(Started(), 0)
     assert of(effects, Lead) == [Lead(RaftEpoch(6), 50)]
 
 

@@ -155,10 +155,10 @@ def test_fetched_records_are_decoded_to_batches_with_control_records() -> None:
     assert decoded.batches == (FetchedBatch(40, 41, EPOCH, ((40, change),)), FetchedBatch(41, 44, EPOCH))
 
 
-@pytest.mark.parametrize("damage", [slice(-1, None), slice(70, 71)])
-def test_truncated_or_corrupt_batches_give_corrupt_message(damage: slice) -> None:
+@pytest.mark.parametrize("corruption", [slice(-1, None), slice(70, 71)])
+def test_truncated_or_corrupt_batches_give_corrupt_message(corruption: slice) -> None:
     data = bytearray(build.build([Record(0, 1, None, b"v" * 20)] * 3, base_offset=40, leader_epoch=7))
-    data[damage] = b""
+    data[corruption] = b""
     with pytest.raises(Rejected, match="CORRUPT_MESSAGE"):
         response_messages.batches_in(bytes(data))
 

@@ -102,6 +102,6 @@ def test_any_corrupted_contexts_file_can_be_repaired(data: st.DataObject) -> Non
     try:
         contexts.parse_contexts(bytes(text))
     except ValueError:
-        salvaged, _ = contexts.read_damaged(bytes(text))
+        salvaged, _ = contexts.read_corrupt(bytes(text))
         assert salvaged.current is None or salvaged.current in salvaged.named
         assert all({*configs} <= {*contexts.KEYS} for configs in salvaged.named.values())

@@ -42,9 +42,9 @@ def test_counting_and_decoding_give_the_same_size_even_after_a_bit_flip(seed: in
     records = random_records(rng)
     data, count = b"".join(records), len(records)
     assert [data_size(data, count) for _ in range(3)] == [data_size(data, count, record_bytes)] * 3
-    damaged = bytearray(data)
-    damaged[rng.randrange(len(records[0]) if seed % 2 else len(data))] ^= 1 << rng.randrange(8)
-    assert data_size(bytes(damaged), count) == data_size(bytes(damaged), count, record_bytes)
+    corrupt = bytearray(data)
+    corrupt[rng.randrange(len(records[0]) if seed % 2 else len(data))] ^= 1 << rng.randrange(8)
+    assert data_size(bytes(corrupt), count) == data_size(bytes(corrupt), count, record_bytes)
 
 
 def test_data_size_of_a_batch_layout_seen_twice_is_cached() -> None:

@@ -208,8 +208,8 @@ def test_corrupt_record_bytes_raise_only_corrupt(given: list[Row], random: objec
     body = bytearray(built(given).body)
     for _ in range(3):
         body[random.randrange(len(body))] = random.randrange(256)  # type: ignore[attr-defined]
-    damaged = block(rehead(bytes(body), count=len(given), last_delta=len(given) - 1))
-    for read in (damaged.values, damaged.records):
+    corrupt = block(rehead(bytes(body), count=len(given), last_delta=len(given) - 1))
+    for read in (corrupt.values, corrupt.records):
         with contextlib.suppress(Corrupt):
             read()
 
@@ -244,8 +244,8 @@ def test_batch_with_fewer_records_than_its_count_is_corrupt() -> None:
 def test_record_with_wrong_length_prefix_is_corrupt(padding: bytes) -> None:
     sound = encode_record(0, 0, None, b"a", ())
     padded = zigzag(len(sound) - 1 + len(padding)) + sound[1:] + padding
-    damaged = block(rehead(padded, count=1, last_delta=0))
-    for read in (damaged.values, damaged.records):
+    corrupt = block(rehead(padded, count=1, last_delta=0))
+    for read in (corrupt.values, corrupt.records):
         with pytest.raises(Corrupt, match="t-0 has a record that cannot be read"):
             read()
 

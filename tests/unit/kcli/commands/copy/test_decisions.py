@@ -198,9 +198,9 @@ def test_rejected_records_map_to_source_offsets_and_are_skipped_on_rerun(seed: i
 
 def test_undecodable_batch_is_reported_and_the_others_are_packed() -> None:
     data = build(RECORDS, codec=GZIP)
-    damaged = data[:HEADER_SIZE] + bytes(len(data) - HEADER_SIZE)
+    corrupt = data[:HEADER_SIZE] + bytes(len(data) - HEADER_SIZE)
     later = build([record._replace(offset=record.offset + 10) for record in RECORDS], base_offset=10)
-    result = pack([fetched(damaged), fetched(later)], SAME, record_filter("key-3"))
+    result = pack([fetched(corrupt), fetched(later)], SAME, record_filter("key-3"))
     assert [left.offsets for left in result.unreadable] == [OffsetRange("a", 0, 0, 10)]
     assert contents(own_records(result.batches["b", 0][0])) == contents(RECORDS[3:4])
 

@@ -54,11 +54,11 @@ def test_an_incomplete_last_batch_is_ignored(log: Path, tmp_path: Path) -> None:
 
 
 def test_older_snapshot_is_used_if_the_newest_is_corrupt(log: Path, tmp_path: Path) -> None:
-    damaged = log / "00000000000000000102-0000000004.checkpoint"
-    damaged.write_bytes(metadata_files.snapshot()[:-1])
+    corrupt = log / "00000000000000000102-0000000004.checkpoint"
+    corrupt.write_bytes(metadata_files.snapshot()[:-1])
     out, err, code = shell("-d data cat /image/provenance", tmp_path)
     assert (out, code) == (LAST, 1)
-    assert err.startswith(f"data/__cluster_metadata-0/{damaged.name}: position ")
+    assert err.startswith(f"data/__cluster_metadata-0/{corrupt.name}: position ")
 
 
 def test_the_default_directory_is_the_local_clusters(log: Path, tmp_path: Path) -> None:
@@ -93,7 +93,7 @@ def test_json_matches_its_schema(line: str, log: Path, tmp_path: Path) -> None:
     assert err == ("ls: /none: no such file or directory.\n" if "none" in line else "")
 
 
-def damaged(data: bytes, chance: Random) -> bytes:
+def corrupt(data: bytes, chance: Random) -> bytes:
     """Return `data` corrupted as by a bad disk, a full disk or an incomplete copy."""
     out, at = bytearray(data), chance.randrange(len(data))
     match chance.randrange(5):
@@ -116,7 +116,7 @@ def damaged(data: bytes, chance: Random) -> bytes:
 def test_metadata_file_corruption_is_reported_with_file_and_position(whole: bytes, tmp_path: Path) -> None:
     path = tmp_path / "damaged"
     for seed in range(300):
-        path.write_bytes(damaged(whole, Random(seed)))
+        path.write_bytes(corrupt(whole, Random(seed)))
         assert all(
             f"{path}: position " in trouble or "contains no metadata" in trouble for trouble in troubles(path)
         ), seed

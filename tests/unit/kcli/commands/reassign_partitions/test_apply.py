@@ -130,12 +130,12 @@ def test_apply_can_be_resumed_after_a_signal(name: str, code: int, script: Scrip
     assert [partition.replicas for partition in script.world.topics["orders"].partitions] == [(3, 2), (2, 3), (3, 1)]
 
 
-@pytest.mark.parametrize("damaged", ["20991231-235959", "of the plan"])
-def test_apply_can_be_resumed_despite_a_corrupt_journal_entry(damaged: str, script: Script, tmp_path: Path) -> None:
+@pytest.mark.parametrize("corrupt", ["20991231-235959", "of the plan"])
+def test_apply_can_be_resumed_despite_a_corrupt_journal_entry(corrupt: str, script: Script, tmp_path: Path) -> None:
     run_json("drain 3 --plan-file plan.json", script.world, tmp_path)
     script("steps never\nat 4 signal SIGINT")
     data, _ = run_json("apply plan.json --batch-size 2 --interval 1", script.world, tmp_path)
-    entry = data["journal"] if damaged == "of the plan" else damaged
+    entry = data["journal"] if corrupt == "of the plan" else corrupt
     (tmp_path / f"kcli-kafka/journal/reassign-partitions/{entry}.json").write_text('{"cluster_id": "wor')
     script("steps 2")
     data, ended = run_json("apply plan.json --interval 1", script.world, tmp_path)

@@ -3,7 +3,7 @@
 from kcli.errors import Failure
 
 
-class DamagedFile(Failure):
+class CorruptFile(Failure):
     """The error for a corrupt file: Kafka's message, then the file and the position of the corruption."""
 
     framed = False
@@ -13,4 +13,4 @@ class DamagedFile(Failure):
 
 
 class UnreadableBatch(Exception):
-    """A batch that cannot be read, with Kafka's message. The caller, which knows the file, raises a DamagedFile."""
+    """A batch that cannot be read, with Kafka's message. The caller, which knows the file, raises a CorruptFile."""

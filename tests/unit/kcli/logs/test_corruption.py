@@ -34,7 +34,7 @@ def sound(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return directory
 
 
-def damaged(data: bytes, rng: random.Random) -> bytes:
+def corrupt(data: bytes, rng: random.Random) -> bytes:
     """Flip, cut, repeat or leave out some bytes."""
     out = bytearray(data)
     for _ in range(rng.randint(1, 3)):
@@ -61,7 +61,7 @@ def copies(sound: Path, directory: Path, rng: random.Random) -> Iterator[Path]:
     for file in (chosen, *files):
         data = file.read_bytes()
         if not (directory / file.name).exists():
-            (directory / file.name).write_bytes(damaged(data, rng) if file == chosen else data)
+            (directory / file.name).write_bytes(corrupt(data, rng) if file == chosen else data)
         yield directory / file.name
 
 

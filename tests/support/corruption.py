@@ -11,7 +11,7 @@ from kcli_protocol.records import batch, build
 HEADER = struct.Struct(">qiibIhiqqqhii")
 
 
-def damaged(
+def corrupt(
     data: bytes,
     put: Mapping[int, int] | None = None,
     *,
