@@ -98,10 +98,10 @@ def carry_out(change: Change[Key, Value], prompt: Prompt | NoPrompt) -> Errors[K
     new = {key: value for key, value in change.new.items() if key not in skipped}
     if not new:
         return skipped
-    former = {**change.former, **current}
+    previous = {**change.former, **current}
     recorder = Recorder(resources, action, change.topic_ids or {}, change.undoes)
-    recorder.write_intention(former, new)
-    delivery = Delivery(resources, former, new)
+    recorder.write_intention(previous, new)
+    delivery = Delivery(resources, previous, new)
     try:
         delivery.send()
         delivery.read_back()
@@ -113,7 +113,7 @@ def carry_out(change: Change[Key, Value], prompt: Prompt | NoPrompt) -> Errors[K
         print_message(f"Somebody else had just changed {names}. This command overwrote that change.")
     if action is not None:
         options.report_journal_entry(recorder.entry)
-        if recorder.is_empty and delivery.possibly_made - former.keys():
+        if recorder.is_empty and delivery.possibly_made - previous.keys():
             print_message("The previous values could not be read, so this change cannot be undone.")
         elif recorder.is_empty and delivery.outcome == DONE and not change.undoes and options.is_short_form():
             print_message(NO_ENTRY_NOTE)
@@ -148,8 +148,8 @@ def _read_again(change: Change[Key, Value]) -> tuple[Mapping[Key, Value], dict[K
 
 
 def _replaced_topics(resources: Resources[Key, Value], keys: Collection[Key], ids: TopicIds) -> dict[str, BrokerError]:
-    former_ids = {name: ids[name] for name in resources.topics(keys) if name in ids}
-    return replaced_topics(former_ids, resources.read_topic_ids(former_ids)) if former_ids else {}
+    previous_ids = {name: ids[name] for name in resources.topics(keys) if name in ids}
+    return replaced_topics(previous_ids, resources.read_topic_ids(previous_ids)) if previous_ids else {}
 
 
 def _changed_keys(change: Change[Key, Value], current: Mapping[Key, Value]) -> list[Key]:
@@ -166,9 +166,11 @@ class Delivery(Generic[Key, Value]):
     not_shown  the acknowledged keys whose new values were still missing at the last read
     """
 
-    def __init__(self, resources: Resources[Key, Value], former: Mapping[Key, Value], new: Mapping[Key, Value]) -> None:
+    def __init__(
+        self, resources: Resources[Key, Value], previous: Mapping[Key, Value], new: Mapping[Key, Value]
+    ) -> None:
         self._resources = resources
-        self._former = former
+        self._previous = previous
         self._new = new
         self._outcomes = dict.fromkeys(new, UNKNOWN)
         self._errors: dict[Key, BrokerError | None] = {}
@@ -232,7 +234,7 @@ class Delivery(Generic[Key, Value]):
         if self._outcomes[key] == REJECTED or not resources.is_visible(key, new):
             return False
         return self._outcomes[key] == DONE or (
-            key in self._former and not resources.matches(key, self._former[key], new)
+            key in self._previous and not resources.matches(key, self._previous[key], new)
         )
 
     def _still_missing(self, keys: Collection[Key], actual: Mapping[Key, Value]) -> list[Key]:

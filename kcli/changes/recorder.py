@@ -25,7 +25,7 @@ class Recorder(Generic[Key, Value]):
         self._action = action
         self._topic_ids = {name: topic_id for name, topic_id in topic_ids.items() if topic_id != ZERO_ID}
         self._undoes = undoes
-        self._former: Mapping[Key, Value] = {}
+        self._previous: Mapping[Key, Value] = {}
         self._new: Mapping[Key, Value] = {}
         self._repeated: ChangeEntry | None = None
         # This is set if the reads show nothing to record. The response may still report a change.
@@ -37,13 +37,13 @@ class Recorder(Generic[Key, Value]):
         """Whether there is no entry because there was nothing to record, and not because of a write error."""
         return self.entry is None and self._add_entry is not None
 
-    def write_intention(self, former: Mapping[Key, Value], new: Mapping[Key, Value]) -> None:
+    def write_intention(self, previous: Mapping[Key, Value], new: Mapping[Key, Value]) -> None:
         resources = self._resources
         journal = self._resources.journal
         if journal is None or self._action is None or not isinstance(resources, ClusterResources):
             return
         cluster_id = resources.admin.cluster_id()
-        self._former = {key: former[key] for key in new if key in former}
+        self._previous = {key: previous[key] for key in new if key in previous}
         self._new = new
         if self._undoes is not None:
             self._assume_lag()
@@ -52,7 +52,7 @@ class Recorder(Generic[Key, Value]):
         ids = {"topic_ids": self._topic_ids} if self._topic_ids else {}
         details = self._repeated.details if self._repeated else {}
         add_entry = partial(journal.add, cluster_id, self._action, **details, **ids, undoes=self._undoes)
-        if (fields := resources.to_entry(self._former, new)) is None:
+        if (fields := resources.to_entry(self._previous, new)) is None:
             self._add_entry = add_entry
         else:
             self.entry = add_entry(**fields, outcome=UNKNOWN)
@@ -62,30 +62,30 @@ class Recorder(Generic[Key, Value]):
 
         The undo reverts that change anyway, and needs an entry that says so.
         """
-        reverted = {key: value for key, value in self._former.items() if self._is_made(key)}
+        reverted = {key: value for key, value in self._previous.items() if self._is_made(key)}
         contradictions = find_contradictions(self._resources, reverted, self._topic_ids)
-        self._former = {**self._former, **{key: recorded.value for key, recorded in contradictions.items()}}
+        self._previous = {**self._previous, **{key: recorded.value for key, recorded in contradictions.items()}}
 
     def _take_over(self, unfinished: ChangeEntry) -> None:
         if (unfinished.what, unfinished.undoes, unfinished.topic_ids) != (self._action, self._undoes, self._topic_ids):
             return
-        former, new = self._resources.from_entry(unfinished)
+        previous, new = self._resources.from_entry(unfinished)
         if new and new.items() <= self._new.items():
-            made = [key for key in new if key in self._former and self._is_made(key)]
-            self._former = {**self._former, **{key: former[key] for key in made if key in former}}
+            made = [key for key in new if key in self._previous and self._is_made(key)]
+            self._previous = {**self._previous, **{key: previous[key] for key in made if key in previous}}
             self._repeated = unfinished
 
     def _is_made(self, key: Key) -> bool:
-        return self._resources.matches(key, self._former[key], self._new[key])
+        return self._resources.matches(key, self._previous[key], self._new[key])
 
     def write_outcome(self, outcome: str, possibly_made: Collection[Key]) -> None:
         """Record the outcome, keeping only the keys that were not rejected. If none are left, delete the entry."""
         journal = self._resources.journal
         if journal is None or (self.entry is None and self._add_entry is None):
             return
-        former = {key: value for key, value in self._former.items() if key in possibly_made}
+        previous = {key: value for key, value in self._previous.items() if key in possibly_made}
         new = {key: value for key, value in self._new.items() if key in possibly_made}
-        fields = self._resources.to_entry(former, new) if new else None
+        fields = self._resources.to_entry(previous, new) if new else None
         if fields is None:
             journal.forget(self.entry)
             self.entry = None

@@ -71,9 +71,9 @@ class Resources(ABC, Generic[Key, Value]):
         """Whether a value that was read equals the requested value, allowing for the cluster's own formatting."""
         return actual == requested
 
-    def is_unchanged(self, former: Value, actual: Value) -> bool:
+    def is_unchanged(self, previous: Value, actual: Value) -> bool:
         """Whether two reads of a value agree, ignoring the parts that change on their own."""
-        return former == actual
+        return previous == actual
 
     def is_visible(self, key: Key, requested: Value) -> bool:
         """Whether a read can show that this value was set."""
@@ -83,7 +83,7 @@ class Resources(ABC, Generic[Key, Value]):
         """Whether an error proves that nothing was changed."""
         return outcomes.is_rejection(failure)
 
-    def to_entry(self, former: Mapping[Key, Value], new: Mapping[Key, Value]) -> Document | None:
+    def to_entry(self, previous: Mapping[Key, Value], new: Mapping[Key, Value]) -> Document | None:
         """The tool's own fields of the journal entry; None if there is nothing to record."""
         return None
 
@@ -141,15 +141,15 @@ def topic_ids(admin: Admin, names: Collection[str]) -> TopicIds | None:
     return None if isinstance(ids, Unknown) else ids
 
 
-def replaced_topics(former: TopicIds, current: TopicIds | None) -> dict[str, BrokerError]:
+def replaced_topics(previous: TopicIds, current: TopicIds | None) -> dict[str, BrokerError]:
     """Return an error for each topic that was deleted or recreated since its previous ID was read."""
     if current is None:
         return {}
     errors = {}
-    for name, former_id in former.items():
+    for name, previous_id in previous.items():
         if name not in current:
             errors[name] = BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-        elif former_id not in (current[name], ZERO_ID):
+        elif previous_id not in (current[name], ZERO_ID):
             message = f"Topic '{name}' was deleted and recreated in the meantime. The new topic was not changed."
             errors[name] = BrokerError(ErrorCode.UNKNOWN_TOPIC_ID, message)
     return errors

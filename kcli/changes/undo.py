@@ -41,22 +41,22 @@ class Undo(NamedTuple, Generic[Key, Value]):
 
 def plan_undo(resources: Resources[Key, Value], entry: ChangeEntry, *, dry_run: bool) -> Undo[Key, Value]:
     """Read what an entry has changed, and warn of what has happened to it since. Raises Failure."""
-    former, new = resources.from_entry(entry)
-    ids, replaced = _check_topics(resources, entry, resources.topics(former))
-    skipped = {key: replaced[topic] for key in former if (topic := resources.topic(key)) in replaced}
-    restored = {key: value for key, value in former.items() if key not in skipped}
+    previous, new = resources.from_entry(entry)
+    ids, replaced = _check_topics(resources, entry, resources.topics(previous))
+    skipped = {key: replaced[topic] for key in previous if (topic := resources.topic(key)) in replaced}
+    restored = {key: value for key, value in previous.items() if key not in skipped}
     current = resources.read_if_allowed(restored)
-    at_former = {key: value for key, value in current.items() if resources.matches(key, value, former[key])}
+    at_previous = {key: value for key, value in current.items() if resources.matches(key, value, previous[key])}
     at_new = {key for key, value in current.items() if key in new and resources.matches(key, value, new[key])}
-    if later := [resources.name(key) for key in current if key in new and key not in at_former and key not in at_new]:
+    if later := [resources.name(key) for key in current if key in new and key not in at_previous and key not in at_new]:
         print_message(_later_change(later, entry.id))
-    unreported = find_contradictions(resources, at_former, ids or {})
+    unreported = find_contradictions(resources, at_previous, ids or {})
     warn_of_contradictions(resources, unreported, "The undo is sent anyway.")
-    has_taken_effect = restored and at_new == restored.keys() and at_former.keys() != at_new
+    has_taken_effect = restored and at_new == restored.keys() and at_previous.keys() != at_new
     if resources.journal is not None and entry.outcome == UNKNOWN and has_taken_effect:
         resources.journal.complete(entry.id, outcome=DONE)
     change = Change(resources, current, restored, UNDO, ids, is_derived=True, undoes=entry.id)
-    pending = {key for key in restored if key not in at_former or key in unreported}
+    pending = {key for key in restored if key not in at_previous or key in unreported}
     differences = resources.irreversible_parts(entry)
     if dry_run:
         print_differences(WILL_DIFFER, differences)
@@ -74,9 +74,9 @@ def carry_out_undo(undo: Undo[Key, Value], prompt: Prompt) -> Errors[Key]:
     if resources.journal is not None:
         if errors and not any(errors.values()):
             change_history.settle_undo(resources.journal, undo.entry)
-        former, _ = resources.from_entry(undo.entry)
+        previous, _ = resources.from_entry(undo.entry)
         # The tool reports what it has skipped, together with the errors of the cluster.
-        if any(former[key] is not None for key in undo.skipped):
+        if any(previous[key] is not None for key in undo.skipped):
             mark_as_partial(resources.journal, resources.entry)
         finish_undo(resources.journal, resources.entry, undo.differences)
     return errors

@@ -139,18 +139,18 @@ def add_rule(cluster: LocalCluster, rule: Rule) -> Rule:
     if rule.effect.stale:
         sync_unless_partitioned(cluster)
     with _locked(cluster):
-        former = _read_rules(cluster)
-        if len(former.rules) >= MAX_RULES:
+        previous = _read_rules(cluster)
+        if len(previous.rules) >= MAX_RULES:
             raise Failure(
                 f"The cluster already has the maximum of {MAX_RULES} faults.",
                 f"Remove them with: kcli cluster fault --clear{dir_option(cluster)}",
             )
-        rule = rule._replace(id=former.last_id + 1)
-        _write_rules(cluster, former._replace(last_id=rule.id, rules=(*former.rules, rule)))
+        rule = rule._replace(id=previous.last_id + 1)
+        _write_rules(cluster, previous._replace(last_id=rule.id, rules=(*previous.rules, rule)))
         try:
             node_commands.reload_nodes(cluster.directories())
         except BaseException:
-            _write_rules(cluster, former._replace(last_id=rule.id))
+            _write_rules(cluster, previous._replace(last_id=rule.id))
             # The first failure is the one to report.
             with suppress(Failure):
                 node_commands.reload_nodes(cluster.directories())
@@ -208,14 +208,14 @@ def release_rules(cluster: LocalCluster, ids: Collection[int] | None = None) -> 
     clients.
     """
     with _locked(cluster):
-        former = _read_rules(cluster)
+        previous = _read_rules(cluster)
         released = {
             rule: rule._replace(released=True)
-            for rule in former.rules
+            for rule in previous.rules
             if rule.effect.hold and not rule.released and (ids is None or rule.id in ids)
         }
         if released:
-            _write_rules(cluster, former._replace(rules=tuple(released.get(rule, rule) for rule in former.rules)))
+            _write_rules(cluster, previous._replace(rules=tuple(released.get(rule, rule) for rule in previous.rules)))
             node_commands.reload_nodes(cluster.directories())
     _finish_work(cluster, released)
     return [CountedRule(rule, fired_count(cluster, rule)) for rule in released.values()]
@@ -240,15 +240,19 @@ def remove_rules(cluster: LocalCluster, ids: Collection[int] | None = None) -> l
         return []
     with _locked(cluster):
         try:
-            former = _read_rules(cluster)
+            previous = _read_rules(cluster)
         except _CorruptRules:
             if ids is not None:
                 raise
-            former = RulesFile()
-        updated = former._replace(rules=tuple(rule for rule in former.rules if ids is not None and rule.id not in ids))
+            previous = RulesFile()
+        updated = previous._replace(
+            rules=tuple(rule for rule in previous.rules if ids is not None and rule.id not in ids)
+        )
         _write_rules(cluster, updated)
         node_commands.reload_nodes([directory for directory in cluster.directories() if directory.has_channel])
-        removed = [CountedRule(rule, fired_count(cluster, rule)) for rule in former.rules if rule not in updated.rules]
+        removed = [
+            CountedRule(rule, fired_count(cluster, rule)) for rule in previous.rules if rule not in updated.rules
+        ]
         if unfired := _describe_unfired(removed):
             _write_rules(cluster, updated._replace(never_fired=(*updated.never_fired, *unfired)[-MAX_RULES:]))
         _remove_counts(cluster, updated.last_id, updated.rules)

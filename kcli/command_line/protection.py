@@ -113,12 +113,12 @@ class CommandGuard:
 @contextmanager
 def guarding(call: click.Context) -> Iterator[None]:
     """Guard the command line that runs in this block."""
-    former = guard.current
+    previous = guard.current
     guard.current = CommandGuard(call)
     try:
         yield
     finally:
-        guard.current = former
+        guard.current = previous
 
 
 def use_connection(connection: Connection) -> Connection:

@@ -34,7 +34,7 @@ class NamedCluster(NamedTuple):
     def named_in_failures(self) -> Iterator[None]:
         """Let failures in this block, their advice and --explain refer to this cluster; the innermost block counts."""
         tracer = request_trace.tracer
-        former_findings = 0 if tracer is None else len(tracer.findings)
+        previous_findings = 0 if tracer is None else len(tracer.findings)
         try:
             yield
         except Failure as failure:
@@ -51,7 +51,7 @@ class NamedCluster(NamedTuple):
         finally:
             if tracer is not None:
                 cluster = "--bootstrap-server", self.connection.named
-                tracer.assign(list(tracer.findings)[former_findings:], cluster, self.connection.configs)
+                tracer.assign(list(tracer.findings)[previous_findings:], cluster, self.connection.configs)
 
 
 def cluster_options(prefix: str, role: str) -> connecting.Decorator:

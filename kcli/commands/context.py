@@ -109,16 +109,16 @@ def set_(
     with contexts.changing() as saved:
         if updates.keys().isdisjoint(contexts.SOURCE_KEYS):
             contexts.configs_of(saved, name)
-        former = saved.named.get(name, {})
-        configs = {key: text for key, text in (former | updates).items() if text}
+        previous = saved.named.get(name, {})
+        configs = {key: text for key, text in (previous | updates).items() if text}
         if configs.keys().isdisjoint(contexts.SOURCE_KEYS):
             raise Usage(f"Context {name} would be empty", "Add --bootstrap-server, or delete the context.")
-        if any(configs.get(key) != former.get(key) for key in ("bootstrap-server", "command-config")):
+        if any(configs.get(key) != previous.get(key) for key in ("bootstrap-server", "command-config")):
             configs.pop(contexts.CLUSTER_ID, None)
         report = _save(Contexts(saved.current or name, saved.named | {name: configs}), name)
     if contexts.PROTECTION in configs:
         return report._replace(advice=_remember_cluster_id(name, configs))
-    return report._replace(advice=_remaining_protection_note(name, former)) if writable else report
+    return report._replace(advice=_remaining_protection_note(name, previous)) if writable else report
 
 
 def _source_configs(
@@ -177,9 +177,9 @@ def _remember_cluster_id(name: str, configs: Mapping[str, str]) -> str | None:
     return None
 
 
-def _remaining_protection_note(name: str, former: Mapping[str, str]) -> str | None:
+def _remaining_protection_note(name: str, previous: Mapping[str, str]) -> str | None:
     """Return a note if another context or the environment still protects the cluster after --writable, else None."""
-    mark = protection.find_mark(name, (), lambda: former.get(contexts.CLUSTER_ID))
+    mark = protection.find_mark(name, (), lambda: previous.get(contexts.CLUSTER_ID))
     if mark is None:
         return None
     source = marks.VARIABLE if mark.context is None else f"context '{mark.context}'"

@@ -101,10 +101,10 @@ class CommittedOffsets(GroupOffsets[CommittedOffset | None]):
 
     def to_entry(
         self,
-        former: Mapping[GroupPartition, CommittedOffset | None],
+        previous: Mapping[GroupPartition, CommittedOffset | None],
         new: Mapping[GroupPartition, CommittedOffset | None],
     ) -> Document | None:
-        return _entry_fields(by_group(former), by_group({key: new[key] for key in former}))
+        return _entry_fields(by_group(previous), by_group({key: new[key] for key in previous}))
 
     def from_entry(
         self, entry: ChangeEntry
@@ -140,10 +140,10 @@ class GroupDeletion(ClusterResources[str, Offsets]):
 
     def plan(self, names: Iterable[str]) -> Change[str, Offsets]:
         new: dict[str, Offsets] = {name: {} for name in names}
-        former = self.read_if_allowed(new)
+        previous = self.read_if_allowed(new)
         # Kafka deletes a topic's offsets with the topic, so the next read reveals a topic that is being recreated now.
-        ids = self.read_topic_ids({topic for offsets in former.values() for topic, _ in offsets})
-        return Change(self, former, new, "delete", ids)
+        ids = self.read_topic_ids({topic for offsets in previous.values() for topic, _ in offsets})
+        return Change(self, previous, new, "delete", ids)
 
     def read(self, keys: Collection[str]) -> Mapping[str, Offsets]:
         results = self.admin.list_group_offsets(keys)
@@ -163,13 +163,13 @@ class GroupDeletion(ClusterResources[str, Offsets]):
     def name(self, key: str) -> str:
         return f"the offsets of group {key}"
 
-    def to_entry(self, former: Mapping[str, Offsets], new: Mapping[str, Offsets]) -> Document | None:
-        with_offsets = {group: offsets for group, offsets in former.items() if offsets}
+    def to_entry(self, previous: Mapping[str, Offsets], new: Mapping[str, Offsets]) -> Document | None:
+        with_offsets = {group: offsets for group, offsets in previous.items() if offsets}
         return _entry_fields(with_offsets, {group: dict.fromkeys(offsets) for group, offsets in with_offsets.items()})
 
 
-def _entry_fields(former: render.Offsets, new: render.Offsets) -> Document | None:
-    return {"former": render.offset_rows(former), "new": render.offset_rows(new)} if former else None
+def _entry_fields(previous: render.Offsets, new: render.Offsets) -> Document | None:
+    return {"former": render.offset_rows(previous), "new": render.offset_rows(new)} if previous else None
 
 
 def _is_unknown_group(error: BrokerError | None) -> bool:

@@ -25,17 +25,17 @@ def plan_commit(
     known        the current committed offsets; an offset that is committed again keeps its metadata
     is_relative  whether the new offsets were computed from the committed ones
     """
-    former: dict[GroupPartition, CommittedOffset | None] = {}
+    previous: dict[GroupPartition, CommittedOffset | None] = {}
     new: dict[GroupPartition, CommittedOffset | None] = {}
     for group, group_resets in resets.items():
         for reset in group_resets:
             partition = TopicPartition(reset.topic, reset.partition)
             same = known.get(group, {}).get(partition)
-            former[group, partition] = reset.current
+            previous[group, partition] = reset.current
             new[group, partition] = (
                 same if same and same.offset == reset.new_offset else CommittedOffset(reset.new_offset)
             )
-    return Change(CommittedOffsets(admin), former, new, "reset-offsets", topic_ids, is_derived=is_relative)
+    return Change(CommittedOffsets(admin), previous, new, "reset-offsets", topic_ids, is_derived=is_relative)
 
 
 def commit_resets(change: OffsetChange, resets: Resets, prompt: Prompt | NoPrompt) -> tuple[Resets, tuple[str, ...]]:

@@ -28,8 +28,8 @@ class _OffsetDeletion(CommittedOffsets):
         ((group, partitions),) = by_group(values).items()
         return flattened({group: self.admin.delete_group_offsets(group, [*partitions])})
 
-    def to_entry(self, former: Values, new: Values) -> Document | None:
-        return super().to_entry({key: offset for key, offset in former.items() if offset is not None}, new)
+    def to_entry(self, previous: Values, new: Values) -> Document | None:
+        return super().to_entry({key: offset for key, offset in previous.items() if offset is not None}, new)
 
 
 def partitions_of_topics(
@@ -67,8 +67,8 @@ def delete_offsets(
         )
     errors: Errors[TopicPartition] = dict.fromkeys(partitions)
     group_error = None
-    former = {(name, partition): committed.get(partition) for partition in partitions}
-    change = OffsetChange(_OffsetDeletion(admin), former, dict.fromkeys(former), "delete-offsets", ids)
+    previous = {(name, partition): committed.get(partition) for partition in partitions}
+    change = OffsetChange(_OffsetDeletion(admin), previous, dict.fromkeys(previous), "delete-offsets", ids)
     try:
         errors = by_group(carry_out(change, NoPrompt.NO_LOSS)).get(name, {})
     except BrokerError as rejected:

@@ -12,7 +12,7 @@ from kcli.text import utf8
 
 API = "org.apache.kafka.tools.api."
 STRING = f"{API}StringDecoder"
-FORMER = "kafka.serializer."  # the package of these classes up to Kafka 3.9
+PREVIOUS = "kafka.serializer."  # the package of these classes up to Kafka 3.9
 
 Decoded = tuple[Any, Any]  # key and value; None: not shown
 Decode = Callable[[bytes], Any]
@@ -50,7 +50,7 @@ def format_by_classes(key: str, value: str) -> ContentFormat:
 
 
 def _decoder(name: str) -> Decode:
-    class_name = name.removeprefix(API).removeprefix(FORMER)
+    class_name = name.removeprefix(API).removeprefix(PREVIOUS)
     if class_name == name or class_name not in _DECODERS:
         names = ", ".join(f"{API}{known_class}" for known_class in _DECODERS)
         raise Failure(f"Failed to load decoder class\n{name}", f"Choose from {names}.")

@@ -29,7 +29,9 @@ def run_limited(arguments: list[str]) -> None:
     if sys.platform == "darwin":
         del limits[resource.RLIMIT_DATA]
     for kind, limit in limits.items():
-        lowest = min([limit, *(former for former in resource.getrlimit(kind) if former != resource.RLIM_INFINITY)])
+        lowest = min(
+            [limit, *(previous for previous in resource.getrlimit(kind) if previous != resource.RLIM_INFINITY)]
+        )
         resource.setrlimit(kind, (lowest, lowest))
     os.execv(arguments[0], arguments)
 

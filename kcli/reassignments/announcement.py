@@ -21,7 +21,7 @@ def planned_changes(admin: Admin, run: PreparedRun) -> list[str]:
     _show_duration(run)
     for line in render_runs.skipped_partitions(run.preview.skipped):
         print_message(line)
-    restored = cordons.restorations(admin, run.task.former_cordons)
+    restored = cordons.restorations(admin, run.task.previous_cordons)
     moving = {copy.key for copy in run.preview.moving}
     targets = [target for target in run.state.targets if target.key in run.copies and target.key not in moving]
     replicas = {target.key: run.first.replicas(target.key) for target in targets}

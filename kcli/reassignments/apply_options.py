@@ -91,7 +91,7 @@ class Task(NamedTuple):
     title           the heading of the moves, which are shown before the prompt; None if they were already shown
     yes             whether to continue without a prompt
     of_manifest     whether it is a step of a manifest, which is resumed and undone as a whole
-    former_cordons  the cordons that are restored first, since no replica can move to a cordoned directory
+    previous_cordons  the cordons that are restored first, since no replica can move to a cordoned directory
     leaders         partitions that must end up led by their preferred replica, whether or not the plan has them
     dry_run         whether the moves are only shown
     """
@@ -101,7 +101,7 @@ class Task(NamedTuple):
     title: str | None = None
     yes: bool = False
     of_manifest: bool = False
-    former_cordons: Cordons = NO_CORDONS
+    previous_cordons: Cordons = NO_CORDONS
     leaders: frozenset[TopicPartition] = frozenset()
     dry_run: bool = False
 

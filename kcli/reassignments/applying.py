@@ -79,11 +79,11 @@ class Job:
         announcement.describe_start(admin, prepared)
         state = _with_first_auto_throttle(prepared)
         new_cordons = cordons.additions(admin, prepared.plan.cordons)
-        former_cordons = cordons.restorations(admin, prepared.task.former_cordons)
+        previous_cordons = cordons.restorations(admin, prepared.task.previous_cordons)
         self.entry = None
-        if new_cordons or former_cordons or self._needs_entry():
+        if new_cordons or previous_cordons or self._needs_entry():
             self.entry = self._record(state, new_cordons)
-        self._change_cordons(new_cordons, former_cordons)
+        self._change_cordons(new_cordons, previous_cordons)
         self.run = Run(
             admin,
             prepared.observer,
@@ -92,7 +92,7 @@ class Job:
             entry=self.entry,
             check=self._check,
             watch=CopyWatch(admin, ProgressMeter(prepared.copies.values(), len(state.targets)), self._bar),
-            lifts_cordon=bool(prepared.task.former_cordons),
+            lifts_cordon=bool(prepared.task.previous_cordons),
         )
 
     def _needs_entry(self) -> bool:
@@ -110,15 +110,17 @@ class Job:
         task = prepared.task
         targets = [target for target in state.targets if target.key not in prepared.preview.skipped]
         places = disk_order.replica_places(prepared.first.log_dirs)
-        former = []
+        previous = []
         for target in sorted(targets):
             replicas = prepared.goal.former[target.key]
             paths = {broker: places.get(ReplicaKey(*target.key, broker), (ANY, 0))[0] for broker in target.directories}
-            former.append(TargetReplicas(*target.key, replicas, tuple(paths.get(broker, ANY) for broker in replicas)))
-        entry = journal.new_entry(task.action, prepared.cluster.id, targets, former, prepared.first.topic_ids)._replace(
+            previous.append(TargetReplicas(*target.key, replicas, tuple(paths.get(broker, ANY) for broker in replicas)))
+        entry = journal.new_entry(
+            task.action, prepared.cluster.id, targets, previous, prepared.first.topic_ids
+        )._replace(
             undoes=task.undone.id if task.undone else None,
             cordons=prepared.plan.cordons,
-            former_cordons={change.broker: change.before for change in new_cordons},
+            previous_cordons={change.broker: change.before for change in new_cordons},
             of_manifest=task.of_manifest,
             demoted=prepared.plan.demoted,
             max_disk=prepared.goal.max_disk,
@@ -135,10 +137,10 @@ class Job:
             journal.record_claims(task.undone.id, {})
         return LiveEntry(entry._replace(id=entry_id))
 
-    def _change_cordons(self, new: list[cordons.CordonChange], former: list[cordons.CordonChange]) -> None:
+    def _change_cordons(self, new: list[cordons.CordonChange], previous: list[cordons.CordonChange]) -> None:
         prepared = self._prepared
-        self._failures += cordons.restore_cordons(self._admin, former)
-        for broker in sorted(prepared.task.former_cordons.keys() - prepared.goal.alive_at_start):
+        self._failures += cordons.restore_cordons(self._admin, previous)
+        for broker in sorted(prepared.task.previous_cordons.keys() - prepared.goal.alive_at_start):
             self._failures.append(f"Cannot remove the cordon: broker {broker} is not alive.")
         self._added_cordons = cordons.add_cordons(self._admin, new)
         if self.entry and (rejected := {change.broker for change in new} - self._added_cordons.keys()):
@@ -205,7 +207,7 @@ class Job:
         prepared = self._prepared
         run = self.run
         has_changes = run.has_changed_replicas or prepared.preview.moving or run.state.throttle.claims
-        is_void = prepared.has_moves and not (prepared.earlier or has_changes or prepared.task.former_cordons)
+        is_void = prepared.has_moves and not (prepared.earlier or has_changes or prepared.task.previous_cordons)
         # The command that has stopped the run may be about to roll its entry back.
         if is_void and outcome != "done" and not isinstance(cause, StoppedByCommand):
             if self._lift_added_cordons():

@@ -77,14 +77,14 @@ def additions(admin: Admin, requested: Cordons) -> list[CordonChange]:
     return changes
 
 
-def restorations(admin: Admin, former: Cordons) -> list[CordonChange]:
+def restorations(admin: Admin, previous: Cordons) -> list[CordonChange]:
     """The changes that give the live brokers their previous cordons."""
-    brokers = _live_brokers(admin, former) if former else []
+    brokers = _live_brokers(admin, previous) if previous else []
     current = cordoned_log_dirs(admin, brokers) if brokers else {}
     return [
-        CordonChange(broker, current.get(broker, ()), former[broker])
+        CordonChange(broker, current.get(broker, ()), previous[broker])
         for broker in brokers
-        if current.get(broker) != former[broker]
+        if current.get(broker) != previous[broker]
     ]
 
 
@@ -110,7 +110,7 @@ def add_cordons(admin: Admin, changes: Iterable[CordonChange]) -> Cordons:
 
     A drain also works without cordons, so a failure only prints a warning.
     """
-    former = {}
+    previous = {}
     for change in changes:
         try:
             _set_cordons(admin, change)
@@ -123,8 +123,8 @@ def add_cordons(admin: Admin, changes: Iterable[CordonChange]) -> Cordons:
                 continue
         else:
             print_message(f"Cordoned {change.name}; 'drain --end' or a rollback removes the cordon.")
-        former[change.broker] = change.before
-    return former
+        previous[change.broker] = change.before
+    return previous
 
 
 def restore_cordons(admin: Admin, changes: Iterable[CordonChange]) -> list[str]:

@@ -26,7 +26,7 @@ def new_entry(
     action: str,
     cluster_id: str | None,
     targets: Iterable[TargetReplicas],
-    former: Iterable[TargetReplicas],
+    previous: Iterable[TargetReplicas],
     topic_ids: Mapping[str, str],
 ) -> RecordedReassignment:
     """An entry that has no id until it is saved."""
@@ -37,7 +37,7 @@ def new_entry(
         cluster_id=cluster_id,
         began=journal.timestamp(),
         plan=plan,
-        former=tuple(former),
+        former=tuple(previous),
         action=action,
         topic_ids=ids,
     )
@@ -58,7 +58,7 @@ def save(entry: RecordedReassignment) -> str | None:
         **({"of_manifest": True} if entry.of_manifest else {}),
         **({"demoted": [*entry.demoted]} if entry.demoted else {}),
         "cordons": cordons_document(entry.cordons),
-        "former_cordons": cordons_document(entry.former_cordons),
+        "former_cordons": cordons_document(entry.previous_cordons),
         "topic_ids": entry.topic_ids,
         "max_disk": entry.max_disk,
         "throttle": entry.throttle,
@@ -89,8 +89,10 @@ def record_end(entry: str, broker: int) -> None:
 
 def forget_cordons(entry: str, brokers: Collection[int]) -> None:
     """Record that these brokers have rejected their cordons, so that a rollback leaves them alone."""
-    former = {broker: paths for broker, paths in JOURNAL.read(entry).former_cordons.items() if broker not in brokers}
-    JOURNAL.complete(entry, former_cordons=cordons_document(former))
+    previous = {
+        broker: paths for broker, paths in JOURNAL.read(entry).previous_cordons.items() if broker not in brokers
+    }
+    JOURNAL.complete(entry, previous_cordons=cordons_document(previous))
 
 
 def _claims_document(claims: Claims) -> list[Document]:
@@ -148,7 +150,7 @@ def _read(entry: str, document: Document) -> RecordedReassignment:
         undoes=document.get("undoes"),
         outcome=document.get("outcome"),
         cordons=parse_cordons(document.get("cordons", {})),
-        former_cordons=parse_cordons(document.get("former_cordons", {})),
+        previous_cordons=parse_cordons(document.get("former_cordons", {})),
         of_manifest=bool(document.get("of_manifest")),
         topic_ids=document.get("topic_ids"),
         max_disk=document.get("max_disk"),

@@ -58,10 +58,10 @@ class PreparedRun(NamedTuple):
         """The state that the run must reach. New leaders are required for a rollback, or a planned reordering."""
         if not self.options.elect:
             return EndState(drained=self.plan.cordons)
-        former = self.goal.former
-        targets = [target for target in self.plan.targets if target.key in former]
-        leaders = {target.key for target in targets if target.replicas[:1] != former[target.key][:1]}
-        is_reordering = self.plan.former and all({*target.replicas} == {*former[target.key]} for target in targets)
+        previous = self.goal.former
+        targets = [target for target in self.plan.targets if target.key in previous]
+        leaders = {target.key for target in targets if target.replicas[:1] != previous[target.key][:1]}
+        is_reordering = self.plan.former and all({*target.replicas} == {*previous[target.key]} for target in targets)
         required = self.task.leaders.union(leaders if self.task.undone or is_reordering else ())
         return EndState(drained=self.plan.cordons, demoted=frozenset(self.plan.demoted), leaders=required)
 
@@ -88,7 +88,7 @@ def prepare(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task: T
     first = observer.observe(targets)
     if first.silent:  # their disks decide whether the plan is accepted
         first = observer.observe(targets, is_suspicious=True)
-    first = first_look.with_cordons(first, task.former_cordons)
+    first = first_look.with_cordons(first, task.previous_cordons)
     if resumed and not first_look.can_resume(plan, resumed, first):
         resumed = None
     plan = entries.with_entry(plan, resumed) if resumed else plan
@@ -139,10 +139,10 @@ def _checked_goal(
         first_look.check_brokers(plan, goal, cluster, registered)
     checks.check_log_dirs(plan, cluster.log_dirs)
     # The previous replicas of a rollback's plan are the replicas that the undone entry was heading for.
-    former = {partition: cluster.replicas(partition) for partition in goal.former} if task.undone else {}
-    former |= entries.plan_of(resumed).former if resumed else {}
+    previous = {partition: cluster.replicas(partition) for partition in goal.former} if task.undone else {}
+    previous |= entries.plan_of(resumed).former if resumed else {}
     return goal._replace(
-        former={**goal.former, **former},
+        former={**goal.former, **previous},
         pace=options.pace,
         max_disk=options.max_disk,
         elect=options.elect,

@@ -54,10 +54,10 @@ def document(targets: Iterable[TargetReplicas]) -> dict[str, object]:
 
 def plan_file(plan: ReassignmentPlan) -> str:
     """The text of a plan file: a reassignment document with the id of the cluster and the previous replicas."""
-    former = [
+    previous = [
         TargetReplicas(*partition, replicas, ("any",) * len(replicas)) for partition, replicas in plan.former.items()
     ]
-    fields = {**document(plan.targets), "cluster_id": plan.cluster_id, "former": document(former)}
+    fields = {**document(plan.targets), "cluster_id": plan.cluster_id, "former": document(previous)}
     cordons = {"cordons": cordons_document(plan.cordons)} if plan.cordons else {}
     limits = {name: value for name, value in (("topic_ids", plan.topic_ids), ("max_disk", plan.max_disk)) if value}
     demoted = {"demoted": plan.demoted} if plan.demoted else {}
@@ -272,8 +272,10 @@ def entry(recorded: RecordedReassignment) -> str:
 
 
 def entry_summary(recorded: RecordedReassignment) -> str:
-    former = {target.key: target.replicas for target in recorded.former}
-    moves = [f"{target.key} {_ids(former.get(target.key, ()))} -> {_ids(target.replicas)}" for target in recorded.plan]
+    previous = {target.key: target.replicas for target in recorded.former}
+    moves = [
+        f"{target.key} {_ids(previous.get(target.key, ()))} -> {_ids(target.replicas)}" for target in recorded.plan
+    ]
     shown = few_of(moves, "; ", MAX_SHOWN)
     return f"{len(moves)} partition(s): {shown}{_outcome(recorded)}"
 

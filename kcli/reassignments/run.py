@@ -135,15 +135,15 @@ class Run:
         )
         # Commands change the entry before the cluster. So an entry that is read last explains what the cluster shows.
         self._follow_entry()
-        former = self.state
-        self.decision = reconcile.decide(self._goal, former, cluster, time_ms)
+        previous = self.state
+        self.decision = reconcile.decide(self._goal, previous, cluster, time_ms)
         self.state = self.decision.state
-        self._report(former, cluster)
+        self._report(previous, cluster)
         actions = self.decision.actions
         self._record_claims()
         self._cancel(actions.cancel, actions.cancel_relocations)
         for changes in actions.config_changes:
-            self._change_throttles(changes, former.throttle)
+            self._change_throttles(changes, previous.throttle)
         self._start(actions.start, cluster)
         self._elect(actions.elect)
         if self._watch:
@@ -187,15 +187,15 @@ class Run:
         self._elect(self._check.step(self._goal, self.decision, self.elected, self.rejected_elections, time_ms))
         return self._check.is_finished
 
-    def _report(self, former: RunState, cluster: Observation) -> None:
+    def _report(self, previous: RunState, cluster: Observation) -> None:
         state = self.state
         throttle = state.throttle
         waits = self.decision.waits
         lines = []
-        if state.health.confirmed and not former.health.confirmed:
+        if state.health.confirmed and not previous.health.confirmed:
             dead = sorted(self._goal.alive_at_start.difference(cluster.controller.alive))
             lines.append(render_runs.unhealthy(sorted(state.health.confirmed), dead, is_stopping=state.is_stopping))
-        elif state.is_stopping and not former.is_stopping:
+        elif state.is_stopping and not previous.is_stopping:
             lines.append("Stopped: somebody else has cancelled all reassignments that this run had in progress.")
         lines += [render_runs.waiting(wait, waits[wait]) for wait in waits if wait not in self._reported_waits]
         self._reported_waits = {*waits}
@@ -235,14 +235,14 @@ class Run:
         self.state = self.state.after_rejection(reasons)
         _raise_transient(responses)
 
-    def _change_throttles(self, changes: ConfigChanges, former: Throttle) -> None:
+    def _change_throttles(self, changes: ConfigChanges, previous: Throttle) -> None:
         """Apply throttle config changes. Raises Failure if any fails: no replica may begin to move unthrottled."""
         rejections = throttles.change_throttles(self._admin, changes)
         rejected = {key: rejection for key, rejection in rejections.items() if not queries.is_transient(rejection)}
         if rejected:
             throttle = self.state.throttle
             claims = {key: claim for key, claim in throttle.claims.items() if key not in rejected}
-            claims |= {key: former.claims[key] for key in rejected.keys() & former.claims.keys()}
+            claims |= {key: previous.claims[key] for key in rejected.keys() & previous.claims.keys()}
             self.state = self.state._replace(throttle=throttle._replace(claims=claims))
             self._record_claims()
             raise throttles.rejected_throttle(self._admin, next(iter(rejected.values())))

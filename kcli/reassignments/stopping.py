@@ -101,7 +101,7 @@ def begin_stop(
         TargetReplicas(
             *partition, order, tuple(relocating.get(ReplicaKey(*partition, broker), ANY) for broker in order)
         )
-        for partition, order in sorted(entries.former_orders(history, present).items())
+        for partition, order in sorted(entries.previous_orders(history, present).items())
     )
     observer = Observer(admin, present.keys(), surveys=False)
     cluster = observer.observe(targets)

@@ -153,11 +153,11 @@ class _Replayer:
 
         Returns False if the snapshot is corrupt.
         """
-        former_troubles = len(self.troubles)
+        previous_troubles = len(self.troubles)
         self.file(path)
         self.next_offset = id_.end_offset
         self._last = (id_.end_offset - 1, id_.epoch, self._last[2])
-        return len(self.troubles) == former_troubles
+        return len(self.troubles) == previous_troubles
 
     def file(self, path: str, *, live: bool = False) -> None:
         """Replay the new records of a file. A `live` file may still be being written, so its end may be incomplete.

@@ -53,8 +53,8 @@ class TopicCreation(_Topics[bool]):
         self.created: dict[str, CreatedTopic] = {}
 
     def plan(self, action: str, undoes: str | None = None) -> Change[str, bool]:
-        former = self.read_if_allowed(self._requested)
-        return Change(self, former, dict.fromkeys(self._requested, True), action, undoes=undoes)
+        previous = self.read_if_allowed(self._requested)
+        return Change(self, previous, dict.fromkeys(self._requested, True), action, undoes=undoes)
 
     def read(self, keys: Collection[str]) -> dict[str, bool]:
         topics = {topic.name: topic for topic in self.admin.describe_topics([*keys])}
@@ -66,7 +66,7 @@ class TopicCreation(_Topics[bool]):
             self._existing = topics
         return {name: name in topics for name in keys}
 
-    def is_unchanged(self, former: bool, actual: bool) -> bool:
+    def is_unchanged(self, previous: bool, actual: bool) -> bool:
         """Report no conflict: the controller never replaces a topic that another client has created."""
         return True
 
@@ -85,8 +85,10 @@ class TopicCreation(_Topics[bool]):
                 self.created[name] = result
         return errors
 
-    def to_entry(self, former: Mapping[str, bool], new: Mapping[str, bool]) -> Document | None:
-        topics = [self._recorded(self._requested[name]) for name in new if name in self.created or not former.get(name)]
+    def to_entry(self, previous: Mapping[str, bool], new: Mapping[str, bool]) -> Document | None:
+        topics = [
+            self._recorded(self._requested[name]) for name in new if name in self.created or not previous.get(name)
+        ]
         return {"former": [], "new": topics} if topics else None
 
     def _recorded(self, topic: NewTopic) -> RecordedTopic:
@@ -112,8 +114,8 @@ class TopicRestoration(TopicCreation):
         self.taken = {name for name, error in errors.items() if error and error.code == ErrorCode.TOPIC_ALREADY_EXISTS}
         return {name: error for name, error in errors.items() if name not in self.taken}
 
-    def to_entry(self, former: Mapping[str, bool], new: Mapping[str, bool]) -> Document | None:
-        return super().to_entry(former, {name: True for name in new if name not in self.taken})
+    def to_entry(self, previous: Mapping[str, bool], new: Mapping[str, bool]) -> Document | None:
+        return super().to_entry(previous, {name: True for name in new if name not in self.taken})
 
 
 class TopicDeletion(_Topics[RecordedTopic | None]):
@@ -129,8 +131,8 @@ class TopicDeletion(_Topics[RecordedTopic | None]):
         self._configs: dict[str, dict[str, str]] = {}  # as they were last reported
 
     def plan(self, action: str | NoEntry, undoes: str | None = None) -> Change[str, RecordedTopic | None]:
-        former = self._with_configs(self._topics)
-        return Change(self, former, dict.fromkeys(self._ids), action, self._ids, undoes=undoes)
+        previous = self._with_configs(self._topics)
+        return Change(self, previous, dict.fromkeys(self._ids), action, self._ids, undoes=undoes)
 
     def read(self, keys: Collection[str]) -> dict[str, RecordedTopic | None]:
         topics = [topic for topic in self.admin.describe_topics([*keys]) if topic.id == self._ids[topic.name]]
@@ -140,10 +142,10 @@ class TopicDeletion(_Topics[RecordedTopic | None]):
         self._configs |= _read_overrides(self.admin, topics)
         return {topic.name: _recorded(topic, self._configs.get(topic.name)) for topic in topics}
 
-    def is_unchanged(self, former: RecordedTopic | None, actual: RecordedTopic | None) -> bool:
-        if former is not None and actual is not None and former["configs"] is None:
-            return former == {**actual, "configs": None}
-        return former == actual
+    def is_unchanged(self, previous: RecordedTopic | None, actual: RecordedTopic | None) -> bool:
+        if previous is not None and actual is not None and previous["configs"] is None:
+            return previous == {**actual, "configs": None}
+        return previous == actual
 
     def is_visible(self, key: str, requested: RecordedTopic | None) -> bool:
         """Return whether the deletion can be observed: without topic IDs, a recreated topic looks like the deleted
@@ -155,9 +157,9 @@ class TopicDeletion(_Topics[RecordedTopic | None]):
         return self.admin.delete_topics([*values])
 
     def to_entry(
-        self, former: Mapping[str, RecordedTopic | None], new: Mapping[str, RecordedTopic | None]
+        self, previous: Mapping[str, RecordedTopic | None], new: Mapping[str, RecordedTopic | None]
     ) -> Document | None:
-        topics = [topic for topic in former.values() if topic is not None]
+        topics = [topic for topic in previous.values() if topic is not None]
         return {"former": topics, "new": []} if topics else None
 
 
@@ -175,10 +177,10 @@ class TopicGrowth(_Topics[int]):
         self._assignments = assignments
 
     def plan(self, action: str, partitions: int) -> Change[str, int]:
-        former = {name: len(topic.partitions) for name, topic in self._topics.items()}
+        previous = {name: len(topic.partitions) for name, topic in self._topics.items()}
         ids = {name: topic.id for name, topic in self._topics.items()}
-        new = dict.fromkeys(former, partitions)
-        return Change(self, former, new, action, ids, is_derived=self._assignments is not None)
+        new = dict.fromkeys(previous, partitions)
+        return Change(self, previous, new, action, ids, is_derived=self._assignments is not None)
 
     def read(self, keys: Collection[str]) -> dict[str, int]:
         return {topic.name: len(topic.partitions) for topic in self.admin.describe_topics([*keys])}
@@ -186,10 +188,10 @@ class TopicGrowth(_Topics[int]):
     def send(self, values: Mapping[str, int]) -> Errors[str]:
         return self.admin.create_partitions(values, self._assignments)
 
-    def to_entry(self, former: Mapping[str, int], new: Mapping[str, int]) -> Document | None:
-        topics = [_recorded(self._topics[name], None) for name in new if former[name] < new[name]]
+    def to_entry(self, previous: Mapping[str, int], new: Mapping[str, int]) -> Document | None:
+        topics = [_recorded(self._topics[name], None) for name in new if previous[name] < new[name]]
         before, after = (
-            [{**topic, "partitionCount": counts[topic["topic"]]} for topic in topics] for counts in (former, new)
+            [{**topic, "partitionCount": counts[topic["topic"]]} for topic in topics] for counts in (previous, new)
         )
         return {"former": before, "new": after} if topics else None
 

@@ -214,8 +214,8 @@ class LogIn:
             return encode(reply, None, 0)
         name, _ = self._mechanism
         if self._logged_in_as is not None and self._logged_in_as[1] != reply.name:
-            former = self._logged_in_as[1]
-            message = f"Cannot change principals during re-authentication from User.{former}: User.{reply.name}"
+            previous = self._logged_in_as[1]
+            message = f"Cannot change principals during re-authentication from User.{previous}: User.{reply.name}"
             return self._reject(message, message, encode)
         return encode(reply.last_answer, None, self._complete_authentication(name, reply))
 

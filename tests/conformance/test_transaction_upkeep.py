@@ -71,12 +71,12 @@ def test_idle_transactional_id_expires_unless_its_transaction_is_open(broker: No
 
 def test_expired_transactional_id_gets_an_error_and_can_be_reused(broker: Node) -> None:
     topic = create_topic(broker.bootstrap)
-    former = producer(broker, "former")
+    previous = producer(broker, "former")
     until(lambda: "former" not in listed(broker), CALL_S, "the id to be forgotten")
-    former.begin_transaction()
-    former.produce(topic, b"lost", partition=0)
+    previous.begin_transaction()
+    previous.produce(topic, b"lost", partition=0)
     with pytest.raises(KafkaException, match="code=INVALID_PRODUCER_ID_MAPPING,"):
-        former.commit_transaction(CALL_S)
+        previous.commit_transaction(CALL_S)
     again = producer(broker, "former")
     write(again, topic, b"1")
     again.commit_transaction(CALL_S)

@@ -151,25 +151,25 @@ def test_impossible_leader_or_coordinator_move_is_rejected(cluster, topic, kcli)
 
 
 def test_for_real_not_leader_fault_moves_the_leader_and_producer_follows(cluster, topic) -> None:
-    former = cluster.leader(topic, 0)
+    previous = cluster.leader(topic, 0)
     with cluster.fault("Produce", topic=topic, error="NOT_LEADER_OR_FOLLOWER", for_real=True, times=1):
         assert not produce(cluster.bootstrap, topic, [b"x"], config=QUICK).errors
-    assert cluster.leader(topic, 0) == (former + 1) % 3
+    assert cluster.leader(topic, 0) == (previous + 1) % 3
     assert len(consume(cluster.bootstrap, topic)) == 1
 
 
 def test_for_real_not_coordinator_fault_moves_the_coordinator(cluster, topic) -> None:
-    producer, former = open_transaction(cluster, topic), cluster.coordinator(transactional_id=topic)
+    producer, previous = open_transaction(cluster, topic), cluster.coordinator(transactional_id=topic)
     with cluster.fault("EndTxn", error="NOT_COORDINATOR", for_real=True, times=1):
         producer.commit_transaction(WAIT_S)
-    assert cluster.coordinator(transactional_id=topic) != former
-    former = cluster.coordinator(group=topic)
+    assert cluster.coordinator(transactional_id=topic) != previous
+    previous = cluster.coordinator(group=topic)
     with (
         cluster.fault(group=topic, error="NOT_COORDINATOR", for_real=True, times=1) as fault,
         member(cluster, topic, CLASSIC),
     ):
         fault.wait()
-        assert cluster.coordinator(group=topic) != former
+        assert cluster.coordinator(group=topic) != previous
         cluster.wait_for_group(topic, members=1)
 
 
@@ -186,11 +186,11 @@ def test_for_real_unknown_member_id_removes_a_classic_member_that_rejoins(cluste
 def test_for_real_unknown_member_id_bumps_the_consumer_group_epoch_twice(cluster, admin, topic) -> None:
     with member(cluster, topic, CONSUMER):
         cluster.wait_for_group(topic, members=1)
-        former_epoch = admin.describe_groups([topic])[topic].epoch
+        previous_epoch = admin.describe_groups([topic])[topic].epoch
         with cluster.fault(group=topic, error="UNKNOWN_MEMBER_ID", for_real=True, times=1) as fault:
             fault.wait()
         cluster.wait_for_group(topic, members=1)
-        assert admin.describe_groups([topic])[topic].epoch == former_epoch + 2
+        assert admin.describe_groups([topic])[topic].epoch == previous_epoch + 2
 
 
 def test_for_real_rebalance_in_progress_fault_starts_a_rebalance(cluster, admin, topic) -> None:
@@ -247,12 +247,12 @@ def test_a_consumer_reports_a_corrupt_batch_and_fetches_a_truncated_one_again(cl
 
 def test_stale_metadata_fault_reports_the_previous_leader_and_epoch(cluster, topic) -> None:
     cluster.move_leader(topic, 0, to=1)
-    former = leader_at(cluster, 0, topic)
+    previous = leader_at(cluster, 0, topic)
     with cluster.fault(topic=topic, node=0, stale=True, times=1) as fault:
-        assert (leader_at(cluster, 0, topic), fault.fired) == (former, 0)
+        assert (leader_at(cluster, 0, topic), fault.fired) == (previous, 0)
         cluster.move_leader(topic, 0, to=2)
-        current = 2, former[1] + 1
-        assert [leader_at(cluster, node, topic) for node in (1, 0, 0)] == [current, former, current]
+        current = 2, previous[1] + 1
+        assert [leader_at(cluster, node, topic) for node in (1, 0, 0)] == [current, previous, current]
 
 
 def test_a_cooperative_group_is_not_stable_between_the_rounds_of_its_rebalance(cluster) -> None:

@@ -13,7 +13,7 @@ from tests.conformance.checks import Bench, Skipped
 from tests.support.broker import ROOT, Broker, kcli
 from tests.support.clients import create_topic, produce
 from tests.support.cluster import Cluster
-from tests.support.kafka import FormerKafkaBroker, KafkaBroker
+from tests.support.kafka import KafkaBroker, PreviousKafkaBroker
 from tests.support.nodes import HOST, OPEN_WITH_ACLS, SMALL_INTERNAL_TOPICS, Node
 from tests.support.waiting import free_port, until
 from tests.support.workload import Workload
@@ -63,7 +63,7 @@ STATE_VIEWS = (
 
 def through_both_releases(bench: Bench) -> str:
     """Run 4.3.1, ours, 4.4.0 and ours again on one directory; each must keep all earlier records, offsets and users."""
-    node: Node = _with_users(FormerKafkaBroker(bench.directory / "both-releases"))
+    node: Node = _with_users(PreviousKafkaBroker(bench.directory / "both-releases"))
     _format(node, "--add-scram", _credential("user-0"))
     bench.stack.callback(lambda: node.stop())
     node.start()
@@ -90,7 +90,7 @@ def through_both_releases(bench: Bench) -> str:
 
 def only_formatted(bench: Bench) -> str:
     """Check that the first start uses the features and users passed to `format`, whichever side formats and starts."""
-    pairs = ((FormerKafkaBroker, Broker), (KafkaBroker, Broker), (Broker, KafkaBroker))
+    pairs = ((PreviousKafkaBroker, Broker), (KafkaBroker, Broker), (Broker, KafkaBroker))
     for formatter, server in pairs:
         formatted = _with_users(formatter(bench.directory / f"formatted-by-{formatter.__name__}"))
         _format(

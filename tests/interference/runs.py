@@ -72,8 +72,8 @@ class Observed(NamedTuple):
     undone_again: tuple[Result, dict] | None = None
 
 
-def changed_keys(former, facts):
-    return {key for key in former.keys() | facts.keys() if former.get(key) != facts.get(key)}
+def changed_keys(previous, facts):
+    return {key for key in previous.keys() | facts.keys() if previous.get(key) != facts.get(key)}
 
 
 class Stage:

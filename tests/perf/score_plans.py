@@ -62,8 +62,8 @@ def summary(layouts: Sequence[ReplicaLayout]) -> Score:
     }
 
 
-def cell(value: float, former: float | None) -> str:
-    change = 0 if former is None else round(value - former, 3)
+def cell(value: float, previous: float | None) -> str:
+    change = 0 if previous is None else round(value - previous, 3)
     return f"{value:.3f} ({change:+.3f})" if change else f"{value:.3f}"
 
 
@@ -78,9 +78,9 @@ def main() -> None:
         name: [uneven_cluster(seed, **shape) for seed in range(arguments.seeds)] for name, shape in CLUSTERS.items()
     }
     scores = {name: summary(layouts) for name, layouts in clusters.items()}
-    former = json.loads(arguments.against.read_text()) if arguments.against else {}
+    previous = json.loads(arguments.against.read_text()) if arguments.against else {}
     rows = [
-        (name, *(cell(value, former.get(name, {}).get(measure)) for measure, value in row.items()))
+        (name, *(cell(value, previous.get(name, {}).get(measure)) for measure, value in row.items()))
         for name, row in scores.items()
     ]
     sys.stdout.write(table_text(("CLUSTER", *next(iter(scores.values()))), rows))

@@ -53,7 +53,7 @@ async def test_node_too_old_for_its_cluster_reports_the_required_version(feature
 
 
 def test_feature_levels_survive_restarts_and_can_be_upgraded_online() -> None:
-    former, latest = defaults(LEVELS["4.3-IV0"]), defaults(LEVELS["4.4-IV2"])
+    previous, latest = defaults(LEVELS["4.3-IV0"]), defaults(LEVELS["4.4-IV2"])
 
     async def restart_all(nodes: SimNodes) -> None:
         for node in nodes.nodes:
@@ -68,7 +68,7 @@ def test_feature_levels_survive_restarts_and_can_be_upgraded_online() -> None:
         await three.up()
         await three.write("a")
         await restart_all(nodes)
-        assert [nodes[broker].broker.image.features for broker in BROKERS] == [former] * 3
+        assert [nodes[broker].broker.image.features for broker in BROKERS] == [previous] * 3
 
         client = nodes.client(1)
         client.use_newest(ApiKey.UPDATE_FEATURES)

@@ -20,7 +20,7 @@ from kcli_protocol.messages.offset_commit import (
     OffsetCommitRequestTopic,
 )
 from kcli_protocol.messages.offset_fetch import OffsetFetchRequest, OffsetFetchRequestGroup
-from kcli_server.model.coordinator_partitions import former_partition_for
+from kcli_server.model.coordinator_partitions import previous_partition_for
 from tests.sim import quorum_world
 from tests.sim.client import Broken
 from tests.sim.loop import simulate
@@ -178,7 +178,7 @@ def test_offsets_survive_an_upgrade_from_0_1_and_deleted_groups_stay_deleted(nod
 
 
 def _moves(group: str) -> bool:
-    return partition_for(group, SHARDS) != former_partition_for(group, SHARDS)
+    return partition_for(group, SHARDS) != previous_partition_for(group, SHARDS)
 
 
 def test_coordinator_serves_after_a_delay_if_a_0_1_offsets_log_is_offline(caplog: pytest.LogCaptureFixture) -> None:
@@ -196,9 +196,9 @@ def test_coordinator_serves_after_a_delay_if_a_0_1_offsets_log_is_offline(caplog
         topic = cluster.nodes[0].broker.image.topics[OFFSETS_TOPIC]
         leaders = {index: partition.leader for index, partition in topic.partitions.items()}
         group, gone = next(
-            (group, leaders[former_partition_for(group, SHARDS)])
+            (group, leaders[previous_partition_for(group, SHARDS)])
             for group in NAMES
-            if leaders[former_partition_for(group, SHARDS)] != leaders[partition_for(group, SHARDS)]
+            if leaders[previous_partition_for(group, SHARDS)] != leaders[partition_for(group, SHARDS)]
         )
         await cluster.restart(without=gone)
         began = asyncio.get_running_loop().time()

@@ -17,8 +17,8 @@ SHARDS = 3  # the first and last partitions swap keys in the upgrade
 
 class Updated(replicated_world.World):
     async def run(self) -> quorum_world.Report:
-        with ExitStack() as self._former:
-            self._former.enter_context(version_0_1())
+        with ExitStack() as self._previous:
+            self._previous.enter_context(version_0_1())
             return await super().run()
 
     async def _inject_faults(self) -> None:
@@ -29,7 +29,7 @@ class Updated(replicated_world.World):
         await asyncio.sleep(self.rng.uniform(1, 5))
         for node in self.nodes.nodes:
             self.nodes.crash(node.id)
-        self._former.close()
+        self._previous.close()
         for node in self.nodes.nodes:
             self.nodes.launch(node.id)
         await self.nodes.ready()

@@ -16,7 +16,7 @@ from tests.support.nodes import CLUSTER_ID, Node
 
 ROOT = Path(__file__).parent.parent.parent
 VERSION = "4.4.0"
-FORMER_VERSION = "4.3.1"
+PREVIOUS_VERSION = "4.3.1"
 LOG4J = "org.apache.logging.log4j:log4j-slf4j-impl:2.25.4"  # prints the tools' log lines as Kafka's distribution does
 RELOAD4J = "org.slf4j:slf4j-reload4j:1.7.36"  # the same before Kafka 4, which uses the API of Log4j 1
 STREAMS = f"org.apache.kafka:kafka-streams:{VERSION}"  # brings RocksDB, which is large: only applications need it
@@ -193,7 +193,7 @@ class KafkaBroker(Node):
         return tool_command("storage", "format", "-t", CLUSTER_ID, "-c", str(self.config), version=self.version)
 
 
-class FormerKafkaBroker(KafkaBroker):
+class PreviousKafkaBroker(KafkaBroker):
     """A broker of the previous Apache Kafka release, for upgrade tests."""
 
-    version = FORMER_VERSION
+    version = PREVIOUS_VERSION

@@ -7,7 +7,7 @@ import pytest
 
 from kcli_server.broker.coordinators import coordinator_runtime as shards
 from kcli_server.groups import misplaced_groups
-from kcli_server.model.coordinator_partitions import former_partition_for
+from kcli_server.model.coordinator_partitions import previous_partition_for
 
 
 @contextmanager
@@ -15,5 +15,5 @@ def version_0_1() -> Iterator[None]:
     """Brokers that start within this context behave like version 0.1. They must be stopped at its end."""
     with pytest.MonkeyPatch.context() as patch:
         for module in (shards, misplaced_groups):
-            patch.setattr(module, "partition_for", former_partition_for)
+            patch.setattr(module, "partition_for", previous_partition_for)
         yield

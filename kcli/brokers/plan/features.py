@@ -42,11 +42,12 @@ def release_levels(levels: Sequence[FeatureLevel], *, upgrade: bool) -> list[tup
     return [(feature.name, feature.level) for feature in levels if feature.level or not upgrade]
 
 
-def reverse_modes(former: Mapping[str, int], current: Mapping[str, int]) -> dict[str, str]:
+def reverse_modes(previous: Mapping[str, int], current: Mapping[str, int]) -> dict[str, str]:
     """Return for each feature whether an upgrade or a downgrade restores its previous level.
 
     Level 0 needs a downgrade.
     """
     return {
-        name: "downgrade" if level == 0 or level < current.get(name, 0) else "upgrade" for name, level in former.items()
+        name: "downgrade" if level == 0 or level < current.get(name, 0) else "upgrade"
+        for name, level in previous.items()
     }

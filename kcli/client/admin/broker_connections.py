@@ -99,12 +99,12 @@ class BrokerConnections:
     @contextmanager
     def within(self, timeout_ms: int) -> Iterator[None]:
         """Limit the time of all requests in this block; see kcli.client.admin.admin_interface.Admin."""
-        former = self.request_ms, self.call_ms
-        self.request_ms, self.call_ms = (min(limit, timeout_ms) for limit in former)
+        previous = self.request_ms, self.call_ms
+        self.request_ms, self.call_ms = (min(limit, timeout_ms) for limit in previous)
         try:
             yield
         finally:
-            self.request_ms, self.call_ms = former
+            self.request_ms, self.call_ms = previous
 
     def pause(self, seconds: float) -> None:
         """See kcli.client.admin.admin_interface.Admin."""

@@ -288,7 +288,7 @@ class RecordedReassignment(NamedTuple):
     outcome: str | None = None
     # The log directories that the plan cordons, and the previous cordons of the brokers that it has changed.
     cordons: Cordons = NO_CORDONS
-    former_cordons: Cordons = NO_CORDONS
+    previous_cordons: Cordons = NO_CORDONS
     # Whether this reassignment is a step in applying a manifest, which has a separate history entry.
     of_manifest: bool = False
     # Topic ids by name; None: the entry is from a version that did not store them.

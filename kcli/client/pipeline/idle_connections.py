@@ -37,9 +37,9 @@ class IdleConnections:
         if now < self.next_ms:
             return []
         self.next_ms = now + self._limit_ms / CHECKS_PER_LIMIT
-        former, self._last_requests, idle_connections = self._last_requests, {}, list[L]()
+        previous, self._last_requests, idle_connections = self._last_requests, {}, list[L]()
         for connection in connections:
-            last_count, since_ms = former.get(connection, (connection.request_count, now))
+            last_count, since_ms = previous.get(connection, (connection.request_count, now))
             if connection.in_flight or last_count != connection.request_count:
                 since_ms = now
             elif now - since_ms >= self._limit_ms:

@@ -84,11 +84,11 @@ def stop_on_signals(on_stop: Callable[[int], None] = lambda number: None) -> Ite
             raise Stopped(number)
 
     numbers = [number for number in EXIT_CODES if number != signal.SIGHUP or signal.getsignal(number) != signal.SIG_IGN]
-    former_handlers = {number: signal.signal(number, on_signal) for number in numbers}
+    previous_handlers = {number: signal.signal(number, on_signal) for number in numbers}
     try:
         yield
     finally:
-        for number, handler in former_handlers.items():
+        for number, handler in previous_handlers.items():
             signal.signal(number, handler)
 
 

@@ -13,9 +13,9 @@ def other_topics(network: Network, timeout_ms: float = METADATA_TIMEOUT_MS) -> s
 
     Afterwards the caller must call `keep_metadata_of` again for the topics that it needs.
     """
-    former_metadata_ms, deadline = network.metadata_at, network.now_ms() + timeout_ms
+    previous_metadata_ms, deadline = network.metadata_at, network.now_ms() + timeout_ms
     network.keep_metadata_of(None)
-    while network.metadata_at == former_metadata_ms and (wait_ms := deadline - network.now_ms()) > 0:
+    while network.metadata_at == previous_metadata_ms and (wait_ms := deadline - network.now_ms()) > 0:
         network.poll(wait_ms)
     return {name for name, view in network.topology.topics.items() if view.leaders}
 

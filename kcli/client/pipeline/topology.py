@@ -69,18 +69,18 @@ class Topology:
         return leader if leader and leader.node in self.nodes else None
 
     def _view(self, name: str, metadata: MetadataResponseTopic) -> TopicView:
-        former = self.topics.get(name)
-        former_leaders = former.leaders if former and former.topic.id == metadata.topic_id else {}
+        previous = self.topics.get(name)
+        previous_leaders = previous.leaders if previous and previous.topic.id == metadata.topic_id else {}
         leaders = {}
         for partition in metadata.partitions:
             leader = Leader(partition.leader_id, partition.leader_epoch)
-            former_leader = former_leaders.get(partition.partition_index)
+            previous_leader = previous_leaders.get(partition.partition_index)
             # A broker with old metadata may still report the previous leader.
             leaders[partition.partition_index] = (
-                former_leader if former_leader and former_leader.epoch > leader.epoch >= 0 else leader
+                previous_leader if previous_leader and previous_leader.epoch > leader.epoch >= 0 else leader
             )
-        if metadata.error_code and former and not metadata.partitions:
-            leaders = dict(former_leaders)
+        if metadata.error_code and previous and not metadata.partitions:
+            leaders = dict(previous_leaders)
         return TopicView(Topic(name, metadata.topic_id), metadata.error_code, metadata.is_internal, leaders)
 
 

@@ -41,9 +41,9 @@ is_optional = False
 def optional_requests() -> Iterator[None]:
     """Hide this block's admin requests from the tracer: the command works without permission for them."""
     global is_optional
-    former = is_optional
+    previous = is_optional
     is_optional = True
     try:
         yield
     finally:
-        is_optional = former
+        is_optional = previous

@@ -72,11 +72,11 @@ def remove(admin: Admin, requested: plan.Entries, *, force: bool, dry_run: bool)
             if confirmation.prompt_as_kafka(render.question(pattern, entries))
         }
     removals = plan.removals(requested)
-    former = {removal: matching[removal] for removal in removals if removal in matching}
+    previous = {removal: matching[removal] for removal in removals if removal in matching}
     if not dry_run:
-        change = Change(filters, former, dict.fromkeys(removals, frozenset[Acl]()), "remove")
+        change = Change(filters, previous, dict.fromkeys(removals, frozenset[Acl]()), "remove")
         raise_first_error(carry_out(change, NoPrompt.UNATTENDED if force else NoPrompt.CONFIRMED))
-    removed = filters.removed(former)
+    removed = filters.removed(previous)
     if removals and not removed:
         print_message("There is no such ACL: nothing was removed.")
         existing = if_allowed(lambda: {pattern: admin.describe_acls(pattern) for pattern in requested})

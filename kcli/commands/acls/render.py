@@ -86,9 +86,9 @@ def others(acls: Sequence[Acl]) -> list[str]:
     return ["There is:", *(f"  {_short(acl)}" for acl in acls), f"To name these: {names}"]
 
 
-def history(former: Sequence[Acl], new: Sequence[Acl]) -> str:
+def history(previous: Sequence[Acl], new: Sequence[Acl]) -> str:
     """What an entry of the journal added and removed."""
-    parts = (("removed", former), ("added", new))
+    parts = (("removed", previous), ("added", new))
     return ", ".join(f"{word} {few_of([_short(acl) for acl in acls], '; ')}" for word, acls in parts if acls)
 
 

@@ -44,8 +44,8 @@ class Acls(ClusterResources[Acl, bool]):
     def describe(self, key: Acl, value: bool) -> str:
         return f"{self.name(key)} was {'added' if value else 'removed'}"
 
-    def to_entry(self, former: Mapping[Acl, bool], new: Mapping[Acl, bool]) -> Document | None:
-        changed = [acl for acl in new if new[acl] != former.get(acl, new[acl])]
+    def to_entry(self, previous: Mapping[Acl, bool], new: Mapping[Acl, bool]) -> Document | None:
+        changed = [acl for acl in new if new[acl] != previous.get(acl, new[acl])]
         added = render.data([acl for acl in changed if new[acl]])
         removed = render.data([acl for acl in changed if not new[acl]])
         return {"former": removed, "new": added} if changed else None
@@ -81,22 +81,22 @@ class AclFilters(ClusterResources[AclRemoval, frozenset[Acl]]):
     def name(self, key: AclRemoval) -> str:
         return _filter_name(key)
 
-    def removed(self, former: MatchingAcls) -> list[Acl]:
+    def removed(self, previous: MatchingAcls) -> list[Acl]:
         """Return the removed ACLs: from the DeleteAcls response, and from the earlier read, since a retry matches
         none.
         """
-        return sorted({acl for matching in (former, self._removed) for acls in matching.values() for acl in acls})
+        return sorted({acl for matching in (previous, self._removed) for acls in matching.values() for acl in acls})
 
-    def to_entry(self, former: MatchingAcls, new: MatchingAcls) -> Document | None:
-        return {"former": render.data(acls), "new": []} if (acls := self.removed(former)) else None
+    def to_entry(self, previous: MatchingAcls, new: MatchingAcls) -> Document | None:
+        return {"former": render.data(acls), "new": []} if (acls := self.removed(previous)) else None
 
     def from_entry(self, entry: ChangeEntry) -> tuple[MatchingAcls, MatchingAcls]:
         """Return the ACLs before and after a journal entry, using each single ACL as its own filter."""
-        former, new = (
+        previous, new = (
             {AclRemoval(*acl): frozenset([acl] if exists else []) for acl, exists in side.items()}
             for side in Acls(self.admin).from_entry(entry)
         )
-        return former, new
+        return previous, new
 
     def describe(self, key: AclRemoval, value: frozenset[Acl]) -> str:
         return f"{self.name(key)} was {'added' if value else 'removed'}"

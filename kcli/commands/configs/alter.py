@@ -62,8 +62,8 @@ def alter(
         change = ConfigChange(resources, {}, {**dict.fromkeys(new, properties.HIDDEN), **dict.fromkeys(deleted)}, ALTER)
     else:
         resources = Quotas(admin, entities)
-        former = resources.read([*new, *deleted])
-        change = ConfigChange(resources, former, plan.quotas(new, deleted, resources.current), ALTER)
+        previous = resources.read([*new, *deleted])
+        change = ConfigChange(resources, previous, plan.quotas(new, deleted, resources.current), ALTER)
     return change_configs(resources, change, dry_run=dry_run, yes=yes)
 
 
@@ -117,8 +117,10 @@ def change_configs(
     undo: Undo[str, ConfigValue] | None = None,
 ) -> Report:
     """Show and apply a change to resources that were just read. The `unlisted` configs are sent but not shown."""
-    former, new = ({name: side[name] for name in side if name not in unlisted} for side in (change.former, change.new))
-    edit = resources.edit(former, new)
+    previous, new = (
+        {name: side[name] for name in side if name not in unlisted} for side in (change.former, change.new)
+    )
+    edit = resources.edit(previous, new)
     preview = LossPreview(resources, change.new, is_printed=dry_run or undo is not None)
     lines = [*render.changes(edit), *preview.lines]
     text = "".join(f"{line}\n" for line in lines)

@@ -283,9 +283,11 @@ def former(configs: Iterable[ConfigEntry], source: str | None, names: Iterable[s
     return {name: own.get(name) for name in names}
 
 
-def defaults(configs: Iterable[ConfigEntry], former: Mapping[str, str | None]) -> dict[str, str | None]:
+def defaults(configs: Iterable[ConfigEntry], previous: Mapping[str, str | None]) -> dict[str, str | None]:
     """The values in effect for configs that are not set at this level."""
-    return {config.name: config.value for config in configs if config.name in former and former[config.name] is None}
+    return {
+        config.name: config.value for config in configs if config.name in previous and previous[config.name] is None
+    }
 
 
 def is_same_value(left: object, right: object) -> bool:

@@ -115,13 +115,13 @@ def _not_set(edit: ConfigsEdit, name: str) -> str:
     return f"not set ({value})" if edit.former.get(name) is None else f"not set (the default was {value})"
 
 
-def history(former: Mapping[str, object], new: Mapping[str, object]) -> str:
+def history(previous: Mapping[str, object], new: Mapping[str, object]) -> str:
     """Format the values of a journal entry for `history`. Older entries lack the new values."""
     return ", ".join(
         f"{name} {_shown(name, value)} -> {_shown(name, new[name])}"
         if name in new
         else f"{name} was {_shown(name, value)}"
-        for name, value in former.items()
+        for name, value in previous.items()
     )
 
 

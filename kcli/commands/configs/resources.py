@@ -55,12 +55,12 @@ class EntityConfigs(ClusterResources[str, ConfigValue]):
     def validate(self, values: Values) -> None:
         """Let the cluster check a change without making it. Raises BrokerError."""
 
-    def edit(self, former: Values, new: Values) -> ConfigsEdit:
+    def edit(self, previous: Values, new: Values) -> ConfigsEdit:
         """Return the change in the form in which it is shown and journaled."""
-        return ConfigsEdit(self.entities, former, new)
+        return ConfigsEdit(self.entities, previous, new)
 
-    def to_entry(self, former: Values, new: Values) -> Document | None:
-        edit = self.edit(former, new)
+    def to_entry(self, previous: Values, new: Values) -> Document | None:
+        edit = self.edit(previous, new)
         return None if edit.new == edit.former else self._entry_fields(edit)
 
     def _entry_fields(self, edit: ConfigsEdit) -> Document:
@@ -152,19 +152,19 @@ class Configs(EntityConfigs):
         if error := rejected[self.resource]:
             raise error
 
-    def edit(self, former: Values, new: Values) -> ConfigsEdit:
+    def edit(self, previous: Values, new: Values) -> ConfigsEdit:
         """Return the change with secrets hidden.
 
         That a plugin's secret config was unset is kept, so it can be restored.
         """
-        shown_former = {
+        shown_previous = {
             name: value
-            for name, value in former.items()
+            for name, value in previous.items()
             if not (properties.SECRET.search(name) or self._is_secret(name, value))
         }
         shown_new = {name: properties.HIDDEN if self._is_secret(name, value) else value for name, value in new.items()}
         defaults = {name: value for name, value in self._defaults.items() if not self._is_secret(name, value)}
-        return ConfigsEdit(self.entities, shown_former, shown_new, defaults)
+        return ConfigsEdit(self.entities, shown_previous, shown_new, defaults)
 
     def _is_secret(self, name: str, value: ConfigValue) -> bool:
         """Whether a value is secret. As on brokers, a config of unknown type is: it may be the token of a plugin."""
@@ -194,8 +194,8 @@ class Quotas(EntityConfigs):
         self._alter(values, validate_only=True)
 
     def from_entry(self, entry: ChangeEntry) -> tuple[Values, Values]:
-        former, new = super().from_entry(entry)
-        return _as_quotas(former), _as_quotas(new)
+        previous, new = super().from_entry(entry)
+        return _as_quotas(previous), _as_quotas(new)
 
     def _alter(self, values: Values, *, validate_only: bool) -> None:
         self.admin.alter_client_quotas(self._entity, _as_quotas(values), validate_only=validate_only)
@@ -223,5 +223,5 @@ class Passwords(EntityConfigs):
         self.admin.alter_user_scram_credentials(self.entities.names[0], self._credentials, deleted)
         return {}
 
-    def to_entry(self, former: Values, new: Values) -> Document:
+    def to_entry(self, previous: Values, new: Values) -> Document:
         return self._entry_fields(ConfigsEdit(self.entities, {}, {}))

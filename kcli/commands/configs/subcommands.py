@@ -144,10 +144,10 @@ def copy(admin: Admin, source: str, destination: str, dry_run: bool, yes: bool) 
     values = {**source_values, **dict.fromkeys(name for name in current if name not in source_values)}
     configs = Configs(admin, ConfigEntities(("topics",), (destination,)))
     configs.read(values)  # for the defaults
-    former = {name: current.get(name) for name in values}
-    change = alter.ConfigChange(configs, former, values, ALTER, {destination: ids[destination]}, is_derived=True)
-    if former != values:
-        equal = [name for name in values if former[name] == values[name]]
+    previous = {name: current.get(name) for name in values}
+    change = alter.ConfigChange(configs, previous, values, ALTER, {destination: ids[destination]}, is_derived=True)
+    if previous != values:
+        equal = [name for name in values if previous[name] == values[name]]
         return alter.change_configs(configs, change, dry_run=dry_run, yes=yes, unlisted=equal)
     if not dry_run:
         raise_first_error(carry_out(change, NoPrompt.NO_LOSS))

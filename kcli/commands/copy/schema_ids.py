@@ -40,10 +40,10 @@ def with_schema(record: Record, part: str, frame: Frame, registered: Registered)
         data = framing.prefix(registered.id) + frame.body
         return record._replace(key=data) if part == KEY else record._replace(value=data)
     if isinstance(frame.schema_id, int):
-        former, new = framing.prefix(frame.schema_id), framing.prefix(registered.id)
+        previous, new = framing.prefix(frame.schema_id), framing.prefix(registered.id)
     else:
-        former = framing.header_value(frame.schema_id)
+        previous = framing.header_value(frame.schema_id)
         new = framing.header_value(registered.guid) if registered.guid else framing.prefix(registered.id)
-    old_header = framing.HEADERS[part], former + frame.header_indexes
+    old_header = framing.HEADERS[part], previous + frame.header_indexes
     new_header = framing.HEADERS[part], new + frame.header_indexes
     return record._replace(headers=tuple(new_header if header == old_header else header for header in record.headers))

@@ -43,8 +43,8 @@ class FeatureLevels(ClusterResources[str, int]):
     def name(self, key: str) -> str:
         return key
 
-    def to_entry(self, former: Mapping[str, int], new: Mapping[str, int]) -> Document | None:
-        return {"former": dict(former), "new": dict(new)} if former != new else None
+    def to_entry(self, previous: Mapping[str, int], new: Mapping[str, int]) -> Document | None:
+        return {"former": dict(previous), "new": dict(new)} if previous != new else None
 
     def from_entry(self, entry: ChangeEntry) -> tuple[Mapping[str, int], Mapping[str, int]]:
         return entry.former, entry.new or {}

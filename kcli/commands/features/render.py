@@ -43,10 +43,10 @@ def description_data(features: Features, level_name: LevelName) -> dict[str, obj
     }
 
 
-def recorded(former: Mapping[str, int], new: Mapping[str, int]) -> str:
+def recorded(previous: Mapping[str, int], new: Mapping[str, int]) -> str:
     """Format the previous and new levels of a change. Older journal entries lack the new levels."""
     return ", ".join(
-        f"{name} {level} -> {new[name]}" if name in new else f"{name} was {level}" for name, level in former.items()
+        f"{name} {level} -> {new[name]}" if name in new else f"{name} was {level}" for name, level in previous.items()
     )
 
 
@@ -71,7 +71,7 @@ def failed(errors: Mapping[str, BrokerError | None]) -> tuple[str, ...]:
 def outcome_data(
     what: str,
     levels: Mapping[str, int],
-    former: Mapping[str, int],
+    previous: Mapping[str, int],
     errors: Mapping[str, BrokerError | None],
     changed: bool,
 ) -> dict[str, object]:
@@ -82,7 +82,7 @@ def outcome_data(
         "features": [
             {
                 "feature": name,
-                "former": former.get(name),
+                "former": previous.get(name),
                 "level": level,
                 "error": rejected.message if (rejected := errors[name]) else None,
             }

@@ -139,8 +139,8 @@ def _single_runs(runs: Sequence[NamedResult]) -> list[_SingleRun]:
                 records=entry["records"],
                 bytes=entry["bytes"],
             )
-            if former := by_identity.get(run.identity):
-                raise Setup(f"{former.source} and {name} hold the same run", "Specify each run only once.")
+            if previous := by_identity.get(run.identity):
+                raise Setup(f"{previous.source} and {name} hold the same run", "Specify each run only once.")
             by_identity[run.identity] = run
     return [*by_identity.values()]
 

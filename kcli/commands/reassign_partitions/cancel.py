@@ -16,7 +16,7 @@ from kcli.reassignments.log_dir_moves import cancel_log_dir_moves, log_dir_moves
 from kcli.reassignments.output import with_kafka_errors
 from kcli.reassignments.plan.cancellations import below_min_isr_if_cancelled
 from kcli.reassignments.plan.end_state import partitions_of
-from kcli.reassignments.plan.entries import former_orders
+from kcli.reassignments.plan.entries import previous_orders
 from kcli.reassignments.plan.partition_status import log_dir_statuses, replicas_if_cancelled
 from kcli.reassignments.stop_requests import Stopped, StopRequests
 from kcli.reassignments.throttles import ClearedThrottles, clear_throttles, release_entries
@@ -128,7 +128,7 @@ def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
         cleared = release_entries(admin, recent_entries(admin.cluster_id()))
         text = "No partition is moving.\n" + (render.unthrottled(cleared.places) if cleared.data else "")
         return Report(text, {"action": "cancel", **lists, "clearedThrottles": cleared.data}, cleared.remaining)
-    orders = former_orders(
+    orders = previous_orders(
         recent_entries(admin.cluster_id()), {move.key: replicas_if_cancelled(move) for move in moves}
     )
     lines = [f"  the run {run.id} ends" for run in runs]

@@ -134,13 +134,13 @@ def _show_and_execute(
     destinations = defaultdict[TopicPartition, dict[int, str]](dict)
     for move in moves:
         destinations[move.key][move.broker] = move.destination
-    former = {partition: cluster.layout.partitions[partition] for partition in destinations}
+    previous = {partition: cluster.layout.partitions[partition] for partition in destinations}
     targets = tuple(
         TargetReplicas(*partition, replicas, tuple(destinations[partition].get(broker, ANY) for broker in replicas))
-        for partition, replicas in former.items()
+        for partition, replicas in previous.items()
     )
     order = order_by_disks(
-        targets, former, cluster.layout.sizes, cluster.layout.log_dirs, cluster.layout.policy.max_disk
+        targets, previous, cluster.layout.sizes, cluster.layout.log_dirs, cluster.layout.policy.max_disk
     )
     order.check(cluster.layout.policy.max_disk)
     changes = _directory_changes(log_dirs, moves)
@@ -166,7 +166,7 @@ def _show_and_execute(
         warnings += throttle_warnings(copies, apply_options.fixed_rate)
     for line in (*notes, *(f"Warning: {warning}" for warning in warnings)):
         print_result(f"\n{line}\n", nl=False, text_only=True)
-    plan = ReassignmentPlan(order.targets, cluster.cluster_id, former, cordons).for_topics(cluster.topic_ids)
+    plan = ReassignmentPlan(order.targets, cluster.cluster_id, previous, cordons).for_topics(cluster.topic_ids)
     data = {
         "action": action,
         "directories": [_change_data(change) for change in changes],

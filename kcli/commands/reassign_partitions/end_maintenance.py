@@ -60,7 +60,7 @@ def end_drains(admin: Admin | None, places: Cordons, plan_options: PlanOptions) 
     _check_finished(entry for _, entry in drains)
     # The oldest entry knows the cordons that a broker had before all of its drains.
     previous = {
-        broker: entry.former_cordons[broker] for broker, entry in drains[::-1] if broker in entry.former_cordons
+        broker: entry.previous_cordons[broker] for broker, entry in drains[::-1] if broker in entry.previous_cordons
     }
     removals = cordons.removals(admin, places, previous)
     brokers = sorted({broker for broker, _ in drains} | {change.broker for change in removals})

@@ -74,7 +74,7 @@ def execute(admin: Admin, plan: ReassignmentPlan, options: ExecuteOptions) -> Re
         warn_of_write_rates(admin, throttles.replication_routes(moves, plan.targets, replicas), options.throttle)
     values = _throttle_values(plan, moves, replicas, options)
     claims = _claims(admin, cluster, moves, values)
-    recorded = journal.new_entry("execute", cluster.id, plan.targets, _former_targets(current, moves), topic_ids)
+    recorded = journal.new_entry("execute", cluster.id, plan.targets, _previous_targets(current, moves), topic_ids)
     rate = options.throttle if options.throttle >= 0 else None
     recorded = recorded._replace(throttle=rate, claims=claims)
     earlier = _earlier_attempt(plan, recorded, moves)
@@ -166,7 +166,7 @@ def _warn_of_full_disks(plan: ReassignmentPlan, replicas: Mapping[TopicPartition
         print_message("'kcli reassign apply' starts each reassignment only when there is enough disk space.")
 
 
-def _former_targets(current: Iterable[TargetReplicas], moves: Iterable[Reassignment]) -> tuple[TargetReplicas, ...]:
+def _previous_targets(current: Iterable[TargetReplicas], moves: Iterable[Reassignment]) -> tuple[TargetReplicas, ...]:
     """Return the assignment to roll back to: the current replicas, without those that a reassignment is still
     adding.
     """

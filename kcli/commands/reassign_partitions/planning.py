@@ -306,8 +306,8 @@ def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOp
         render_preview.preview_text(planner.title, effects, comparison, notes, throttle), nl=False, text_only=True
     )
 
-    former = {partition: layout.partitions[partition] for partition in moves}
-    plan = ReassignmentPlan(order.targets, current.cluster_id, former, planner.cordons, demoted=planner.demoted)
+    previous = {partition: layout.partitions[partition] for partition in moves}
+    plan = ReassignmentPlan(order.targets, current.cluster_id, previous, planner.cordons, demoted=planner.demoted)
     data = {"action": planner.action, "preview": render_preview.preview_data(effects, comparison, notes)}
     elections = set[TopicPartition]()
     if admin is not None and plan_options.apply_options.elect:

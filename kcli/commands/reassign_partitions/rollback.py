@@ -57,14 +57,14 @@ def plan_rollback(cluster_id: str | None, entry_id: str | None) -> tuple[Reassig
     if entry.action == "rollback" and (entry_id is None or entry.outcome != "done"):
         undone = JOURNAL.get(entry.undoes or "") or entries.undone_by(entry)
         title = "Resume the rollback"
-    former_cordons = entries.cordons_to_restore(journal.recent_entries(cluster_id), undone)
+    previous_cordons = entries.cordons_to_restore(journal.recent_entries(cluster_id), undone)
     if undone is not entry and entry.outcome == "done":
         earlier = change_history.last_in_effect(JOURNAL.newest_first(cluster_id))
         change_history.explain_undone(("reassign", "rollback"), entry, earlier, render.entry)
-        former_cordons = NO_CORDONS
+        previous_cordons = NO_CORDONS
     if undone.plan and (undone.topic_ids is None or ZERO_ID in undone.topic_ids.values()):
         warn_of_unchecked_topics(sorted({target.topic for target in undone.plan}), undone.id)
-    return entries.rollback_plan(undone), Task(("rollback",), undone, title, former_cordons=former_cordons)
+    return entries.rollback_plan(undone), Task(("rollback",), undone, title, previous_cordons=previous_cordons)
 
 
 def _check_unthrottle(given: Given) -> None:

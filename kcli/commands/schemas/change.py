@@ -94,19 +94,19 @@ def compatibility(
     if subject is not None and arguments.latest_version(registry, subject) is None:  # a level may be set in advance
         suggestion = plan.did_you_mean(subject, registry.subjects())
         advice = " ".join(filter(None, (f"{subject} has no versions.", suggestion)))
-    former = current = registry.compatibility(subject)
+    previous = current = registry.compatibility(subject)
     if dry_run and (level is not None or reset):
-        change = f"set the compatibility of {subject or 'the registry'} from {former} to {level or 'the default'}"
+        change = f"set the compatibility of {subject or 'the registry'} from {previous} to {level or 'the default'}"
         return dry_runs.report([change])._replace(advice=advice)
     if level is not None or reset:
         key = subject or DEFAULT
         update = Change[str, str | None](
-            Compatibility(registry), {key: former}, {key: level}, NoEntry.OUTSIDE_THE_CLUSTER
+            Compatibility(registry), {key: previous}, {key: level}, NoEntry.OUTSIDE_THE_CLUSTER
         )
         carry_out(update._replace(precondition=same_cluster), NoPrompt.NO_LOSS)
         current = level or registry.compatibility(subject)
-    text = f"{subject or 'The default'}: {current}, before: {former}\n" if level or reset else f"{current}\n"
-    data = {"subject": subject, "compatibility": current} | ({"former": former} if level or reset else {})
+    text = f"{subject or 'The default'}: {current}, before: {previous}\n" if level or reset else f"{current}\n"
+    data = {"subject": subject, "compatibility": current} | ({"former": previous} if level or reset else {})
     return Report(text, data, advice=advice)
 
 
@@ -139,11 +139,11 @@ def delete(
         versions_text = plan.number_ranges(deletion.versions)
         return dry_runs.report([f"delete {versions_text} of {subject}{' permanently' if permanent else ''}"])
     resources = VersionDeletion(registry, deletion, is_whole=version is None, permanent=permanent, is_shown=not yes)
-    former = {subject: resources.versions(subject, active, existing)}
+    previous = {subject: resources.versions(subject, active, existing)}
     registry.approve_change()
     consequences = render.consequences(subject, registry.url, deletion, permanent=permanent)
     prompt = Prompt(consequences, "Delete it?", yes, is_required=True, where=cluster_names.current())
-    change = Change(resources, former, {subject: NO_VERSIONS}, NoEntry.OUTSIDE_THE_CLUSTER, precondition=same_cluster)
+    change = Change(resources, previous, {subject: NO_VERSIONS}, NoEntry.OUTSIDE_THE_CLUSTER, precondition=same_cluster)
     carry_out(change, prompt)
     versions = sorted(resources.deleted.union(deletion.versions))
     text = f"Deleted {plan.number_ranges(versions)} of {subject}{' permanently' if permanent else ''}.\n"

@@ -76,7 +76,7 @@ class Registration(_OfRegistry[bool]):
             self.schema_id = version.id
         return {subject: version is not None}
 
-    def is_unchanged(self, former: bool, actual: bool) -> bool:
+    def is_unchanged(self, previous: bool, actual: bool) -> bool:
         """Return True: registering a schema overwrites nothing, so a concurrent change does not matter."""
         return True
 

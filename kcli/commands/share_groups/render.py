@@ -179,8 +179,8 @@ def _key(entry: Row) -> tuple[object, ...]:
     return entry["group"], entry["topic"], entry["partition"]
 
 
-def _offsets(former: object, new: Mapping[tuple[object, ...], object], key: tuple[object, ...]) -> str:
-    before = "none" if former is None else former
+def _offsets(previous: object, new: Mapping[tuple[object, ...], object], key: tuple[object, ...]) -> str:
+    before = "none" if previous is None else previous
     return f"{before} -> {new[key]}" if key in new else f"was {before}"
 
 

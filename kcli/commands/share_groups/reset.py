@@ -54,10 +54,12 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
     errors: Mapping[TopicPartition, BrokerError | None] = {}
     if request.execute and new_offsets:
         known = [partition for partition in new_offsets if name not in failed and partition not in failed]
-        former = {(name, partition): start.offset if (start := current.get(partition)) else None for partition in known}
+        previous = {
+            (name, partition): start.offset if (start := current.get(partition)) else None for partition in known
+        }
         new = flattened({name: new_offsets})
         change = Change[GroupPartition, int | None](
-            StartOffsets(admin), former, new, "reset-offsets", pinned.ids, is_derived=request.scenario.is_relative
+            StartOffsets(admin), previous, new, "reset-offsets", pinned.ids, is_derived=request.scenario.is_relative
         )
         prompt = Prompt([*unknown_lines, *preview], "Reset these offsets?", request.yes)
         errors = by_group(carry_out(change, prompt))[name]

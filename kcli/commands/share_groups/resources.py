@@ -31,9 +31,11 @@ class StartOffsets(GroupOffsets[int | None]):
     def _alter(self, group: str, offsets: Mapping[TopicPartition, int]) -> Errors[GroupPartition]:
         return errors_of_group(group, offsets, lambda: self.admin.alter_share_group_offsets(group, offsets))
 
-    def to_entry(self, former: Starts, new: Starts) -> Document | None:
+    def to_entry(self, previous: Starts, new: Starts) -> Document | None:
         return (
-            {"former": _to_entries(former), "new": _to_entries({key: new[key] for key in former})} if former else None
+            {"former": _to_entries(previous), "new": _to_entries({key: new[key] for key in previous})}
+            if previous
+            else None
         )
 
     def from_entry(self, entry: ChangeEntry) -> tuple[Starts, Starts]:
@@ -41,8 +43,8 @@ class StartOffsets(GroupOffsets[int | None]):
 
         Partitions never read have no previous offset to restore.
         """
-        former = {key: offset for key, offset in _parse_entries(entry.former).items() if offset is not None}
-        return former, _parse_entries(entry.new or ())
+        previous = {key: offset for key, offset in _parse_entries(entry.former).items() if offset is not None}
+        return previous, _parse_entries(entry.new or ())
 
 
 class _Deletion(ClusterResources[str, Starts]):
@@ -56,9 +58,9 @@ class _Deletion(ClusterResources[str, Starts]):
 
     def plan(self, action: str, keys: Iterable[str]) -> Change[str, Starts]:
         new: dict[str, Starts] = {key: {} for key in keys}
-        former = self.read_if_allowed(new)
-        ids = self.read_topic_ids({topic for starts in former.values() for _, (topic, _) in starts})
-        return Change(self, former, new, action, ids)
+        previous = self.read_if_allowed(new)
+        ids = self.read_topic_ids({topic for starts in previous.values() for _, (topic, _) in starts})
+        return Change(self, previous, new, action, ids)
 
     @abstractmethod
     def read(self, keys: Collection[str]) -> Mapping[str, Starts]: ...
@@ -66,8 +68,10 @@ class _Deletion(ClusterResources[str, Starts]):
     def matches(self, key: str, actual: Starts, requested: Starts) -> bool:
         return all(offset is None for offset in actual.values())
 
-    def to_entry(self, former: Mapping[str, Starts], new: Mapping[str, Starts]) -> Document | None:
-        return {"former": [entry for starts in former.values() for entry in _to_entries(starts)]} if former else None
+    def to_entry(self, previous: Mapping[str, Starts], new: Mapping[str, Starts]) -> Document | None:
+        return (
+            {"former": [entry for starts in previous.values() for entry in _to_entries(starts)]} if previous else None
+        )
 
 
 class ShareGroupDeletion(_Deletion):

@@ -38,21 +38,23 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     existing = {name for name in groups if reset.require_inactive(admin, name)}
     undo_plan = plan_undo(resources, change, dry_run=dry_run)
     reverse = undo_plan.change
-    former = by_group({key: offset for key, offset in reverse.new.items() if offset is not None})
+    previous = by_group({key: offset for key, offset in reverse.new.items() if offset is not None})
     failures = resets.failures(by_group(undo_plan.skipped))
     if dry_run:
         changes = [
             f"set the start offset of {name} in {topic}-{partition} to {offset}"
-            for name, offsets in former.items()
+            for name, offsets in previous.items()
             for (topic, partition), offset in sorted(offsets.items())
         ]
         return dry_runs.report(changes, failures)
-    current = {name: describe.start_offsets(admin, name, {}) if name in existing else {} for name in former}
-    preview = [line for name, offsets in former.items() for line in render.reset_preview(name, offsets, current[name])]
+    current = {name: describe.start_offsets(admin, name, {}) if name in existing else {} for name in previous}
+    preview = [
+        line for name, offsets in previous.items() for line in render.reset_preview(name, offsets, current[name])
+    ]
     errors = by_group(carry_out_undo(undo_plan, Prompt([*failures, *preview], "Restore these offsets?", yes)))
     restored = {
         name: {partition: offset for partition, offset in offsets.items() if errors[name].get(partition) is None}
-        for name, offsets in former.items()
+        for name, offsets in previous.items()
     }
     data = [entry for name, offsets in restored.items() for entry in render.plan_data(name, offsets, current[name])]
     plans = {

@@ -152,22 +152,22 @@ def entry_summary(change: ChangeEntry) -> str:
 
 
 def _recorded_offsets(change: ChangeEntry) -> str:
-    former = parse_offset_rows(change.former)
+    previous = parse_offset_rows(change.former)
     new = parse_offset_rows(change.new or ())
     return few_of(
         [
             _recorded(partition, offsets[partition], new.get(group, {}))
-            for group, offsets in former.items()
+            for group, offsets in previous.items()
             for partition in sorted(offsets)
         ]
     )
 
 
 def _recorded(
-    partition: TopicPartition, former: CommittedOffset | None, new: Mapping[TopicPartition, CommittedOffset | None]
+    partition: TopicPartition, previous: CommittedOffset | None, new: Mapping[TopicPartition, CommittedOffset | None]
 ) -> str:
     """Format the change of a partition's offset, or only the previous offset if the journal lacks the new offset."""
-    change = f"{_offset(former)} -> {_offset(new[partition])}" if partition in new else f"was {_offset(former)}"
+    change = f"{_offset(previous)} -> {_offset(new[partition])}" if partition in new else f"was {_offset(previous)}"
     return f"{partition} {change}"
 
 

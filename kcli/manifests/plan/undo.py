@@ -117,10 +117,10 @@ def _undo_existence(resource: Resource, fields: Fields, current: Values) -> tupl
         previous = {field: old for field, (old, _) in fields.items() if old is not None and field != ID}
         layout = ", ".join(f"{field} {shown(resource, field, previous[field])}" for field in in_order(previous))
         return {}, [f"its records and offsets are lost, and another topic has its name; it had {layout}"]
-    former = {field: old for field, (old, _) in fields.items() if old is not None} | {ID: UNSPECIFIED}
-    if most_replicas := former.pop(REPLICAS).rpartition(RANGE)[2]:
-        former[REPLICAS] = most_replicas
-    return former, ["its records and committed offsets are lost; it is recreated empty"]
+    original = {field: old for field, (old, _) in fields.items() if old is not None} | {ID: UNSPECIFIED}
+    if most_replicas := original.pop(REPLICAS).rpartition(RANGE)[2]:
+        original[REPLICAS] = most_replicas
+    return original, ["its records and committed offsets are lost; it is recreated empty"]
 
 
 def _undo_fields(resource: Resource, fields: Fields, current: Values) -> tuple[Edit, list[str]]:

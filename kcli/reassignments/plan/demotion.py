@@ -64,12 +64,14 @@ def with_original_orders(demotions: Iterable[RecordedReassignment]) -> list[Reco
     originals = dict[tuple[TopicPartition, Replicas], Replicas]()
     entries = []
     for entry in demotions:
-        former = {target.key: originals.get((target.key, target.replicas), target.replicas) for target in entry.former}
+        previous = {
+            target.key: originals.get((target.key, target.replicas), target.replicas) for target in entry.former
+        }
         originals |= {
-            (target.key, target.replicas): former[target.key] for target in entry.plan if target.key in former
+            (target.key, target.replicas): previous[target.key] for target in entry.plan if target.key in previous
         }
         entries.append(
-            entry._replace(former=tuple(target._replace(replicas=former[target.key]) for target in entry.former))
+            entry._replace(former=tuple(target._replace(replicas=previous[target.key]) for target in entry.former))
         )
     return entries
 

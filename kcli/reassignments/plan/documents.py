@@ -26,11 +26,11 @@ def parse_topics(document: Mapping[str, Any]) -> tuple[str, ...]:
 def parse_plan(document: Mapping[str, Any]) -> ReassignmentPlan:
     """The plan of a reassignment document. Raises Failure."""
     _check_version(document)
-    former = document.get("former", {}).get("partitions", ())
+    previous = document.get("former", {}).get("partitions", ())
     return ReassignmentPlan(
         parse_targets(document),
         document.get("cluster_id"),
-        {TopicPartition(entry["topic"], entry["partition"]): tuple(entry["replicas"]) for entry in former},
+        {TopicPartition(entry["topic"], entry["partition"]): tuple(entry["replicas"]) for entry in previous},
         parse_cordons(document.get("cordons", {})),
         topic_ids=document.get("topic_ids", {}),
         max_disk=document.get("max_disk"),

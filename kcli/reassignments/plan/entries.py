@@ -11,11 +11,11 @@ Entries = Sequence[RecordedReassignment]
 
 
 def plan_of(entry: RecordedReassignment) -> ReassignmentPlan:
-    former = {target.key: target.replicas for target in entry.former}
+    previous = {target.key: target.replicas for target in entry.former}
     return ReassignmentPlan(
         entry.plan,
         entry.cluster_id,
-        former,
+        previous,
         entry.cordons,
         topic_ids=entry.topic_ids or {},
         max_disk=entry.max_disk,
@@ -102,7 +102,7 @@ def continuation(
         plan=earlier.plan if is_same_plan else _merged(earlier.plan, entry.plan),
         former=tuple(sorted(_merged(entry.former, earlier.former))),
         cordons=entry.cordons or earlier.cordons,
-        former_cordons={**entry.former_cordons, **earlier.former_cordons},
+        previous_cordons={**entry.previous_cordons, **earlier.previous_cordons},
         topic_ids={**(entry.topic_ids or {}), **(earlier.topic_ids or {})},
         max_disk=entry.max_disk,
         throttle=entry.throttle,
@@ -132,13 +132,13 @@ def cordons_to_restore(entries: Entries, undone: RecordedReassignment) -> Cordon
         broker: paths
         for entry in reversed(entries)
         if entry.id not in rolled_back
-        for broker, paths in entry.former_cordons.items()
+        for broker, paths in entry.previous_cordons.items()
         if broker in receivers
     }
-    return {**cordons, **undone.former_cordons}
+    return {**cordons, **undone.previous_cordons}
 
 
-def former_orders(entries: Entries, present: Mapping[TopicPartition, Replicas]) -> dict[TopicPartition, Replicas]:
+def previous_orders(entries: Entries, present: Mapping[TopicPartition, Replicas]) -> dict[TopicPartition, Replicas]:
     """Return `present`, with replicas in their original order for the partitions that an unfinished entry is moving."""
     last = {
         target.key: (entry, target.replicas)
@@ -160,10 +160,10 @@ def orders_if_cancelled(entries: Entries) -> dict[tuple[TopicPartition, str | No
     The keys are (partition, topic ID).
     """
     last = {target.key: (entry, target) for entry in reversed(entries) for target in entry.plan}
-    former = {target.key: target.replicas for entry in reversed(entries) for target in entry.former}
+    previous = {target.key: target.replicas for entry in reversed(entries) for target in entry.former}
     orders = {}
     for partition, (entry, target) in last.items():
-        before = former.get(partition, ())
+        before = previous.get(partition, ())
         if entry.outcome in (None, "interrupted") and {*target.replicas} - {*before}:
             # A moving partition lists its target first, and a cancellation only removes the new replicas.
             order = tuple(broker for broker in dict.fromkeys((*target.replicas, *before)) if broker in before)

@@ -52,7 +52,7 @@ def drained_brokers(drains: EntriesByBroker, layout: ReplicaLayout) -> frozenset
         broker
         for broker, entries in drains.items()
         if broker in layout.brokers.keys() - layout.cordoned
-        and all(broker not in entry.former_cordons for entry in entries)
+        and all(broker not in entry.previous_cordons for entry in entries)
         and any(ALL_LOG_DIRS in entry.cordons[broker] and not _is_refilled(broker, entry, layout) for entry in entries)
     )
 

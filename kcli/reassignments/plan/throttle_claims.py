@@ -293,12 +293,12 @@ def claim_values(values: ThrottleConfigs, configs: ThrottleConfigs, earlier: Cla
     """Return the claims for setting these throttle values directly, as --execute and `throttle` do."""
     claims = {}
     for key in values.keys() & configs.keys():
-        former = configs[key]
-        if key in earlier and (key.kind == "topic" or former in (earlier[key].value, earlier[key].previous)):
-            former = earlier[key].former
-        elif former in others.rates:
-            former = None
+        previous = configs[key]
+        if key in earlier and (key.kind == "topic" or previous in (earlier[key].value, earlier[key].previous)):
+            previous = earlier[key].former
+        elif previous in others.rates:
+            previous = None
         elif key.kind == "topic":
-            former = throttles.list_text(throttles.parse_list(former) - throttles.parse_list(values[key]))
-        claims[key] = ThrottleClaim(former, values[key], previous=configs[key])
+            previous = throttles.list_text(throttles.parse_list(previous) - throttles.parse_list(values[key]))
+        claims[key] = ThrottleClaim(previous, values[key], previous=configs[key])
     return claims

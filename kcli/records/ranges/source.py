@@ -250,13 +250,13 @@ class RangeSource:
         """Fetch the current metadata of topics, and keep it refreshed from now on. Raises UnknownTopic."""
         network = self.network
         topics = self._topics | set(names)
-        former_ms = network.metadata_at
+        previous_ms = network.metadata_at
         deadline_ms = network.now_ms() + self._configs.api_ms
         network.keep_metadata_of(topics)
-        while network.metadata_at == former_ms or not all(map(self._is_described, names)):
+        while network.metadata_at == previous_ms or not all(map(self._is_described, names)):
             if network.now_ms() >= deadline_ms:
                 raise Unreachable(f"Timed out waiting for the metadata of {few_of(names)}.")
-            if network.metadata_at != former_ms:
+            if network.metadata_at != previous_ms:
                 network.refresh_metadata()
             network.poll(deadline_ms - network.now_ms())
         views = {name: network.topology.topics[name] for name in names}

@@ -30,7 +30,7 @@ COORDINATORS: Mapping[str, tuple[str, Container[int]]] = {
     SHARE_STATE: ("SHARE_STATE", (0, 1)),
 }
 # The names up to Kafka 3.7, which many web pages still mention.
-FORMER = {
+PREVIOUS = {
     "kafka.tools.DefaultMessageFormatter": DEFAULT,
     "kafka.tools.LoggingMessageFormatter": LOGGING,
     "kafka.tools.NoOpMessageFormatter": NOTHING,
@@ -302,7 +302,7 @@ def formatter(
     dates: bool = False,
 ) -> Formatter:
     """The formatter with this class name, with or without its package. Raises Usage."""
-    full = FORMER.get(name) or (name if "." in name else f"{PACKAGE}{name}")
+    full = PREVIOUS.get(name) or (name if "." in name else f"{PACKAGE}{name}")
     if full in (DEFAULT, LOGGING):  # in Kafka's tool, too, the log of LoggingMessageFormatter is not visible
         return Text(properties, complain, dates=dates)
     if full == NOTHING:

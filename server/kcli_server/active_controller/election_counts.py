@@ -26,16 +26,16 @@ class ElectionCounts:
         if not self._controller.active:
             return
         for topic_id, indexes in delta.partitions_changed.items():
-            former_topic, topic = delta.base.topic_of(topic_id), image.topic_of(topic_id)
-            if former_topic is None or topic is None:
+            previous_topic, topic = delta.base.topic_of(topic_id), image.topic_of(topic_id)
+            if previous_topic is None or topic is None:
                 continue
             for index in indexes:
-                former_partition, partition = former_topic.partitions.get(index), topic.partitions[index]
+                previous_partition, partition = previous_topic.partitions.get(index), topic.partitions[index]
                 # The first leader of a new partition is not elected.
-                if former_partition is None or partition.leader in (NO_LEADER, former_partition.leader):
+                if previous_partition is None or partition.leader in (NO_LEADER, previous_partition.leader):
                     continue
                 self.leaders += 1
-                if partition.leader not in former_partition.isr:
+                if partition.leader not in previous_partition.isr:
                     unclean = partition.leader_recovery_state == RECOVERING
                     self.unclean += unclean
-                    self.eligible += not unclean and partition.leader in former_partition.elr
+                    self.eligible += not unclean and partition.leader in previous_partition.elr

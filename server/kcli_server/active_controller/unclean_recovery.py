@@ -194,10 +194,10 @@ class UncleanRecovery:
             with suppress(Unreachable):
                 for at in range(0, len(partitions), PARTITIONS_A_REQUEST):
                     response = await self._request(image.brokers[node], partitions[at : at + PARTITIONS_A_REQUEST])
-                    former_responses = responses.setdefault(node, response)
-                    if response is None or former_responses is None:
+                    previous_responses = responses.setdefault(node, response)
+                    if response is None or previous_responses is None:
                         return
-                    former_responses.update(response)
+                    previous_responses.update(response)
 
         await asyncio.gather(*(request_from(node, partitions) for node, partitions in partitions_by_broker.items()))
         return responses

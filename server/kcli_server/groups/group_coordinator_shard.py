@@ -151,9 +151,9 @@ class GroupCoordinatorShard:
             if isinstance(group, ClassicGroup):
                 del self.groups[key.group]
         elif self.is_live and isinstance(group, ClassicGroup):
-            former_state = group.state
+            previous_state = group.state
             group.on_record_committed(value)
-            self.counts[group.group_type] += group.state is not former_state
+            self.counts[group.group_type] += group.state is not previous_state
         else:
             self.groups[key.group] = ClassicGroup.from_record(key.group, value)
 
@@ -171,9 +171,9 @@ class GroupCoordinatorShard:
             if value is None:
                 return
             group = self.groups[key.group_id] = group_class(key.group_id, self.topics)
-        former_epoch = group.epoch
+        previous_epoch = group.epoch
         group.replay(key, value)
-        self.counts[group.group_type] += self.is_live and group.epoch > former_epoch
+        self.counts[group.group_type] += self.is_live and group.epoch > previous_epoch
 
     def on_transaction_end(self, producer_id: int, committed: bool) -> None:
         self.offsets.on_transaction_end(producer_id, committed)

@@ -16,7 +16,7 @@ from kcli_protocol.records import batch, body, control
 from kcli_protocol.records.batch import Record
 from kcli_protocol.values import value_class
 from kcli_server.model.coordination import Entry
-from kcli_server.model.coordinator_partitions import former_partition_for
+from kcli_server.model.coordinator_partitions import previous_partition_for
 from kcli_server.model.coordinator_records import RecordType, RecordTypes
 
 # The keys of committed offsets start with one of these record types.
@@ -69,8 +69,8 @@ class MisplacedGroupKeys:
 
         A group that neither rule maps here is ignored: it dates from when the topic had another partition count.
         """
-        former_partition = former_partition_for(group_id, self._partition_count)
-        return former_partition == self.index != partition_for(group_id, self._partition_count)
+        previous_partition = previous_partition_for(group_id, self._partition_count)
+        return previous_partition == self.index != partition_for(group_id, self._partition_count)
 
 
 class MisplacedRecordScan:

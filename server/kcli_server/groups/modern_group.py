@@ -133,10 +133,10 @@ class ReconcilingGroup(ModernGroup[R]):
             raise Rejected(ErrorCode.FENCED_INSTANCE_ID, message)
         return self.members[owner_id]
 
-    def _set_instance_id(self, member_id: str, former_id: str | None, instance_id: str | None) -> None:
+    def _set_instance_id(self, member_id: str, previous_id: str | None, instance_id: str | None) -> None:
         """Update `static_members` after a record has changed a member's instance id, or removed the member."""
-        if former_id is not None and self.static_members.get(former_id) == member_id:
-            del self.static_members[former_id]
+        if previous_id is not None and self.static_members.get(previous_id) == member_id:
+            del self.static_members[previous_id]
         if instance_id is not None:
             self.static_members[instance_id] = member_id
 

@@ -25,10 +25,10 @@ class Topic(Protocol):
     def partitions(self) -> Mapping[int, Leadership]: ...
 
 
-def alter(response: Any, rule: Rule, topic_names: TopicNames, former_topics: Mapping[str, Topic]) -> Any | None:
+def alter(response: Any, rule: Rule, topic_names: TopicNames, previous_topics: Mapping[str, Topic]) -> Any | None:
     """Apply a fault rule's effect to the selected partitions of a response. Returns None if nothing changes.
 
-    former_topics  the metadata when the rule began
+    previous_topics  the metadata when the rule began
     """
     array = "topics" if rule.effect.stale else "responses"
     topics = []
@@ -40,7 +40,7 @@ def alter(response: Any, rule: Rule, topic_names: TopicNames, former_topics: Map
             if partition.error_code or not _selects(rule.selector, name, partition.partition_index):
                 continue
             if rule.effect.stale:
-                partitions[position] = _with_former_leader(partition, former_topics.get(name))
+                partitions[position] = _with_previous_leader(partition, previous_topics.get(name))
             else:
                 partitions[position] = _with_corruption(partition, _corrupt if rule.effect.corrupt else _truncate)
             is_altered |= partitions[position] != partition
@@ -53,12 +53,14 @@ def _selects(selector: Selector, topic: str, partition: int) -> bool:
     return selector.topic in (None, topic) and selector.partition in (None, partition)
 
 
-def _with_former_leader(partition: Any, former_topic: Topic | None) -> Any:
-    former = None if former_topic is None else former_topic.partitions.get(partition.partition_index)
-    if former is None:
+def _with_previous_leader(partition: Any, previous_topic: Topic | None) -> Any:
+    previous = None if previous_topic is None else previous_topic.partitions.get(partition.partition_index)
+    if previous is None:
         return partition
     # Before version 7, the epoch is always -1.
-    return replace(partition, leader_id=former.leader, leader_epoch=min(former.leader_epoch, partition.leader_epoch))
+    return replace(
+        partition, leader_id=previous.leader, leader_epoch=min(previous.leader_epoch, partition.leader_epoch)
+    )
 
 
 def _with_corruption(partition: Any, corruption: Callable[[bytes], bytes]) -> Any:

@@ -22,7 +22,7 @@ class ActiveRule:
     fired_here     how often it has fired on this node
     removed        is set when the rule ends, or is released
     has_warned     whether it has logged that it cannot cause its error for real
-    former_topics  for stale metadata: the topics when this node first knew the rule
+    previous_topics  for stale metadata: the topics when this node first knew the rule
     """
 
     def __init__(self, rule: Rule, directory: str, node: int, topics: Mapping[str, Topic]) -> None:
@@ -30,7 +30,7 @@ class ActiveRule:
         self.rule = rule
         self.removed = asyncio.Event()
         self.has_warned = False
-        self.former_topics = topics if rule.effect.stale else {}
+        self.previous_topics = topics if rule.effect.stale else {}
         self._position = node * FIRED_COUNT.size
         self._matches: Counter[str] = Counter()
         path = os.path.join(directory, str(rule.id))

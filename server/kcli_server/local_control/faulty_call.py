@@ -277,7 +277,7 @@ class FaultyCall:
         # The rule may have ended while a Fetch waited for records.
         if active.removed.is_set():
             return response
-        altered = alter(response, active.rule, self._exchange.broker.image.topic_names, active.former_topics)
+        altered = alter(response, active.rule, self._exchange.broker.image.topic_names, active.previous_topics)
         try:
             return response if altered is None or self._fire(active) is None else altered
         except OSError as error:

@@ -61,10 +61,10 @@ class KeyTable:
         return numbered_values
 
     def _make_room(self, keys: int) -> None:
-        former, size = self._words, words_for(keys, self._full)
-        if size > len(former):
+        previous, size = self._words, words_for(keys, self._full)
+        if size > len(previous):
             self._words = array("q", [0]) * size
-            self._store(_contents(former))
+            self._store(_contents(previous))
 
     def _store(self, cells: Iterable[tuple[int, int]]) -> int:
         """Write each hash and entry to the cell of its key, and return how many keys are new."""

@@ -117,9 +117,9 @@ class _KeyDictionary:
         return len(self._numbers)
 
     def put(self, keys: Sequence[bytes], numbers: Sequence[int]) -> None:
-        former_keys = len(self._numbers)
+        previous_keys = len(self._numbers)
         self._numbers.update(zip(keys, numbers, strict=True))
-        new_keys = len(self._numbers) - former_keys
+        new_keys = len(self._numbers) - previous_keys
         self.size += new_keys * KEPT_BYTES + sum(map(len, islice(reversed(self._numbers), new_keys)))
 
     def lacks(self, keys: Sequence[bytes]) -> bytes:

@@ -237,8 +237,8 @@ class LogManager:
         topic).
         """
         name = (topic, partition)
-        former_log = self._logs.get(name)
-        assert former_log is None or former_log.failed, f"{file_names.directory(*name)} is open"
+        previous_log = self._logs.get(name)
+        assert previous_log is None or previous_log.failed, f"{file_names.directory(*name)} is open"
         online = [directory for directory in self.dirs if directory.offline is None]
         if not online:
             raise StorageFailed("No log directory is online.")

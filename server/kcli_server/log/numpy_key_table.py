@@ -55,10 +55,10 @@ class NumpyKeyTable:
         return numbered_values
 
     def _make_room(self, keys: int) -> None:
-        former, size = self._words, words_for(keys, self._full)
-        if size > len(former):
+        previous, size = self._words, words_for(keys, self._full)
+        if size > len(previous):
             self._words = np.zeros(size, np.int64)
-            for hashes, entries in _contents(former):
+            for hashes, entries in _contents(previous):
                 self._store(hashes, entries)
 
     def _store(self, hashes: Words, entries: Words) -> int:

@@ -9,7 +9,7 @@ Source: Utils.abs and partitionFor of Apache Kafka's coordinators.
 from kcli_protocol.hashing import SIGN, java_hash
 
 
-def former_partition_for(key: str, partitions: int) -> int:
+def previous_partition_for(key: str, partitions: int) -> int:
     """The partition in which version 0.1 stored a key."""
     return (java_hash(key) & (SIGN - 1)) % partitions
 

@@ -49,12 +49,12 @@ class FetchSessionHandler:
     def add_partition(self, topic_id: UUID, partition: FetchPartition) -> None:
         """Add or update a partition, which is fetched from its `fetch_offset` starting with the next request."""
         tp = topic_id, partition.partition
-        former = self.partitions.get(tp)
+        previous = self.partitions.get(tp)
         # Under load the offset differs, and comparing whole messages is slow.
-        if former is not None and former.fetch_offset == partition.fetch_offset and former == partition:
+        if previous is not None and previous.fetch_offset == partition.fetch_offset and previous == partition:
             return
         self.partitions[tp] = partition
-        if former is None and tp not in self._forgotten:
+        if previous is None and tp not in self._forgotten:
             self._new[tp] = None
         elif tp not in self._new:
             self._forgotten.pop(tp, None)

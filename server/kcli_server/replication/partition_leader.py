@@ -207,8 +207,8 @@ class PartitionLeader:
         """Apply the replicas and ISR that the controller committed. A partition epoch that is not newer is ignored."""
         if partition_epoch <= self.partition_epoch:
             return ()
-        former = self._followers
-        self._followers = {r: former.get(r) or _Follower(caught_up_ms=now_ms) for r in replicas if r != self.node}
+        previous = self._followers
+        self._followers = {r: previous.get(r) or _Follower(caught_up_ms=now_ms) for r in replicas if r != self.node}
         self.isr = isr
         self.partition_epoch = partition_epoch
         self._proposed = None

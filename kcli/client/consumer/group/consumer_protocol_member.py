@@ -159,5 +159,5 @@ class ConsumerProtocolMember(ClassicMember):
         notice = [Notify(f"The group {self._configs.group} has removed this member; joining again")]
         self._forget_requests()
         self.epoch, self._target = MemberEpoch(self.epoch.member_id, JOIN), frozenset()
-        former_partitions = self.assigned
-        return [*notice, *self._give_up(now_ms, former_partitions)] if former_partitions else self.on_time(now_ms)
+        previous_partitions = self.assigned
+        return [*notice, *self._give_up(now_ms, previous_partitions)] if previous_partitions else self.on_time(now_ms)

@@ -100,7 +100,7 @@ class ConnectionProbe:
         self.places: list[str] = []
         self.round_trip_ms: float | None = None
         # For each connection, the time of the last sample, and `blocked_us` at that time.
-        self._former: dict[BrokerConnection, tuple[float, int]] = {}
+        self._previous: dict[BrokerConnection, tuple[float, int]] = {}
 
     def look(self, connections: Iterable[BrokerConnection], now_ms: float) -> None:
         for connection in connections:
@@ -108,10 +108,10 @@ class ConnectionProbe:
             if state is None:
                 continue
             self.round_trip_ms = max(self.round_trip_ms or 0.0, state.shortest_round_trip_us / 1000)
-            former_ms, former_blocked_us = self._former.get(connection, (now_ms, 0))
-            self._former[connection] = now_ms, state.blocked_us
+            previous_ms, previous_blocked_us = self._previous.get(connection, (now_ms, 0))
+            self._previous[connection] = now_ms, state.blocked_us
             if connection.in_flight:
-                is_blocked = (state.blocked_us - former_blocked_us) / 1000 > (now_ms - former_ms) / 2
+                is_blocked = (state.blocked_us - previous_blocked_us) / 1000 > (now_ms - previous_ms) / 2
                 self.places.append(AT_BROKER if is_blocked else state.place)
 
 

@@ -134,9 +134,9 @@ class SearchTopic:
 
     def refresh_brokers(self) -> None:
         """Look up which brokers the cluster has now. Raises Failure."""
-        former = self.brokers
+        previous = self.brokers
         self.brokers = self._admin.describe_cluster().brokers
-        self.lost_brokers |= {broker.id for broker in former} - {broker.id for broker in self.brokers}
+        self.lost_brokers |= {broker.id for broker in previous} - {broker.id for broker in self.brokers}
 
     def room_bytes(self) -> float | None:
         """Return how many bytes a step may write now, before replication; None if the brokers do not report disk space.

@@ -283,7 +283,7 @@ def _with_fewer_copies(layout: ReplicaLayout, moves: Moves, scope: _Scope) -> Mo
     )
     if cheaper is None:
         return moves
-    assigned = [_in_former_order(*brokers) for brokers in zip(numbered.replicas, cheaper, strict=True)]
+    assigned = [_in_previous_order(*brokers) for brokers in zip(numbered.replicas, cheaper, strict=True)]
     leaders = leader_assignment(numbered, assigned, numbered.partitions(scope.reorderable))
     cheaper_moves = _moves(numbered, assigned, leaders, [], [])
     new_leaders = _new_leaders(layout.after(cheaper_moves), scope.reorderable, scope.report)
@@ -321,14 +321,14 @@ def place(layout: ReplicaLayout, placements: Mapping[TopicPartition, Placement])
         replicas.grow(partition, placement.factor)
     Search(replicas, [*placed], new_only=True).improve()
 
-    assigned = [_in_former_order(*brokers) for brokers in zip(numbered.replicas, replicas.assigned, strict=True)]
+    assigned = [_in_previous_order(*brokers) for brokers in zip(numbered.replicas, replicas.assigned, strict=True)]
     leaders = leader_assignment(numbered, assigned, placed)
     with_new_leader = [partition for partition in placed if leaders.assigned[partition] != leaders.original[partition]]
     Search(leaders, with_new_leader, new_only=True).improve()
     return _moves(numbered, assigned, leaders, [*placed], [])
 
 
-def _in_former_order(before: Sequence[int], after: list[int]) -> list[int]:
+def _in_previous_order(before: Sequence[int], after: list[int]) -> list[int]:
     """Order the brokers in `after`: remaining ones keep their order, and new ones take the departed ones' positions, or
     go last.
     """

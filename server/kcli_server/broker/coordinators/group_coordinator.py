@@ -227,8 +227,8 @@ def apply_topic_changes(
     deleted = {topic.name: topic.topic_id for topic in map(before.topic_of, delta.topics_deleted) if topic is not None}
     changed = set(deleted)
     for topic_id in delta.partitions_changed:
-        former_topic, topic = before.topic_of(topic_id), image.topic_of(topic_id)
-        if topic is not None and (former_topic is None or len(former_topic.partitions) != len(topic.partitions)):
+        previous_topic, topic = before.topic_of(topic_id), image.topic_of(topic_id)
+        if topic is not None and (previous_topic is None or len(previous_topic.partitions) != len(topic.partitions)):
             changed.add(topic.name)
     for shard in shards if changed else ():
         if deleted:

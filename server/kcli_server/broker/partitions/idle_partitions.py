@@ -48,9 +48,9 @@ def mark_idle_for_follower(
     partition: Partition, session: FetchSession, tracked: SessionPartition, replica: NodeId
 ) -> bool:
     """Try to skip a partition in a session's fetches after its follower got nothing new. Return whether that worked."""
-    in_former_session = partition.idle_readers.get(replica)
-    if in_former_session is not None:
-        in_former_session.end()
+    in_previous_session = partition.idle_readers.get(replica)
+    if in_previous_session is not None:
+        in_previous_session.end()
     if partition.leader is None or not partition.leader.start_rest(replica, session):
         return False
     idle_reader = IdleReader(partition, session, tracked, replica)

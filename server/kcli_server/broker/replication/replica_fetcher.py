@@ -104,8 +104,8 @@ class ReplicaFetcherManager:
         """Fetch a partition from its current leader, if that is another broker. Called after each role change."""
         tp = partition.topic_id, partition.index
         leader = None if partition.follower is None or partition.log.failed else partition.leader_id
-        former_leader = self._leaders.get(tp)
-        if former_leader is not None and former_leader != leader:
+        previous_leader = self._leaders.get(tp)
+        if previous_leader is not None and previous_leader != leader:
             self._stop_fetching(tp)
         if leader is None or self.leaving:
             return

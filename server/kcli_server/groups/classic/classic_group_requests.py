@@ -141,7 +141,7 @@ def _replace_static_member(
 ) -> JoinGroupResponse | None:
     """Handle the JoinGroup of a restarted static member: give it a new member id, and fence the old id."""
     group, decision = rebalance.group, rebalance.decision
-    former_leader = group.leader
+    previous_leader = group.leader
     assert request.group_instance_id is not None
     old_id = group.static_members[request.group_instance_id]
     member = group.members[old_id]
@@ -159,7 +159,7 @@ def _replace_static_member(
             return response
         response = join_success(group, member, is_leader=False)
         # An old client that learns that it is the leader would reassign the partitions, and no member would notice.
-        response.leader = former_leader or ""
+        response.leader = previous_leader or ""
         return response
     member.join_token = decision.token
     rebalance.prepare_or_complete()

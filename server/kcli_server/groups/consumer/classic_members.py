@@ -60,13 +60,13 @@ def join_group(
     except Malformed as e:
         raise Rejected(ErrorCode.INCONSISTENT_GROUP_PROTOCOL) from e
     if instance_id is not None and request.member_id != UNKNOWN_MEMBER:
-        former = group.require_sender(member_id, instance_id)
+        previous = group.require_sender(member_id, instance_id)
     else:
-        former = joining_member(update, member_id, instance_id, uses_classic_protocol=True)
+        previous = joining_member(update, member_id, instance_id, uses_classic_protocol=True)
     described = replace(
-        former,
-        instance_id=instance_id or former.instance_id,
-        rack_id=subscription.rack_id or former.rack_id,
+        previous,
+        instance_id=instance_id or previous.instance_id,
+        rack_id=subscription.rack_id or previous.rack_id,
         client_id=caller.client_id,
         client_host=caller.client_host,
         topic_names=tuple(sorted(set(subscription.topics))),
@@ -75,8 +75,8 @@ def join_group(
         classic_metadata=classic_metadata(request.session_timeout_ms, protocols),
     )
     owned = existing_partitions(subscription.owned_partitions, group.topics())
-    member = update.update_member(former, described, owned)
-    if former.member_id not in group.members and former.instance_id is not None:
+    member = update.update_member(previous, described, owned)
+    if previous.member_id not in group.members and previous.instance_id is not None:
         update.set_member(member)
         # This member may have replaced the last static member of the new protocol.
         update.downgrade_if_replaced()

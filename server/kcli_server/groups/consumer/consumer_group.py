@@ -139,21 +139,21 @@ class ConsumerGroup(ReconcilingGroup[ConsumerGroupMember]):
                 super().replay(key, value)
 
     def _replay_member(self, member_id: str, value: records.ConsumerMemberValue | None) -> None:
-        former = self.members.get(member_id)
-        former_instance_id = None if former is None else former.instance_id
-        self._set_instance_id(member_id, former_instance_id, None if value is None else value.instance_id)
+        previous = self.members.get(member_id)
+        previous_instance_id = None if previous is None else previous.instance_id
+        self._set_instance_id(member_id, previous_instance_id, None if value is None else value.instance_id)
         if value is None:
-            if former is not None:
-                self._remove_ownership(former)
+            if previous is not None:
+                self._remove_ownership(previous)
                 del self.members[member_id]
                 self.rejoining_members.discard(member_id)
             return
-        self.members[member_id] = (former or ConsumerGroupMember(member_id)).with_description(value)
+        self.members[member_id] = (previous or ConsumerGroupMember(member_id)).with_description(value)
 
     def _set_member(self, member: ConsumerGroupMember) -> None:
-        former = self.members.get(member.member_id)
-        if former is not None:
-            self._remove_ownership(former)
+        previous = self.members.get(member.member_id)
+        if previous is not None:
+            self._remove_ownership(previous)
         self.members[member.member_id] = member
         for partition in (*member.assigned, *member.revoking):
             self.partition_owners[partition] = member.member_id

@@ -68,11 +68,11 @@ def heartbeat(
     owned = _owned_partitions(request)
     if request.member_epoch == JOIN_EPOCH:
         member_id = request.member_id or caller.new_member_id
-        former = joining_member(update, member_id, request.instance_id, uses_classic_protocol=False)
+        previous = joining_member(update, member_id, request.instance_id, uses_classic_protocol=False)
     else:
-        former = group.require_sender(request.member_id, request.instance_id)
-        group.check_epoch(former, request.member_epoch, owned)
-    member = update.update_member(former, _updated_member(former, request, caller), owned)
+        previous = group.require_sender(request.member_id, request.instance_id)
+        group.check_epoch(previous, request.member_epoch, owned)
+    member = update.update_member(previous, _updated_member(previous, request, caller), owned)
     decision.set_timer((SESSION, group.group_id, member.member_id), config.consumer.session_ms)
     age_ms = 0 if update.resolves_regex else decision.now.timestamp_ms - update.target_timestamp_ms
     response = ConsumerGroupHeartbeatResponse(
@@ -80,7 +80,7 @@ def heartbeat(
         member_epoch=member.epoch,
         heartbeat_interval_ms=next_heartbeat_ms(config.consumer.heartbeat_ms, age_ms, len(update.members)),
     )
-    if _is_full_request(request) or member.assigned.keys() != former.assigned.keys():
+    if _is_full_request(request) or member.assigned.keys() != previous.assigned.keys():
         by_topic = partitions_by_topic(member.assigned)
         response.assignment = Assignment([TopicPartitions(*entry) for entry in by_topic.items()])
     return response

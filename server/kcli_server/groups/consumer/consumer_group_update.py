@@ -127,11 +127,11 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
                 )
             downgrade_to_classic_group(self.group, members, self.decision, self.configs, rebalance=not is_stable)
 
-    def replace_static_member(self, former: ConsumerGroupMember, new_id: str) -> ConsumerGroupMember:
+    def replace_static_member(self, previous: ConsumerGroupMember, new_id: str) -> ConsumerGroupMember:
         """Give a returning static member a new member id. It keeps its assignment."""
-        group_id, target = self.group.group_id, self.target_assignments.get(former.member_id)
-        self.remove_member(former.member_id)
-        member = replace(former, member_id=new_id, epoch=JOIN_EPOCH, previous_epoch=JOIN_EPOCH)
+        group_id, target = self.group.group_id, self.target_assignments.get(previous.member_id)
+        self.remove_member(previous.member_id)
+        member = replace(previous, member_id=new_id, epoch=JOIN_EPOCH, previous_epoch=JOIN_EPOCH)
         self.set_member(member)
         self.add_record(records.MemberKey(group_id, new_id), member.to_member_value())
         if target is not None:
@@ -141,27 +141,27 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
         return member
 
     def update_member(
-        self, former: ConsumerGroupMember, member: ConsumerGroupMember, owned: Iterable[TopicIdPartition] | None
+        self, previous: ConsumerGroupMember, member: ConsumerGroupMember, owned: Iterable[TopicIdPartition] | None
     ) -> ConsumerGroupMember:
         """Apply the metadata and subscription from a member's request, reconcile the member, and return its new state.
 
         `owned` has the partitions that the member reports as owned, and is None if the request omits them.
         """
-        is_new, former_members = former.member_id not in self.members, self.members
-        if is_new or member != former:
+        is_new, previous_members = previous.member_id not in self.members, self.members
+        if is_new or member != previous:
             self.add_record(records.MemberKey(self.group.group_id, member.member_id), member.to_member_value())
             self.set_member(member)
-        has_new_regex = member.regex != former.regex
+        has_new_regex = member.regex != previous.regex
         if has_new_regex:
             self.remove_unused_regexes()
         # A regular expression is no reason for a new epoch until its topics are known.
         is_unresolved = bool(member.regex) and member.regex not in self.resolved_regexes
-        subscription_changed = member.topic_names != former.topic_names or (
+        subscription_changed = member.topic_names != previous.topic_names or (
             not is_unresolved if has_new_regex else is_new
         )
         # The assignor that most members request counts as a part of the group's subscription.
-        if member.assignor != former.assignor:
-            subscription_changed |= self._assignor_of(former_members) != self._assignor_of(self.members)
+        if member.assignor != previous.assignor:
+            subscription_changed |= self._assignor_of(previous_members) != self._assignor_of(self.members)
         if subscription_changed or self.group.topics_may_have_changed:
             self.refresh_topics(subscription_changed=subscription_changed)
         is_resolution_due = self.decision.now.timestamp_ms >= self.group.next_regex_resolution_ms

@@ -21,12 +21,12 @@ def joining_member(
     group = update.group
     owner_id = None if instance_id is None else group.static_members.get(instance_id)
     if owner_id is not None and owner_id != member_id:
-        former = group.members[owner_id]
+        previous = group.members[owner_id]
         # In the classic protocol a static member does not announce that it leaves, so the next one replaces it.
-        is_classic = uses_classic_protocol or former.classic_metadata is not None
-        if former.epoch != STATIC_LEAVE_EPOCH and not is_classic:
+        is_classic = uses_classic_protocol or previous.classic_metadata is not None
+        if previous.epoch != STATIC_LEAVE_EPOCH and not is_classic:
             raise unreleased_instance_error(member_id, instance_id, owner_id)
-        return update.replace_static_member(former, member_id)
+        return update.replace_static_member(previous, member_id)
     member = group.members.get(member_id)
     if member is None:
         update.check_max_size()

@@ -60,13 +60,13 @@ def heartbeat(
         remove_member(group, decision, group.require_member(request.member_id).member_id)
         response = ShareGroupHeartbeatResponse(member_id=request.member_id, member_epoch=LEAVE_EPOCH)
         return ShareHeartbeatResult(response, {}, 0)
-    former = _requesting_member(group, config, request)
-    described = _updated_member(former, request, caller)
+    previous = _requesting_member(group, config, request)
+    described = _updated_member(previous, request, caller)
     member_id = described.member_id
-    if described != former or member_id not in group.members:
+    if described != previous or member_id not in group.members:
         _add_record(decision, records.MemberKey(group.group_id, member_id), described.to_member_value())
     members = {**group.members, member_id: described}
-    subscription_changed = described.topic_names != former.topic_names
+    subscription_changed = described.topic_names != previous.topic_names
     epoch = _update_epoch(group, decision, members, subscription_changed=subscription_changed)
     targets, target_epoch = _update_target_assignments(group, decision, config, members, epoch)
     member = _reconcile(group, described, targets.get(member_id, NO_PARTITIONS), target_epoch)
@@ -81,7 +81,7 @@ def heartbeat(
         heartbeat_interval_ms=next_heartbeat_ms(config.heartbeat_ms, age_ms, len(members)),
     )
     is_full = full or request.member_epoch == JOIN_EPOCH or request.subscribed_topic_names is not None
-    if is_full or member.assigned != former.assigned:
+    if is_full or member.assigned != previous.assigned:
         by_topic = partitions_by_topic(member.assigned).items()
         response.assignment = Assignment([TopicPartitions(*entry) for entry in by_topic])
     return ShareHeartbeatResult(response, _request_initialization(group, decision, members.values()), epoch)

@@ -124,7 +124,7 @@ def _repartition_topic_sizes(
         return sizes.get(name) or (None if name in repartition_topics else existing(name))
 
     while True:
-        former_count = len(sizes)
+        previous_count = len(sizes)
         is_incomplete = False
         for subtopology in subtopologies:
             unsized_sinks = [name for name in subtopology.repartition_sink_topics if name not in sizes]
@@ -134,7 +134,7 @@ def _repartition_topic_sizes(
             is_incomplete = is_incomplete or (bool(unsized_sinks) and not input_sizes)
         if not is_incomplete:
             break
-        if len(sizes) == former_count:
+        if len(sizes) == previous_count:
             raise _invalid_topology(
                 "Failed to compute number of partitions for all repartition topics. There may be loops in the topology"
                 " that cannot be resolved."

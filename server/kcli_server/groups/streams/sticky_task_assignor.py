@@ -64,23 +64,23 @@ class _TaskAssignment:
 
     copies             the copies of tasks that each member has got
     processes          the processes that have a copy of each task
-    former_member_ids  the members that had each copy so far; state on a member's disk counts as a warm-up
+    previous_member_ids  the members that had each copy so far; state on a member's disk counts as a warm-up
     """
 
     def __init__(self, members: Mapping[str, AssignorMember]) -> None:
         self.members = {member_id: members[member_id] for member_id in sorted(members)}
         self.copies: dict[str, list[TaskCopy]] = {member_id: [] for member_id in self.members}
         self.processes: dict[Task, set[str]] = {}
-        self.former_member_ids: dict[TaskCopy, list[str]] = {}
+        self.previous_member_ids: dict[TaskCopy, list[str]] = {}
         for member_id, member in self.members.items():
             for copy in member.current_target:
-                self.former_member_ids.setdefault(copy, []).append(member_id)
+                self.previous_member_ids.setdefault(copy, []).append(member_id)
         reports = (
             (-offset, id_, task) for id_, member in members.items() for task, offset in member.task_offsets.items()
         )
         # The members with the most state come first.
         for _, member_id, task in sorted(reports):
-            self.former_member_ids.setdefault(TaskCopy(Role.WARMUP, task), []).append(member_id)
+            self.previous_member_ids.setdefault(TaskCopy(Role.WARMUP, task), []).append(member_id)
 
     def _assign(self, member_id: str, copy: TaskCopy) -> None:
         self.copies[member_id].append(copy)
@@ -96,8 +96,8 @@ class _TaskAssignment:
         for role in Role:
             still_unassigned = []
             for task in unassigned:
-                former_ids = self.former_member_ids.get(TaskCopy(role, task), ())
-                member_id = min(former_ids, key=self._task_count, default=None)
+                previous_ids = self.previous_member_ids.get(TaskCopy(role, task), ())
+                member_id = min(previous_ids, key=self._task_count, default=None)
                 task_count = quota + 1 if member_id is None else self._task_count(member_id)
                 if member_id is None or task_count > quota or (task_count == quota and not remainder):
                     still_unassigned.append(task)
@@ -114,7 +114,7 @@ class _TaskAssignment:
         missing = Counter[Task]()
         for task in sorted(tasks, key=lambda task: (task.partition, task.subtopology), reverse=True):
             missing[task] = standby_count
-            for member_id in [id_ for role in Role for id_ in self.former_member_ids.get(TaskCopy(role, task), ())]:
+            for member_id in [id_ for role in Role for id_ in self.previous_member_ids.get(TaskCopy(role, task), ())]:
                 is_allowed = self._is_missing_in(self.members[member_id].process_id, TaskCopy(Role.STANDBY, task))
                 if missing[task] and is_allowed and self._task_count(member_id) < max_per_member:
                     self._assign(member_id, TaskCopy(Role.STANDBY, task))

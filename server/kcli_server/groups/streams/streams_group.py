@@ -197,10 +197,10 @@ class StreamsGroup(ReconcilingGroup[StreamsGroupMember]):
             self.shutdown_by = None
 
     def _set_member(self, member: StreamsGroupMember) -> None:
-        former = self.members.get(member.member_id)
-        if former is not None:
-            self._remove_holder(former)
-        self._set_instance_id(member.member_id, None if former is None else former.instance_id, member.instance_id)
+        previous = self.members.get(member.member_id)
+        if previous is not None:
+            self._remove_holder(previous)
+        self._set_instance_id(member.member_id, None if previous is None else previous.instance_id, member.instance_id)
         self.members[member.member_id] = member
         for role, task in (*member.assigned, *member.revoking):
             self.task_holders.setdefault(task, {})[member.member_id] = role

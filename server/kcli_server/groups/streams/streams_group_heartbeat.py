@@ -62,15 +62,15 @@ def heartbeat(
     if request.member_epoch in (LEAVE_EPOCH, STATIC_LEAVE_EPOCH):
         return _leave(update, request)
     owned = _owned_tasks(request)
-    former = _requesting_member(update, request, owned)
-    described = _updated_member(former, request, caller)
+    previous = _requesting_member(update, request, owned)
+    described = _updated_member(previous, request, caller)
     is_new = described.member_id not in update.members
-    if is_new or described != former:
+    if is_new or described != previous:
         update.set_member(described)
     if request.topology is not None:
         update.check_topology(request.topology)
     # Of a member's description, the assignor only uses the process id.
-    configured = update.refresh_topics(member_changed=is_new or described.process_id != former.process_id)
+    configured = update.refresh_topics(member_changed=is_new or described.process_id != previous.process_id)
     _check_tasks(configured, owned or ())
     reported_offsets = group.task_offsets.get(request.member_id, NO_OFFSETS).updated(
         request.task_offsets, request.task_end_offsets
@@ -91,9 +91,9 @@ def heartbeat(
             messages.Status(*status) for status in _statuses(update, member, configured, delay_reason, api_version)
         ],
     )
-    has_new_tasks = request.member_epoch == JOIN_EPOCH or member.assigned.keys() != former.assigned.keys()
+    has_new_tasks = request.member_epoch == JOIN_EPOCH or member.assigned.keys() != previous.assigned.keys()
     if has_new_tasks:
-        _note_new_tasks(group, member, former)
+        _note_new_tasks(group, member, previous)
     if has_new_tasks or _may_have_missed_tasks(group, member, request.member_epoch, owned):
         response.active_tasks, response.standby_tasks, response.warmup_tasks = (
             [messages.TaskIds(*entry) for entry in by_subtopology(member.assigned, role).items()] for role in Role
@@ -102,7 +102,7 @@ def heartbeat(
     if api_version >= FIRST_DESCRIPTION_VERSION and not is_stale:
         response.topology_description_required = update.request_description()
     # The object of a new group is replaced when its records are replayed, so its endpoint epoch would be lost.
-    has_new_endpoint = member.endpoint != former.endpoint or (has_new_tasks and member.endpoint is not None)
+    has_new_endpoint = member.endpoint != previous.endpoint or (has_new_tasks and member.endpoint is not None)
     if has_new_endpoint and group.topology is not None:
         group.endpoint_epoch += 1
     if group.endpoint_epoch != request.endpoint_information_epoch:
@@ -128,8 +128,8 @@ def _leave(update: StreamsGroupUpdate, request: messages.StreamsGroupHeartbeatRe
     )
 
 
-def _note_new_tasks(group: StreamsGroup, member: StreamsGroupMember, former: StreamsGroupMember) -> None:
-    if member.epoch == former.epoch:
+def _note_new_tasks(group: StreamsGroup, member: StreamsGroupMember, previous: StreamsGroupMember) -> None:
+    if member.epoch == previous.epoch:
         group.tasks_epochs.pop(member.member_id, None)
     else:
         group.tasks_epochs[member.member_id] = member.epoch
@@ -197,7 +197,7 @@ def _updated_member(
     """The member with the new values of the request; a field that the request leaves out is unchanged."""
     timeout_ms, endpoint = request.rebalance_timeout_ms, request.user_endpoint
     # A joining member sends all of its fields.
-    former_endpoint = None if request.member_epoch == JOIN_EPOCH else member.endpoint
+    previous_endpoint = None if request.member_epoch == JOIN_EPOCH else member.endpoint
     return replace(
         member,
         instance_id=member.instance_id if request.instance_id is None else request.instance_id,
@@ -207,7 +207,7 @@ def _updated_member(
         rebalance_timeout_ms=member.rebalance_timeout_ms if timeout_ms == -1 else timeout_ms,
         topology_epoch=member.topology_epoch if request.topology is None else request.topology.epoch,
         process_id=member.process_id if request.process_id is None else request.process_id,
-        endpoint=former_endpoint if endpoint is None else records.Endpoint(endpoint.host, endpoint.port),
+        endpoint=previous_endpoint if endpoint is None else records.Endpoint(endpoint.host, endpoint.port),
         tags=member.tags if request.client_tags is None else pairs(request.client_tags),
     )
 

@@ -53,11 +53,11 @@ class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):
         self.members = {**self.members, member.member_id: member}
         self.add_record(records.MemberKey(self.group.group_id, member.member_id), member.to_member_value())
 
-    def replace_static_member(self, former: StreamsGroupMember, new_id: str) -> StreamsGroupMember:
+    def replace_static_member(self, previous: StreamsGroupMember, new_id: str) -> StreamsGroupMember:
         """Give a returning static member a new member id. It keeps its tasks, and the group epoch does not change."""
-        target = self.target_assignments.get(former.member_id)
-        self._remove_member(former.member_id)
-        member = replace(former, member_id=new_id, epoch=JOIN_EPOCH, previous_epoch=JOIN_EPOCH)
+        target = self.target_assignments.get(previous.member_id)
+        self._remove_member(previous.member_id)
+        member = replace(previous, member_id=new_id, epoch=JOIN_EPOCH, previous_epoch=JOIN_EPOCH)
         self.set_member(member)
         if target is not None:
             self.target_assignments = {**self.target_assignments, new_id: target}
@@ -133,8 +133,8 @@ class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):
         configs = {STANDBY_REPLICAS: str(self.configs.standbys)}
         if self.configs.rack_tags:
             configs[RACK_TAGS] = ",".join(self.configs.rack_tags)
-        former = (group.metadata_hash, group.validated_epoch, group.configs)
-        if member_changed or (metadata_hash, validated_epoch, configs) != former:
+        previous = (group.metadata_hash, group.validated_epoch, group.configs)
+        if member_changed or (metadata_hash, validated_epoch, configs) != previous:
             self._bump_epoch(metadata_hash, validated_epoch, configs)
         else:
             group.topics_may_have_changed = False

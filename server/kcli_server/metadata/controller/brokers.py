@@ -69,8 +69,8 @@ def register_broker(
     """
     _check_registration(image, request, cluster_id, session_alive=session_alive)
     broker_id = NodeId(request.broker_id)
-    former = image.brokers.get(broker_id)
-    same = former if former is not None and former.incarnation_id == request.incarnation_id else None
+    previous = image.brokers.get(broker_id)
+    same = previous if previous is not None and previous.incarnation_id == request.incarnation_id else None
     record = RegisterBrokerRecord(
         broker_id=broker_id,
         is_migrating_zk_broker=False,
@@ -87,7 +87,7 @@ def register_broker(
     )
     records: list[Record] = []
     if same is None:
-        partitions, change = _former_incarnation(image, former, request)
+        partitions, change = _previous_incarnation(image, previous, request)
         records += partition_changes(image, static, partitions, **change)
     records.append(record)
     return ControllerResult(tuple(records), BrokerRegistrationResponse(broker_epoch=record.broker_epoch))
@@ -102,9 +102,9 @@ def _check_registration(
             ErrorCode.INCONSISTENT_CLUSTER_ID,
             f"Expected cluster ID {cluster_id}, but got cluster ID {request.cluster_id}",
         )
-    former = image.brokers.get(NodeId(request.broker_id))
-    is_other_incarnation = former is not None and former.incarnation_id != request.incarnation_id
-    if former is not None and is_other_incarnation and session_alive and not former.in_controlled_shutdown:
+    previous = image.brokers.get(NodeId(request.broker_id))
+    is_other_incarnation = previous is not None and previous.incarnation_id != request.incarnation_id
+    if previous is not None and is_other_incarnation and session_alive and not previous.in_controlled_shutdown:
         raise Rejected(
             ErrorCode.DUPLICATE_BROKER_REGISTRATION,
             "Another broker is registered with that broker id. If the broker was recently restarted this should "
@@ -117,8 +117,8 @@ def _check_registration(
     _check_directories(image, request)
 
 
-def _former_incarnation(
-    image: Image, former: Broker | None, request: BrokerRegistrationRequest
+def _previous_incarnation(
+    image: Image, previous: Broker | None, request: BrokerRegistrationRequest
 ) -> tuple[Iterator[PartitionRow], dict[str, NodeId]]:
     """Return the partitions whose ISR may still contain the broker's previous incarnation, and the keyword arguments
     for `partition_changes` that remove it.
@@ -126,15 +126,15 @@ def _former_incarnation(
     former  the previous registration; None if it was unregistered, so the broker's disk may have changed
     """
     broker_id = NodeId(request.broker_id)
-    stopped_cleanly = former is not None and former.epoch == request.previous_broker_epoch
-    if image.feature(ELR_VERSION) and not (stopped_cleanly and _has_its_replicas(image, former, request)):
+    stopped_cleanly = previous is not None and previous.epoch == request.previous_broker_epoch
+    if image.feature(ELR_VERSION) and not (stopped_cleanly and _has_its_replicas(image, previous, request)):
         return partitions_in_isr_or_elr(image, broker_id), {"unclean": broker_id}
     return partitions_in_isr(image, broker_id), {"remove": broker_id}
 
 
-def _has_its_replicas(image: Image, former: Broker | None, request: BrokerRegistrationRequest) -> bool:
+def _has_its_replicas(image: Image, previous: Broker | None, request: BrokerRegistrationRequest) -> bool:
     """Return whether the broker still has every log directory that holds one of its ISR or ELR replicas."""
-    missing = set() if former is None else {*former.directories} - {*request.log_dirs}
+    missing = set() if previous is None else {*previous.directories} - {*request.log_dirs}
     if not missing:
         return True
     broker_id = NodeId(request.broker_id)
@@ -212,10 +212,10 @@ def prepare_restart(
         _check_registration(image, request, cluster_id, session_alive=session_alive)
     except Rejected:
         return []  # the registration will be rejected, too
-    former = image.brokers.get(NodeId(request.broker_id))
-    if former is not None and former.incarnation_id == request.incarnation_id:
+    previous = image.brokers.get(NodeId(request.broker_id))
+    if previous is not None and previous.incarnation_id == request.incarnation_id:
         return []
-    partitions, change = _former_incarnation(image, former, request)
+    partitions, change = _previous_incarnation(image, previous, request)
     return _split_update(partitions, lambda image, piece: partition_changes(image, static, piece, **change))[:-1]
 
 

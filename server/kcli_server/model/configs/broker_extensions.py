@@ -8,7 +8,7 @@ from kcli_server.model.configs.definition import Table, table
 from kcli_server.model.configs.validators import AT_LEAST_0, AddressOrNone, EachOf
 
 FAST_PATHS = ("produce", "follower-fetch", "fetch-from-leader", "consumer-fetch")
-FORMER_FAST_PATHS = ("read-ahead", "idle-partitions")  # accepted, as existing files may have them
+PREVIOUS_FAST_PATHS = ("read-ahead", "idle-partitions")  # accepted, as existing files may have them
 
 EXTENSIONS: Table = table(
     (
@@ -18,7 +18,7 @@ EXTENSIONS: Table = table(
         long("broker.gone.grace.ms", 50, AT_LEAST_0,
              "After a broker's connection is lost, the controller waits this long before it checks the broker.",
              LOW, HONOURED),
-        words("fast.paths.off", (), EachOf(*FAST_PATHS, *FORMER_FAST_PATHS),
+        words("fast.paths.off", (), EachOf(*FAST_PATHS, *PREVIOUS_FAST_PATHS),
               "Fast paths to disable, for benchmarking or debugging.", LOW, HONOURED),
         text("metrics.listener", "", AddressOrNone(),
              "The HTTP address (host:port) of /metrics, /healthz and /readyz.", LOW, HONOURED),

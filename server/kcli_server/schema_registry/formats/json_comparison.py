@@ -152,13 +152,13 @@ class Comparison:
         yield from _bounds(reader, writer)
 
     def _added_property(self, name: str, need: str, added: Constraint, writer: Constraint) -> Iterator[Conflict]:
-        former = _unlisted_property(writer, name)
-        if former is None:
+        previous = _unlisted_property(writer, name)
+        if previous is None:
             if added.kind != ANYTHING and (need == "REQUIRED" or not self._lenient):
                 prefix = "REQUIRED_PROPERTY_WITH_DEFAULT" if need == "DEFAULTED" else f"{need}_PROPERTY"
                 yield Conflict(f"{prefix}_ADDED_TO_OPEN_CONTENT_MODEL", (), WAS_OPEN)
             return
-        if conflicts := self.conflicts(added, former):
+        if conflicts := self.conflicts(added, previous):
             yield from conflicts
             yield Conflict("PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", (), STRICTER)
         if need == "REQUIRED":
@@ -180,31 +180,31 @@ class Comparison:
 
     def _dependencies(self, reader: Constraint, writer: Constraint) -> Iterator[Conflict]:
         for keyword in ("dependentRequired", "dependentSchemas"):
-            former_dependencies = writer.mapping("dependencies") | writer.mapping(keyword)
+            previous_dependencies = writer.mapping("dependencies") | writer.mapping(keyword)
             for name, dependency in (reader.mapping("dependencies") | reader.mapping(keyword)).items():
-                former, path = former_dependencies.get(name), ("dependencies", name)
+                previous, path = previous_dependencies.get(name), ("dependencies", name)
                 if isinstance(dependency, list) != (keyword == "dependentRequired"):
                     continue
                 if isinstance(dependency, list):
-                    if not isinstance(former, list):
+                    if not isinstance(previous, list):
                         yield Conflict("DEPENDENCY_ARRAY_ADDED", path, ONLY_READER)
-                    elif any(property_name not in former for property_name in dependency):
+                    elif any(property_name not in previous for property_name in dependency):
                         change = (
-                            "EXTENDED" if all(property_name in dependency for property_name in former) else "CHANGED"
+                            "EXTENDED" if all(property_name in dependency for property_name in previous) else "CHANGED"
                         )
                         yield Conflict(f"DEPENDENCY_ARRAY_{change}", path, STRICTER)
-                elif isinstance(former, dict | bool):
-                    yield from _below(path, self.conflicts(reader.load(dependency), writer.load(former)))
+                elif isinstance(previous, dict | bool):
+                    yield from _below(path, self.conflicts(reader.load(dependency), writer.load(previous)))
                 else:
                     yield Conflict("DEPENDENCY_SCHEMA_ADDED", path, ONLY_READER)
 
     def _arrays(self, reader: Constraint, writer: Constraint) -> Iterator[Conflict]:
         if "prefixItems" not in reader.keywords and (items := reader.child("items")):
-            former_items = None if "prefixItems" in writer.keywords else writer.child("items")
-            if former_items is None:
+            previous_items = None if "prefixItems" in writer.keywords else writer.child("items")
+            if previous_items is None:
                 yield Conflict("SCHEMA_ADDED", ("items",), ONLY_READER)
             else:
-                yield from _below(("items",), self.conflicts(items, former_items))
+                yield from _below(("items",), self.conflicts(items, previous_items))
         read, written = _listed_items(reader), _listed_items(writer)
         for index in range(max(len(read), len(written))):
             path = ("items", str(index))
@@ -219,22 +219,22 @@ class Comparison:
         if reader.keywords.get("uniqueItems") and not writer.keywords.get("uniqueItems"):
             yield Conflict("UNIQUE_ITEMS_ADDED", ("uniqueItems",), ONLY_READER)
 
-    def _added_item(self, added: Constraint, former: Constraint | None) -> Iterator[Conflict]:
-        if former is None:
+    def _added_item(self, added: Constraint, previous: Constraint | None) -> Iterator[Conflict]:
+        if previous is None:
             if added.kind != ANYTHING:
                 yield Conflict("ITEM_ADDED_TO_OPEN_CONTENT_MODEL", (), WAS_OPEN)
-        elif conflicts := self.conflicts(added, former):
+        elif conflicts := self.conflicts(added, previous):
             yield from conflicts
             yield Conflict("ITEM_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", (), STRICTER)
 
     def _remainders(self, reader: Constraint, writer: Constraint, parts: str) -> Iterator[Conflict]:
         """Compare what is allowed besides the listed parts, which are "Properties" or "Items"."""
         for keyword in (f"additional{parts}", f"unevaluated{parts}"):
-            allowed, former = _remainder(reader, keyword), _remainder(writer, keyword)
-            if allowed is None or (former is not None and former.kind == NOTHING):
+            allowed, previous = _remainder(reader, keyword), _remainder(writer, keyword)
+            if allowed is None or (previous is not None and previous.kind == NOTHING):
                 continue
-            if former is not None and allowed.kind != NOTHING:
-                yield from _below((keyword,), self.conflicts(allowed, former))
+            if previous is not None and allowed.kind != NOTHING:
+                yield from _below((keyword,), self.conflicts(allowed, previous))
             elif not (self._lenient and parts == "Properties"):
                 change = "REMOVED" if allowed.kind == NOTHING else "NARROWED"
                 yield Conflict(f"{_upper(keyword)}_{change}", (keyword,), STRICTER)
@@ -280,9 +280,9 @@ def _values(reader: Constraint, writer: Constraint) -> Iterator[Conflict]:
     elif reader.kind == "const" and _hashable(reader.keywords["const"]) != _hashable(writer.keywords["const"]):
         yield Conflict("ENUM_ARRAY_CHANGED", ("const",), STRICTER)
     elif reader.kind == "enum":
-        values, former_values = {*map(_hashable, reader.array("enum"))}, {*map(_hashable, writer.array("enum"))}
-        if not values >= former_values:
-            yield Conflict(f"ENUM_ARRAY_{'NARROWED' if values < former_values else 'CHANGED'}", ("enum",), STRICTER)
+        values, previous_values = {*map(_hashable, reader.array("enum"))}, {*map(_hashable, writer.array("enum"))}
+        if not values >= previous_values:
+            yield Conflict(f"ENUM_ARRAY_{'NARROWED' if values < previous_values else 'CHANGED'}", ("enum",), STRICTER)
 
 
 def _hashable(value: object) -> Hashable:
@@ -293,10 +293,10 @@ def _hashable(value: object) -> Hashable:
 
 
 def _steps(reader: Constraint, writer: Constraint) -> Iterator[Conflict]:
-    step, former_step = reader.number("multipleOf"), writer.number("multipleOf")
-    if step and not former_step:
+    step, previous_step = reader.number("multipleOf"), writer.number("multipleOf")
+    if step and not previous_step:
         yield Conflict("MULTIPLE_OF_ADDED", ("multipleOf",), ONLY_READER)
-    elif step and former_step and (ratio := Fraction(former_step) / Fraction(step)).denominator != 1:
+    elif step and previous_step and (ratio := Fraction(previous_step) / Fraction(step)).denominator != 1:
         yield Conflict(f"MULTIPLE_OF_{'EXPANDED' if ratio.numerator == 1 else 'CHANGED'}", ("multipleOf",), STRICTER)
     if (reader.kind, writer.kind) == ("integer", "number"):
         yield Conflict("TYPE_NARROWED", (), STRICTER)
@@ -304,12 +304,12 @@ def _steps(reader: Constraint, writer: Constraint) -> Iterator[Conflict]:
 
 def _bounds(reader: Constraint, writer: Constraint) -> Iterator[Conflict]:
     for keyword in _BOUNDS_BY_KIND.get(reader.kind, ()):
-        bound, former_bound, is_upper = reader.number(keyword), writer.number(keyword), "max" in keyword.lower()
+        bound, previous_bound, is_upper = reader.number(keyword), writer.number(keyword), "max" in keyword.lower()
         if bound is None:
             continue
-        if former_bound is None:
+        if previous_bound is None:
             yield Conflict(f"{_upper(keyword)}_ADDED", (keyword,), ONLY_READER)
-        elif bound < former_bound if is_upper else bound > former_bound:
+        elif bound < previous_bound if is_upper else bound > previous_bound:
             yield Conflict(f"{_upper(keyword)}_{'DECREASED' if is_upper else 'INCREASED'}", (keyword,), STRICTER)
 
 

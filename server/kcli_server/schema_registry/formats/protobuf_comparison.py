@@ -152,10 +152,10 @@ def _new_exclusions(
     for oneof in dict.fromkeys(read_oneofs.values()):
         numbers = [number for number, name in read_oneofs.items() if name == oneof and number in written]
         independent_count = sum(number not in written_oneofs for number in numbers)
-        former_oneofs = {written_oneofs[number] for number in numbers if number in written_oneofs}
+        previous_oneofs = {written_oneofs[number] for number in numbers if number in written_oneofs}
         if independent_count > 1:
             yield _conflict("MULTIPLE_FIELDS_MOVED_TO_ONEOF", f"{path}/{oneof}")
-        elif independent_count + len(former_oneofs) > 1:
+        elif independent_count + len(previous_oneofs) > 1:
             yield _conflict("FIELD_MOVED_TO_EXISTING_ONEOF", f"{path}/{oneof}")
 
 

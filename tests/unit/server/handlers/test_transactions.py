@@ -98,10 +98,10 @@ async def test_late_transactions_v2_batch_gets_invalid_producer_epoch() -> None:
     p = coordinating(a=1)
     client = await begun(p)
     assert (await client.send(b"x")).error_code == ErrorCode.NONE
-    former = client.producer
+    previous = client.producer
     await client.end(commit=True)
     await settled(p)
-    client.producer, client.sequences = former, {("a", 0): 1}
+    client.producer, client.sequences = previous, {("a", 0): 1}
     assert (await client.send(b"late")).error_code == ErrorCode.INVALID_PRODUCER_EPOCH
 
 

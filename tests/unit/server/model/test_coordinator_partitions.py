@@ -5,7 +5,7 @@ from random import Random
 import pytest
 
 from kcli_protocol.hashing import java_hash, partition_for
-from kcli_server.model.coordinator_partitions import counterpart, former_partition_for
+from kcli_server.model.coordinator_partitions import counterpart, previous_partition_for
 
 SMALLEST = "polygenelubricants"  # its hash is Integer.MIN_VALUE, which has no absolute value
 
@@ -37,9 +37,9 @@ def test_kcli_0_1_coordinator_partition_is_the_same_or_its_counterpart() -> None
     moved = 0
     for partitions in (1, 2, 3, 7, 50, 64):
         for name in names:
-            place, former = partition_for(name, partitions), former_partition_for(name, partitions)
-            assert former in (place, counterpart(place, partitions)), name
-            assert former == place or java_hash(name) < 0
+            place, previous = partition_for(name, partitions), previous_partition_for(name, partitions)
+            assert previous in (place, counterpart(place, partitions)), name
+            assert previous == place or java_hash(name) < 0
             assert counterpart(counterpart(place, partitions), partitions) == place
-            moved += former != place
+            moved += previous != place
     assert moved > 500

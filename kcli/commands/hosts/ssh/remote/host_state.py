@@ -31,9 +31,9 @@ def describe(request: Request) -> Answer:
     """
     home = request["home"]
     programs = os.path.join(home, "program")
-    former = former_home(request["cluster"])
+    previous = former_home(request["cluster"])
     lists = [
-        read_text(os.path.join(directory, request["formatted"])) or "" for directory in (home, former) if directory
+        read_text(os.path.join(directory, request["formatted"])) or "" for directory in (home, previous) if directory
     ]
     recorded = {line.partition("\t")[0] for text in lists for line in text.splitlines()}
     return {
@@ -51,7 +51,7 @@ def describe(request: Request) -> Answer:
         "programs": sorted(os.listdir(programs)) if os.path.isdir(programs) else [],
         "java": shutil.which("java") is not None or "JAVA_HOME" in os.environ,
         "directories": {path: _describe_directory(path) for path in request["directories"]},
-        "former_home": former,
+        "former_home": previous,
         "former_directories": {
             path: _describe_directory(path) for path in sorted(recorded - {*request["directories"]})
         },

@@ -140,9 +140,10 @@ def _with_unmounted_directory(state: HostState, path: str) -> HostState:
     """
     state = _with_removed_directory(state, path)
     formatted_file = next(name for name in state.files if name.endswith(f"/{FORMATTED}"))
-    former = {path: _empty(directory) for path, directory in state.former_directories.items()}
+    previous = {path: _empty(directory) for path, directory in state.former_directories.items()}
     return state._replace(
-        former_directories=former, files={**state.files, formatted_file: f"{state.files[formatted_file]}{path}\tid-9\n"}
+        former_directories=previous,
+        files={**state.files, formatted_file: f"{state.files[formatted_file]}{path}\tid-9\n"},
     )
 
 

@@ -244,8 +244,8 @@ def test_rollback_of_a_half_done_plan_restores_the_original_replicas(script: Scr
     back, code = run_json("rollback --interval 1", script.world, tmp_path)
     assert (code, back["done"], script.world.moves) == (0, ORDERS, {})
     assert [partition.replicas for partition in script.world.topics["orders"].partitions] == [(3, 2), (2, 3), (3, 1)]
-    former = run_json("history", script.world, tmp_path)[0]["entries"][-1]["former"]["partitions"]
-    assert [partition["replicas"] for partition in former] == [[1, 2], [2, 3], [3, 1]]
+    previous = run_json("history", script.world, tmp_path)[0]["entries"][-1]["former"]["partitions"]
+    assert [partition["replicas"] for partition in previous] == [[1, 2], [2, 3], [3, 1]]
 
 
 DRAINED, ORIGINAL = [(1, 2), (2, 4), (4, 1)], [(3, 2), (2, 3), (3, 1)]

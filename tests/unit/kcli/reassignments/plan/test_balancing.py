@@ -207,11 +207,11 @@ def test_balance_of_a_random_cluster_keeps_the_hard_constraints(seed):
     before = odd_cluster(Random(seed))
     moves = balance(before)
     for partition, replicas in moves.items():
-        former = before.partitions[partition]
-        assert len({*replicas}) == len(replicas) == len(former)
-        assert {*replicas} - {*former} <= before.brokers.keys() - before.cordoned
-        assert rack_count(before, replicas) >= rack_count(before, former)
-        assert find_obstacle(controller_of(before), former, replicas) is None
+        previous = before.partitions[partition]
+        assert len({*replicas}) == len(replicas) == len(previous)
+        assert {*replicas} - {*previous} <= before.brokers.keys() - before.cordoned
+        assert rack_count(before, replicas) >= rack_count(before, previous)
+        assert find_obstacle(controller_of(before), previous, replicas) is None
     after = carried_out(before, moves)
     assert not any(
         after.open_brokers.issuperset(after.partitions[partition]) for partition in measure_skew(after).in_uneven_racks
@@ -231,10 +231,10 @@ def test_a_placement_is_met_with_the_fewest_copies(seed):
     moves = place(before, placements)
     assert moves.keys() <= placements.keys()
     for partition in placements:
-        former, replicas = before.partitions[partition], moves.get(partition, before.partitions[partition])
+        previous, replicas = before.partitions[partition], moves.get(partition, before.partitions[partition])
         assert len({*replicas} & placement.brokers) == len(replicas) == placement.factor
-        assert len({*replicas} & {*former}) == min(placement.factor, len({*former} & placement.brokers))
-        assert replicas[0] == next((b for b in (*rule.leaders, former[0]) if b in replicas), replicas[0])
+        assert len({*replicas} & {*previous}) == min(placement.factor, len({*previous} & placement.brokers))
+        assert replicas[0] == next((b for b in (*rule.leaders, previous[0]) if b in replicas), replicas[0])
     assert place(carried_out(before, moves), placements) == {}
 
 

@@ -61,8 +61,8 @@ def test_demote_reports_a_partition_it_cannot_reorder_and_does_the_rest(state, r
 
 
 def test_ending_a_demotion_restores_the_position_among_the_present_replicas():
-    former = (TargetReplicas(*T0, (1, 2)), TargetReplicas(*T1, (2, 1, 0)))
-    entry = RecordedReassignment("first", "cluster", "", (), former, demoted=(1,))
+    previous = (TargetReplicas(*T0, (1, 2)), TargetReplicas(*T1, (2, 1, 0)))
+    entry = RecordedReassignment("first", "cluster", "", (), previous, demoted=(1,))
     assert restore_orders(text("0:01 1:201"), {1: [entry]}) == {T0: (1, 0), T1: (2, 1, 0)}
 
 
