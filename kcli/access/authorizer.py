@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 
-from kcli.access.plan import rights
+from kcli.access.plan import permissions
 from kcli.brokers import releases
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource
@@ -27,10 +27,10 @@ def configs(admin: Admin) -> AuthorizerConfig:
     except BrokerError as error:
         if error.name != "MISMATCHED_ENDPOINT_TYPE":
             raise
-        return rights.authorizer_configs(None)
+        return permissions.authorizer_configs(None)
     configs = admin.describe_configs([broker], [SUPER_USERS, ALLOW_IF_NO_ACL, AUTHORIZER])[broker]
     values = None if isinstance(configs, BrokerError) else {config.name: config.value for config in configs}
-    return rights.authorizer_configs(values)
+    return permissions.authorizer_configs(values)
 
 
 def ignored_ranges(admin: Admin, acls: Iterable[Acl]) -> list[str]:
@@ -42,7 +42,7 @@ def ignored_ranges(admin: Admin, acls: Iterable[Acl]) -> list[str]:
 def judge_access(admin: Admin, question: AccessQuestion, authorizer: AuthorizerConfig) -> AccessVerdict:
     """Return whether the brokers would authorize an operation, and which ACL decides. Raises BrokerError."""
     verdict = _check_access(admin, question, authorizer)
-    alternative = rights.alternative_right(question)
+    alternative = permissions.alternative_right(question)
     if verdict.allowed or alternative is None:
         return verdict
     other_verdict = _check_access(admin, alternative, authorizer)
@@ -53,4 +53,4 @@ def _check_access(admin: Admin, question: AccessQuestion, authorizer: Authorizer
     pattern = ResourcePattern(question.kind, question.name, "MATCH")
     # Confluent Cloud reports a service account by its number, unless the filter has its name.
     acls = sorted({*admin.describe_acls(pattern), *admin.describe_acls(pattern, question.principal)})
-    return rights.check_access(acls, question, authorizer, ignored_ranges(admin, acls))
+    return permissions.check_access(acls, question, authorizer, ignored_ranges(admin, acls))

@@ -65,13 +65,15 @@ def up(
     ]
     if admin_properties is not None:
         user = shlex.quote(admin_properties.replace("admin.", "user."))
-        rights = "kcli acls add --allow-principal User:user --operation All --topic '*' --group '*' --context local"
+        permissions = (
+            "kcli acls add --allow-principal User:user --operation All --topic '*' --group '*' --context local"
+        )
         lines[2:2] = [
             f"  use it   kcli context set local --bootstrap-server {bootstrap}"
             f" --command-config {shlex.quote(admin_properties)}",
             "           kcli context use local",
             f"  others   --command-config {user}, with the permissions that you grant:",
-            f"           {rights}",
+            f"           {permissions}",
         ]
     elif not is_default:
         lines[2:2] = _export_lines(bootstrap, columns)

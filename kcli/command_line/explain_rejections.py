@@ -3,13 +3,13 @@
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 
-from kcli.access.plan import rights
+from kcli.access.plan import permissions
 from kcli.client.connection import sasl
 from kcli.client.model import INTERNAL_TOPICS
 from kcli.client.model.acls import EVERY, AccessQuestion
 from kcli.client.transport import request_trace
 from kcli.command_line.advice_lines import advice_line
-from kcli.command_line.missing_rights import MissingRights
+from kcli.command_line.missing_permissions import MissingPermissions
 from kcli_protocol import api as protocol
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import Rejected
@@ -32,9 +32,9 @@ class RejectionListener:
     """A `request_trace.RequestTracer` that collects missing permissions; `lines` explains them."""
 
     def __init__(self, command: str) -> None:
-        self._rights = MissingRights(command)
+        self._permissions = MissingPermissions(command)
         # Worker processes add their findings to these.
-        self.findings = self._rights.missing
+        self.findings = self._permissions.missing
         self._configs: Mapping[str, str] | None = None
         self.cluster: tuple[str, ...] = ()
         self._assigned: dict[object, tuple[tuple[str, ...], Mapping[str, str]]] = {}
@@ -51,7 +51,7 @@ class RejectionListener:
         except Rejected:
             # The client itself reports the invalid response.
             return
-        self._rights.on_response(api, response, lambda: protocol.decode_request(api, version, b"".join(request)))
+        self._permissions.on_response(api, response, lambda: protocol.decode_request(api, version, b"".join(request)))
 
     def lines(self, *, failed: bool) -> Iterator[str]:
         """Yield the lines that explain the missing permissions.
@@ -61,7 +61,7 @@ class RejectionListener:
         if self._configs is None:
             # No broker was reached.
             return
-        missing = [right for right in self._rights.missing if failed or right.name not in INTERNAL_TOPICS]
+        missing = [right for right in self._permissions.missing if failed or right.name not in INTERNAL_TOPICS]
         if not missing:
             if failed:
                 yield NOTHING_REJECTED
@@ -74,9 +74,9 @@ class RejectionListener:
             name = right.name or UNKNOWN_NAME
             questions.append((AccessQuestion(principal, EVERY, right.operation, right.kind, name), cluster))
         for question, cluster in questions:
-            yield f"  {advice_line(rights.allow_command(question), cluster)}"
+            yield f"  {advice_line(permissions.allow_command(question), cluster)}"
         yield DENIED
-        yield f"  {advice_line(rights.check_command(questions[0][0]), questions[0][1])}"
+        yield f"  {advice_line(permissions.check_command(questions[0][0]), questions[0][1])}"
         if any(question.principal == UNKNOWN_PRINCIPAL for question, _ in questions):
             yield PRINCIPAL_NOTE
         if any(right.name is None for right in missing):

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 
 from kcli import server_files
 from kcli.access import authorizer
-from kcli.access.plan import rights
+from kcli.access.plan import permissions
 from kcli.brokers.plan.features import METADATA_VERSION
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigEntry, ConfigResource, TopicPartition
@@ -194,10 +194,10 @@ class ClusterQueries:
         """
         kind = fields.get("kind")
         name = fields.get("name", "")
-        if kind is not None and kind not in rights.OPTIONS:
+        if kind is not None and kind not in permissions.OPTIONS:
             raise Usage("There is no such kind of resource")
         pattern = None if kind is None else ResourcePattern(kind, name, "MATCH")
-        words = () if kind is None else (rights.OPTIONS[kind], name, "--resource-pattern-type", "match")
+        words = () if kind is None else (permissions.OPTIONS[kind], name, "--resource-pattern-type", "match")
         table = self._table(lambda admin: security_rows.acls(admin.describe_acls(pattern)), "acls", "--list", *words)
         return {**table, "operations": OPERATIONS}
 
@@ -207,7 +207,10 @@ class ClusterQueries:
         with self._admin() as admin:
             verdict = authorizer.judge_access(admin, question, authorizer.configs(admin))
         host = () if question.host == EVERY else ("--host", question.host)
-        return {**security_rows.verdict(question, verdict), "line": self._line(*rights.check_command(question), *host)}
+        return {
+            **security_rows.verdict(question, verdict),
+            "line": self._line(*permissions.check_command(question), *host),
+        }
 
     def quotas(self, fields: Fields) -> Row:
         def read(admin: Admin) -> list[Row]:

@@ -35,7 +35,7 @@ BOTH = BROKER | CONTROLLER
 class Api:
     """One row of the table of APIs.
 
-    rights              the authorization rule for its requests
+    permissions         the authorization rule for its requests
     forwarded           handled by the active controller; brokers forward it (KIP-590)
     timed               rejected if the client's timeout is not positive
     shared              the broker's handler does its part first, and forwards the rest itself
@@ -44,7 +44,7 @@ class Api:
     """
 
     key: int
-    rights: AuthorizationRule
+    permissions: AuthorizationRule
     planes: int = BROKER
     forwarded: bool = False
     timed: bool = False
@@ -202,7 +202,7 @@ class Route:
     handle: Callable[[Broker, RequestContext, Any], Any]
     response_header_version: int
     name: str  # of the handler
-    rights: AuthorizationRule
+    permissions: AuthorizationRule
     forwarded: bool = False
     takes_turns: bool = False  # each request needs a task, so only some begin in one turn of the loop
 
@@ -226,10 +226,10 @@ def route(plane: int, key: int, version: int) -> Route | None:
     if api is None or not api.planes & plane or not api.versions[0] <= version <= api.versions[1]:
         return None
     name = api.handler
-    rights = api.rights
+    permissions = api.permissions
     if plane == CONTROLLER and api.controller_handler is not None:
         name = api.controller_handler
-        rights = cluster_rules.nodes_only
+        permissions = cluster_rules.nodes_only
     handler = import_module(f"kcli_server.handlers.{name}")
     header_version = wire.header_versions(key, version)[1]
     forwarded = api.forwarded and plane == BROKER and not api.shared
@@ -240,7 +240,7 @@ def route(plane: int, key: int, version: int) -> Route | None:
         handle=handler.handle,
         response_header_version=header_version,
         name=name,
-        rights=rights,
+        permissions=permissions,
         forwarded=forwarded,
         takes_turns=takes_turns,
     )

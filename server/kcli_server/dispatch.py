@@ -228,7 +228,7 @@ class AuthorizedClientSession(ClientSession):
         client = self.client
         assert guard is not None
         return guard.passes_unchanged(
-            api_route.rights,
+            api_route.permissions,
             client.principal,
             client.host,
             api_route.api.key,
@@ -311,7 +311,7 @@ class Call(AfterWrite[Settled]):
         api = self.route.api
         context = self.context
         ruling = guard.filter_request(
-            self.route.rights,
+            self.route.permissions,
             context.principal,
             context.client_host,
             api.key,

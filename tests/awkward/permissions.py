@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from kcli.command_line.missing_rights import API_KEYS
+from kcli.command_line.missing_permissions import API_KEYS
 from kcli_protocol.acls import CLUSTER_NAME, WILDCARD, Operation, Pattern, Resource
 from kcli_protocol.acls import Permission as PermissionType
 from kcli_protocol.messages.create_acls import AclCreation

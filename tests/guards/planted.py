@@ -268,7 +268,7 @@ KEEPING_DATA = (
     GuardBug(
         name="a-prune-revokes-its-own-acls",
         file="kcli/manifests/plan/pruning.py",
-        old="    rejections += _lost_rights(plan, own.principal)\n",
+        old="    rejections += _lost_permissions(plan, own.principal)\n",
         new="",
         harm="the command or the brokers lose their permissions",
         tests=(PRUNE_TESTS,),

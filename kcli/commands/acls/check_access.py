@@ -3,7 +3,7 @@
 import click
 
 from kcli.access import authorizer
-from kcli.access.plan import rights
+from kcli.access.plan import permissions
 from kcli.access.plan.principals import address, parse_principal
 from kcli.client.admin import Admin
 from kcli.client.model.acls import EVERY, OPERATIONS, AccessQuestion
@@ -56,7 +56,7 @@ def check(
     code = 0 if all(verdict.allowed for _, verdict in verdicts) else NOT_ALLOWED
     data = {"checks": [render.verdict_data(question, verdict) for question, verdict in verdicts]}
     text = "".join(
-        render.verdict(question, verdict, suggestions.suggest_command(*rights.allow_command(question)))
+        render.verdict(question, verdict, suggestions.suggest_command(*permissions.allow_command(question)))
         for question, verdict in verdicts
     )
     return Report(text, data, exit_code=code)

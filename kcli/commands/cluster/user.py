@@ -29,7 +29,7 @@ def user(name: str, renew: bool, dry_run: bool, path: str | None) -> Report:
         properties = users.add_user(cluster, name, renew=renew)
     text = f"User {name} logs in with: --command-config {shlex.quote(properties)}\n"
     if not renew:
-        rights = f"--allow-principal User:{name} --operation All --topic '*' --group '*'"
+        permissions = f"--allow-principal User:{name} --operation All --topic '*' --group '*'"
         admin = shlex.quote(cluster.client_properties(ADMIN))
-        text += f"ACLs decide what it may do, e.g.: kcli acls add {rights} --command-config {admin}\n"
+        text += f"ACLs decide what it may do, e.g.: kcli acls add {permissions} --command-config {admin}\n"
     return Report(text, {"user": name, "commandConfig": properties})

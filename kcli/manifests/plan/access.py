@@ -7,7 +7,7 @@ a client is attributed to each principal whose ACLs allow what it does.
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from kcli.access.plan.rights import check_acls
+from kcli.access.plan.permissions import check_acls
 from kcli.client.model.acls import ALLOW_IF_NO_ACL, EVERY, AccessQuestion, Acl, ResourcePattern
 from kcli.errors import few_of
 from kcli.manifests.model import ACLS, USERS, Change, Resource, State, Step

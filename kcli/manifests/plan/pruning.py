@@ -60,7 +60,7 @@ def with_safeguards(plan: Plan, manifest: Manifest, own: Authentication, brokers
     rejections = [gap.message for gap in manifest.gaps if removals and gap.section in (None, *sections)]
     rejections = rejections or [*_emptied_sections(manifest, removals)]
     rejections += _lost_passwords(removals, own, brokers)
-    rejections += _lost_rights(plan, own.principal)
+    rejections += _lost_permissions(plan, own.principal)
     deletes_topics = any(change.step == Step.DELETE_TOPICS for change in removals)
     notes = (MAY_BE_CUT,) if deletes_topics and not manifest.ends_with_scope else ()
     return plan._replace(rejections=(*plan.rejections, *map(printable, rejections)), notes=(*plan.notes, *notes))
@@ -96,7 +96,7 @@ def _lost_passwords(removals: Sequence[Change], own: Authentication, brokers: Au
                 break
 
 
-def _lost_rights(plan: Plan, principal: str | None) -> Iterator[str]:
+def _lost_permissions(plan: Plan, principal: str | None) -> Iterator[str]:
     """Yield a rejection for each revoked ACL that this user or the brokers need, unless another ACL grants the same."""
     revocations = [change for change in plan.changes if change.step == Step.REVOKE]
     if not revocations:

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 
-from kcli.access.plan import principals, rights
+from kcli.access.plan import permissions, principals
 from kcli.client.connection.sasl import SCRAM
 from kcli.client.model.acls import (
     CLUSTER,
@@ -117,7 +117,7 @@ def _acl_options(fields: Fields, principal: str, name: str) -> Words:
         *option(f"--{permission}-principal", principal),
         *option(f"--{permission}-host", "" if host == EVERY else host),
         *(word for operation in operations for word in option("--operation", operation.title().replace("_", ""))),
-        *(("--cluster",) if kind == "CLUSTER" else (*option(rights.OPTIONS[kind], name), *_pattern_type(fields))),
+        *(("--cluster",) if kind == "CLUSTER" else (*option(permissions.OPTIONS[kind], name), *_pattern_type(fields))),
     )
 
 

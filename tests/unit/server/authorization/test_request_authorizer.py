@@ -32,13 +32,13 @@ HANDLERS = [(api, api.handler) for api in TABLE.values()] + [
 ]
 
 
-def rights(api: Any, handler: str, version: int) -> Any:
+def permissions(api: Any, handler: str, version: int) -> Any:
     handler_route = route(
         CONTROLLER if handler == api.controller_handler else api.planes & -api.planes, api.key, version
     )
     assert handler_route is not None
     assert handler_route.name == handler
-    return handler_route.rights
+    return handler_route.permissions
 
 
 @pytest.mark.parametrize(("api", "handler"), HANDLERS, ids=[handler for _, handler in HANDLERS])
@@ -48,7 +48,7 @@ def test_a_principal_without_permissions_gets_no_data(api: Any, handler: str) ->
     for version in range(api.versions[0], api.versions[1] + 1):
         try:
             ruling = guard.filter_request(
-                rights(api, handler, version), "User:nobody", "127.0.0.1", api.key, version, handler, request
+                permissions(api, handler, version), "User:nobody", "127.0.0.1", api.key, version, handler, request
             )
         except Rejected:
             continue
@@ -67,7 +67,7 @@ def test_a_super_user_is_always_allowed(api: Any, handler: str) -> None:
     guard = RequestAuthorizer(lambda: Image(offset=1), ["User:root"], otherwise=False, creates_topics=True)
     for version in range(api.versions[0], api.versions[1] + 1):
         ruling = guard.filter_request(
-            rights(api, handler, version), "User:root", "127.0.0.1", api.key, version, handler, request
+            permissions(api, handler, version), "User:root", "127.0.0.1", api.key, version, handler, request
         )
         assert ruling is None or ruling.request is not None
 
@@ -104,7 +104,7 @@ def test_metadata_is_filtered_the_same_whole_or_in_portions(wanted: list[str] | 
     )
     request = MetadataRequest(None if wanted is None else [MetadataRequestTopic(name=name) for name in wanted])
     ruling = guard.filter_request(
-        rights(TABLE[ApiKey.METADATA], "metadata", 12), "User:ann", "h", ApiKey.METADATA, 12, "metadata", request
+        permissions(TABLE[ApiKey.METADATA], "metadata", 12), "User:ann", "h", ApiKey.METADATA, 12, "metadata", request
     )
     assert ruling is not None
     assert ruling.complete_portion is not None

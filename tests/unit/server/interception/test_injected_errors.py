@@ -42,7 +42,7 @@ def errors_on_the_wire(key, version, response):
 def test_client_apis_are_the_broker_apis_without_inter_node_apis() -> None:
     share_state = set(range(83, 88))
     served = {key for key, entry in apis.TABLE.items() if entry.planes & apis.BROKER}
-    for_nodes = {key for key in served if apis.TABLE[key].rights is cluster_rules.nodes_only}
+    for_nodes = {key for key in served if apis.TABLE[key].permissions is cluster_rules.nodes_only}
     assert set(CLIENT_APIS.values()) == served - for_nodes - share_state
 
 

@@ -5,7 +5,7 @@ from uuid import UUID
 
 import pytest
 
-from kcli.command_line.missing_rights import MissingRight, MissingRights
+from kcli.command_line.missing_permissions import MissingPermissions, MissingRight
 from kcli_protocol import api as protocol
 from kcli_protocol.acls import Operation, Pattern, Permission, Resource
 from kcli_protocol.api_keys import ApiKey
@@ -26,7 +26,7 @@ from tests.support import samples
 
 ANN, HOST, NAME, MAX_ATTEMPTS = "User:ann", "127.0.0.1", "x", 10
 AUTHORIZED_APIS = [
-    api for api in TABLE.values() if api.rights not in (cluster_rules.allow_everybody, cluster_rules.nodes_only)
+    api for api in TABLE.values() if api.permissions not in (cluster_rules.allow_everybody, cluster_rules.nodes_only)
 ]
 UNNAMED = {"streams_group_heartbeat"}  # neither its request nor its response says which topic was denied
 # These responses have no field for an authorization error.
@@ -45,7 +45,7 @@ def authorize(api: Api, version: int, guard: RequestAuthorizer, request: Any) ->
     handler_route = route(api.planes & -api.planes, api.key, version)
     assert handler_route is not None
     try:
-        ruling = guard.filter_request(handler_route.rights, ANN, HOST, api.key, version, api.handler, request)
+        ruling = guard.filter_request(handler_route.permissions, ANN, HOST, api.key, version, api.handler, request)
     except Rejected as error:
         return rejection(api.key, version, request, error.code, error.message), False
     response = response_of(api.key)
@@ -66,13 +66,13 @@ def test_adding_the_suggested_acls_gives_access(api: Api) -> None:
             if response is None or (api.handler, version) in WORDLESS:
                 assert not through
                 break
-            rights = MissingRights("")
-            rights.on_response(api.key, response, lambda decoded=decoded: decoded)
-            if not rights.missing:
+            permissions = MissingPermissions("")
+            permissions.on_response(api.key, response, lambda decoded=decoded: decoded)
+            if not permissions.missing:
                 assert through, f"version {version}: refused, and nothing is missing"
                 break
-            assert api.handler in UNNAMED or all(need.name for need in rights.missing)
-            for number, need in enumerate(rights.missing, len(acls) + 1):
+            assert api.handler in UNNAMED or all(need.name for need in permissions.missing)
+            for number, need in enumerate(permissions.missing, len(acls) + 1):
                 acls[UUID(int=number)] = acl(number, need)
         else:
             pytest.fail(f"version {version}: still refused with {[*acls.values()]}")
@@ -80,13 +80,13 @@ def test_adding_the_suggested_acls_gives_access(api: Api) -> None:
 
 @pytest.mark.parametrize(("seen", "needs"), [(True, ["CREATE"]), (False, ["WRITE", "CREATE"])])
 def test_denied_topic_auto_creation_reports_missing_create_permission(seen: bool, needs: list[str]) -> None:
-    rights = MissingRights("console-producer")
+    permissions = MissingPermissions("console-producer")
     for creates in (False, True):
         code = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION if seen and not creates else ErrorCode.TOPIC_AUTHORIZATION_FAILED
         request = MetadataRequest([MetadataRequestTopic(name="t")], allow_auto_topic_creation=creates)
-        rights.on_response(
+        permissions.on_response(
             ApiKey.METADATA,
             MetadataResponse(topics=[MetadataResponseTopic(code, "t")]),
             lambda request=request: request,
         )
-    assert list(rights.missing) == [MissingRight(operation, "TOPIC", "t") for operation in needs]
+    assert list(permissions.missing) == [MissingRight(operation, "TOPIC", "t") for operation in needs]

@@ -169,7 +169,7 @@ class MissingRight(NamedTuple):
     name: str | None
 
 
-class MissingRights:
+class MissingPermissions:
     """Collects the permissions that the requests of a command lacked, each once, in `missing`."""
 
     def __init__(self, command: str) -> None:
@@ -191,10 +191,10 @@ class MissingRights:
                 topic.name for topic in response.topics if topic.error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
             }
         for code, messages in _rejections(response, ()):
-            for right in self._rights(api_key, RESOURCE_KINDS[code], (*messages, read_request())):
+            for right in self._permissions(api_key, RESOURCE_KINDS[code], (*messages, read_request())):
                 self.missing[right] = None
 
-    def _rights(self, api_key: int, kind: str, messages: tuple[Any, ...]) -> Iterator[MissingRight]:
+    def _permissions(self, api_key: int, kind: str, messages: tuple[Any, ...]) -> Iterator[MissingRight]:
         """Yield the missing permissions that explain an authorization error.
 
         `messages` has the part of the response with the error code, the parts around it, and the request.

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kcli.access.plan import rights
+from kcli.access.plan import permissions
 from kcli.client.model.acls import (
     ALLOW_IF_NO_ACL,
     AUTHORIZER,
@@ -64,7 +64,7 @@ def test_access_is_decided_as_by_the_authorizer_of_a_broker(acls: list[Acl], nam
         "User:ann", "10.0.0.1", words.Operation[operation], words.Resource.TOPIC, name
     )
     question = AccessQuestion("User:ann", "10.0.0.1", operation, "TOPIC", name)
-    assert rights.check_acls([acl for acl in acls if covers(acl.pattern, name)], question).allowed == allowed
+    assert permissions.check_acls([acl for acl in acls if covers(acl.pattern, name)], question).allowed == allowed
 
 
 def acl(permission: str, host: str = EVERY, principal: str = "User:ann") -> Acl:
@@ -99,12 +99,12 @@ ALLOW, DENY = acl("ALLOW"), acl("DENY")
 def test_acl_verdict_is_unknown_if_authorizer_configs_are_hidden(
     acls: list[Acl], configs: dict[str, str | None] | None, allowed: bool | None, unknown: tuple[str, ...]
 ) -> None:
-    verdict = rights.check_access(acls, QUESTION, rights.authorizer_configs(configs))
+    verdict = permissions.check_access(acls, QUESTION, permissions.authorizer_configs(configs))
     assert (verdict.allowed, verdict.unknown) == (allowed, unknown)
 
 
 def test_the_command_that_allows_access_is_quoted_for_the_shell() -> None:
     question = AccessQuestion("User:ann b", "10.0.0.1", "DESCRIBE_CONFIGS", "TOPIC", "x*")
-    assert line(rights.allow_command(question)) == (
+    assert line(permissions.allow_command(question)) == (
         "kcli acls --add --allow-principal 'User:ann b' --allow-host 10.0.0.1 --operation DescribeConfigs --topic 'x*'"
     )
