@@ -14,7 +14,7 @@ from kcli.client.transport import request_trace
 from kcli.command_line import confluent_scripts, guesses, kafka_scripts
 from kcli.command_line.conventions import ALIASES, NESTED_COMMANDS
 from kcli.command_line.kafka_scripts import command_name
-from kcli.errors import FAILED, INTERRUPTED, NO_BROKER, SUCCESS, BrokerError, Failure, Usage
+from kcli.errors import FAILED, INTERRUPTED, NO_BROKER, SUCCESS, BrokerError, Failure, UsageError
 from kcli.printing import print_message, print_result
 from kcli.text import spelling
 
@@ -150,7 +150,7 @@ class Commands(click.Group):
         name = args[0]
         if name not in COMMANDS and name not in ALIASES and name not in HIDDEN:
             kafka_scripts.reject_unsupported_script(typed, name)
-            raise Usage(f"kcli has no command '{typed}'.", _suggest_command(name, args[1:]))
+            raise UsageError(f"kcli has no command '{typed}'.", _suggest_command(name, args[1:]))
         return super().resolve_command(ctx, args)
 
     def get_help(self, ctx: click.Context) -> str:
@@ -241,7 +241,7 @@ def _run_and_report(args: Sequence[str], obj: Any) -> int:
     except click.UsageError as error:
         path = error.ctx.command_path if error.ctx else "kcli"
         advice = _explain_leading_option(args) if isinstance(error, click.NoSuchOption) else None
-        return _report(Usage(error.format_message(), advice or f"Try '{path} --help'."), debug)
+        return _report(UsageError(error.format_message(), advice or f"Try '{path} --help'."), debug)
     except (click.Abort, KeyboardInterrupt):
         return INTERRUPTED
     except BrokenPipeError:

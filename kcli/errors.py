@@ -50,23 +50,23 @@ class Failure(Exception):
         return (self.message, self.advice) if self.advice else (self.message,)
 
 
-class Usage(Failure):
+class UsageError(Failure):
     """An invalid command line. It is reported on standard error, with a reference to the help."""
 
     framed = False
 
 
-class Setup(Failure):
+class ConfigurationError(Failure):
     """A problem with configs, files or addresses that keeps a command from starting."""
 
     framed = False
 
 
-class UnreadableFile(Setup):
+class UnreadableFile(ConfigurationError):
     """A file with connection configs cannot be read."""
 
 
-class ClusterChanged(Setup):
+class ClusterChanged(ConfigurationError):
     """The address now leads to a different cluster than the one that the client first connected to. Never retried."""
 
     def __init__(self, address: str, pinned_id: str, other_id: str) -> None:
@@ -76,7 +76,7 @@ class ClusterChanged(Setup):
         )
 
 
-class NotAuthenticated(Setup):
+class NotAuthenticated(ConfigurationError):
     """The TLS or SASL handshake failed. `exception` and `reason` are what Kafka's clients report."""
 
     def __init__(self, message: str, advice: str | None = None, *, exception: str, reason: str) -> None:
@@ -85,7 +85,7 @@ class NotAuthenticated(Setup):
         self.reason = reason
 
 
-class AuthenticationUnavailable(Setup):
+class AuthenticationUnavailable(ConfigurationError):
     """The server that issues authentication tokens has a possibly transient problem. Long-running commands retry."""
 
 
@@ -104,14 +104,18 @@ class HungUp(Unreachable):
     """
 
 
-def unsupported_groups(kind: str) -> Setup:
+def unsupported_groups(kind: str) -> ConfigurationError:
     """Return the error for a cluster that does not support groups of this kind: share or streams."""
-    return Setup(f"This cluster does not support {kind} groups.", "They require Apache Kafka 4.2 or later.")
+    return ConfigurationError(
+        f"This cluster does not support {kind} groups.", "They require Apache Kafka 4.2 or later."
+    )
 
 
-def too_old_for_topologies() -> Setup:
+def too_old_for_topologies() -> ConfigurationError:
     """Return the error for a cluster that does not store Kafka Streams topologies."""
-    return Setup("This cluster does not store Streams topologies.", "That requires Apache Kafka 4.4 or later.")
+    return ConfigurationError(
+        "This cluster does not store Streams topologies.", "That requires Apache Kafka 4.4 or later."
+    )
 
 
 def wrong_advertised_address(failure: Unreachable, broker: int, reported_by: str) -> Unreachable:

@@ -6,10 +6,10 @@ entry. `kcli.command_line.protection` implements it. A program that uses kcli as
 
 from typing import Any, Protocol
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 
 
-class ChangeNotAllowed(Setup):
+class ChangeNotAllowed(ConfigurationError):
     """The cluster is read-only, or it is protected and the user has not agreed, or the command is a dry run."""
 
 

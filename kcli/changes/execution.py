@@ -75,7 +75,7 @@ class Change(NamedTuple, Generic[Key, Value]):
     precondition: Callable[[], None] | None = None
 
 
-def carry_out(change: Change[Key, Value], prompt: Prompt | NoPrompt) -> Errors[Key]:
+def execute_change(change: Change[Key, Value], prompt: Prompt | NoPrompt) -> Errors[Key]:
     """Make a change. Returns the error for each key; None where the cluster has accepted the new value.
 
     Raises Failure if the user declines, the plan is out of date, or a request has failed for all keys.
@@ -129,7 +129,8 @@ def raise_first_error(errors: Errors[Key]) -> None:
 def _read_again(change: Change[Key, Value]) -> tuple[Mapping[Key, Value], dict[Key, BrokerError]]:
     """Read the resources again; return their current values, and errors for the keys whose topics were replaced.
 
-    Raises Setup: the plan is out of date, and it was confirmed at a prompt or derived from the previous values.
+    Raises ConfigurationError: the plan is out of date, and it was confirmed at a prompt or derived from the previous
+    values.
     """
     resources = change.resources
     if change.precondition is not None:

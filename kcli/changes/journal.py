@@ -21,7 +21,7 @@ from typing import Any, Generic, NamedTuple, Protocol, TypeVar
 
 from kcli import guard
 from kcli.changes.outcomes import DONE
-from kcli.errors import Failure, Setup
+from kcli.errors import ConfigurationError, Failure
 from kcli.files import atomic_writes, documents, user_directories
 from kcli.printing import print_message
 
@@ -147,7 +147,7 @@ class Journal(Generic[EntryType]):
                     file.write(f"{self.tool} {entry}\n")
         except OSError as error:
             self._warn(error)
-        except Setup as no_directory:  # a container without a home and with a read-only /tmp
+        except ConfigurationError as no_directory:  # a container without a home and with a read-only /tmp
             print_message(f"The journal cannot be written. {no_directory.message}.")
         else:
             return entry
@@ -271,7 +271,7 @@ class Journal(Generic[EntryType]):
         path = self._path(entry)
         try:
             document: Document = documents.load(path, self._schema, quick_check=self._quick_check)
-        except Setup as error:
+        except ConfigurationError as error:
             raise Failure(error.message, error.advice or f"Remove {path} if it is not needed.") from error
         return document
 

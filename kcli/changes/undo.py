@@ -8,7 +8,7 @@ from typing import Any, Generic, NamedTuple
 
 from kcli.changes import change_history
 from kcli.changes.contradictions import find_contradictions, warn_of_contradictions
-from kcli.changes.execution import Change, NoPrompt, carry_out
+from kcli.changes.execution import Change, NoPrompt, execute_change
 from kcli.changes.journal import UNDO, ChangeEntry, Journal
 from kcli.changes.outcomes import DONE, UNKNOWN
 from kcli.changes.resources import Errors, Key, Resources, TopicIds, Value, replaced_topics
@@ -70,7 +70,7 @@ def carry_out_undo(undo: Undo[Key, Value], prompt: Prompt) -> Errors[Key]:
     """
     resources = undo.change.resources
     prompt = prompt._replace(lines=[*difference_lines(WILL_DIFFER, undo.differences), *prompt.lines])
-    errors = carry_out(undo.change, prompt if undo.pending else NoPrompt.NO_LOSS)
+    errors = execute_change(undo.change, prompt if undo.pending else NoPrompt.NO_LOSS)
     if resources.journal is not None:
         if errors and not any(errors.values()):
             change_history.settle_undo(resources.journal, undo.entry)

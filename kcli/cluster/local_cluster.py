@@ -10,7 +10,7 @@ from kcli.cluster import security_configs, servers
 from kcli.cluster.atomic_files import reading, write_atomically, writing
 from kcli.cluster.node_directory import PREFIX, NodeDirectory, is_locked
 from kcli.cluster.security_configs import ADMIN, USER
-from kcli.errors import Failure, Setup
+from kcli.errors import ConfigurationError, Failure
 from kcli.files.user_directories import CLONE_SCHEMAS
 from kcli_protocol.properties import format_properties
 from kcli_server.model.cluster_directory import API_VERSIONS_RELEASE, FAULTS, RECORDINGS
@@ -139,19 +139,19 @@ class LocalCluster:
 
     @contextmanager
     def locked(self) -> Iterator[None]:
-        """Keep other commands from changing the cluster meanwhile. Raises Setup, Failure."""
+        """Keep other commands from changing the cluster meanwhile. Raises ConfigurationError, Failure."""
         try:
             os.makedirs(self.path, exist_ok=True)
             lock = os.open(self._path(LOCK), os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
         except OSError as error:
-            raise Setup(f"Cannot use {self.path}: {error.strerror}") from error
+            raise ConfigurationError(f"Cannot use {self.path}: {error.strerror}") from error
         try:
             try:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError as error:
                 raise Failure(f"Another kcli cluster command is changing {self.path}.", "Try again.") from error
             except OSError as error:
-                raise Setup(
+                raise ConfigurationError(
                     f"Cannot use {self.path}: its file system does not support locks ({error.strerror})"
                 ) from error
             try:

@@ -21,9 +21,9 @@ import click
 
 from kcli.client.connection import Connection
 from kcli.command_line import jopt_simple, options
-from kcli.command_line.jopt_simple import Given, UnknownWord
+from kcli.command_line.jopt_simple import GivenOptions, UnknownWord
 from kcli.command_line.options import Body, Decorator
-from kcli.errors import Failure, Setup, Usage
+from kcli.errors import ConfigurationError, Failure, UsageError
 from kcli.printing import print_message
 from kcli.text import spelling
 
@@ -44,33 +44,33 @@ class _Argparse4jCommand(jopt_simple.KafkaCommand):
             unknown.message = f"unrecognized arguments: '{token.partition('=')[0]}'"
             raise
 
-    def _take_value(self, option: click.Option, token: str, rest: list[str], given: Given) -> str:
+    def _take_value(self, option: click.Option, token: str, rest: list[str], given: GivenOptions) -> str:
         needs_value = not option.is_flag and not isinstance(option, jopt_simple.OptionalValue)
         if needs_value and "=" not in token and not rest:
-            raise Usage(f"argument {_spelled(option)}: expected one argument")
+            raise UsageError(f"argument {_spelled(option)}: expected one argument")
         if not option.multiple:
             given.forget(jopt_simple.long_name(option))
         return super()._take_value(option, token, rest, given)
 
-    def _invalid_value(self, error: click.BadParameter, given: Given) -> Failure:
+    def _invalid_value(self, error: click.BadParameter, given: GivenOptions) -> Failure:
         option = error.param
         if not isinstance(option, click.Option):
             return super()._invalid_value(error, given)
         if isinstance(error, click.MissingParameter):
-            return Usage(f"argument {_spelled(option)} is required")
+            return UsageError(f"argument {_spelled(option)} is required")
         value = given.values(jopt_simple.long_name(option))[-1]
         if isinstance(option.type, click.Choice):
             # This option is kcli's own, so argparse4j has no message for it.
             if jopt_simple.long_name(option) == "output":
                 return super()._invalid_value(error, given)
             choices = ",".join(map(str, option.type.choices))
-            return Usage(f"argument {_spelled(option)}: invalid choice: '{value}' (choose from {{{choices}}})")
+            return UsageError(f"argument {_spelled(option)}: invalid choice: '{value}' (choose from {{{choices}}})")
         kind = TYPE_NAMES.get(getattr(option.type, "func", None), "Double")
         message = f"could not convert '{value}' to {kind} (For input string: \"{value}\")"
         # Imported here because only the error path needs it.
         from kcli.command_line import short_forms
 
-        return Usage(f"argument {_spelled(option)}: {message}", short_forms.explain_units(option, value))
+        return UsageError(f"argument {_spelled(option)}: {message}", short_forms.explain_units(option, value))
 
 
 class Tool(_Argparse4jCommand, jopt_simple.Tool):
@@ -90,11 +90,11 @@ class Tool(_Argparse4jCommand, jopt_simple.Tool):
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         return super().parse_args(ctx, args or (["--help"] if self.bare_help else []))
 
-    def _check_options(self, given: Given) -> None:
+    def _check_options(self, given: GivenOptions) -> None:
         for group in self.exclusive:
             first, second, *_ = *(name for name in given.names() if f"--{name}" in group), None, None
             if first and second:
-                raise Usage(f"argument {self._named(second)}: not allowed with argument {self._named(first)}")
+                raise UsageError(f"argument {self._named(second)}: not allowed with argument {self._named(first)}")
         super()._check_options(given)
 
     def _named(self, name: str) -> str:
@@ -135,7 +135,7 @@ class ToolGroup(_Argparse4jCommand, jopt_simple.ToolGroup):
         return super().resolve_command(ctx, [self._full_name(args[0]), *args[1:]])
 
     def _full_name(self, typed: str) -> str:
-        """Resolve a sub-command's name or unique prefix to its full name. Raises Usage."""
+        """Resolve a sub-command's name or unique prefix to its full name. Raises UsageError."""
         names = list(self.commands)
         if typed in names:
             return typed
@@ -146,7 +146,7 @@ class ToolGroup(_Argparse4jCommand, jopt_simple.ToolGroup):
                 print_message(self.misleading[typed])
             return matches[0]
         if matches:
-            raise Usage(f"ambiguous command: {typed} could match {', '.join(matches)}")
+            raise UsageError(f"ambiguous command: {typed} could match {', '.join(matches)}")
         choices = ", ".join(f"'{name}'" for name in names)
         message = f"invalid choice: '{typed}' (choose from {choices})"
         unknown = UnknownWord(message, spelling.did_you_mean(typed, names), f"command '{typed}'")
@@ -158,7 +158,7 @@ class ToolGroup(_Argparse4jCommand, jopt_simple.ToolGroup):
         except click.UsageError as error:
             # The line has options, but no sub-command.
             if error.ctx is ctx and not isinstance(error, click.BadParameter):
-                raise Usage("too few arguments", f"Try '{ctx.command_path} --help'.") from error
+                raise UsageError("too few arguments", f"Try '{ctx.command_path} --help'.") from error
             raise
 
     def list_commands(self, ctx: click.Context) -> list[str]:
@@ -188,7 +188,7 @@ def connection(body: Body | None = None, /, *, optional: bool = False, old_confi
             config = arguments.pop("old_config", None)
             typed = _ConnectionOptions._make(arguments.pop(name) for name in _ConnectionOptions._fields)
             if config is not None and typed.command_config is not None:
-                raise Usage(f"--{old_config} and --command-config cannot be specified together.")
+                raise UsageError(f"--{old_config} and --command-config cannot be specified together.")
             if config is not None:
                 print_message(options.deprecation_notice(str(old_config), "command-config"), on_stdout=True)
             typed = typed.with_options_of_group(config)
@@ -240,24 +240,27 @@ class _ConnectionOptions(NamedTuple):
         return self.bootstrap_controller if self.bootstrap_server is None else self.bootstrap_server
 
     def connection(self) -> Connection:
-        """The connection that the options describe. Raises Setup."""
+        """The connection that the options describe. Raises ConfigurationError."""
         only_controllers = self.bootstrap_server is None and self.bootstrap_controller is not None
         return options.connect_to(
             self.address, self.command_config, self.command_property, controllers=only_controllers
         )
 
     def with_options_of_group(self, old_config: str | None) -> Self:
-        """Return these options merged with the connection options given before the sub-command. Raises Usage, Setup."""
+        """Return these options merged with the connection options given before the sub-command.
+
+        Raises UsageError, ConfigurationError.
+        """
         parent = click.get_current_context().parent
         outer = parent.params if parent else {}
         merged = self._replace(
             **{name: outer[name] for name in self._fields if getattr(self, name) is None and name in outer}
         )
         if merged.bootstrap_server is not None and merged.bootstrap_controller is not None:
-            raise Usage("argument --bootstrap-controller: not allowed with argument --bootstrap-server")
+            raise UsageError("argument --bootstrap-controller: not allowed with argument --bootstrap-server")
         config = old_config if merged.command_config is None else merged.command_config
         if config is not None and not os.path.exists(config):
-            raise Setup(f"Properties file {config} does not exist.")
+            raise ConfigurationError(f"Properties file {config} does not exist.")
         overrides = (*outer.get("command_property", ()), *self.command_property)
         return merged._replace(command_config=config, command_property=overrides)
 
@@ -270,10 +273,10 @@ _connection = options.together(
 )
 
 
-def check_config(given: Given, old: str) -> None:
-    """Report that --`old` is now --command-config. Raises Usage: both are given."""
+def check_config(given: GivenOptions, old: str) -> None:
+    """Report that --`old` is now --command-config. Raises UsageError: both are given."""
     if given.has(old) and given.has("command-config"):
-        raise Usage(f"Options --{old} and --command-config are mutually exclusive.")
+        raise UsageError(f"Options --{old} and --command-config are mutually exclusive.")
     if given.has(old):
         given.print_deprecation(options.deprecation_notice(old, "command-config"))
 
@@ -287,4 +290,4 @@ def _lines(path: str) -> list[str]:
         with open(path, encoding="utf-8") as file:
             return file.read().splitlines()
     except (OSError, UnicodeDecodeError) as error:
-        raise Usage(f"Could not read arguments from file '{path}'") from error
+        raise UsageError(f"Could not read arguments from file '{path}'") from error

@@ -14,7 +14,7 @@ from click.shell_completion import CompletionItem, get_completion_class
 
 from kcli.command_line import conventions, help_page, short_forms
 from kcli.command_line.jopt_simple import OptionalValue, long_name
-from kcli.errors import Usage
+from kcli.errors import UsageError
 
 VARIABLE = "_KCLI_COMPLETE"
 
@@ -35,11 +35,11 @@ class Line(NamedTuple):
 
 
 def respond_to_shell(program: click.Group, obj: Any) -> str:
-    """Return the response to the shell completion request in the environment variables. Raises Usage."""
+    """Return the response to the shell completion request in the environment variables. Raises UsageError."""
     shell, _, instruction = os.environ[VARIABLE].partition("_")
     protocol_class = get_completion_class(shell)
     if protocol_class is None or instruction not in ("source", "complete"):
-        raise Usage(f"${VARIABLE} is only for the scripts of 'kcli completion'", f"Remove it: unset {VARIABLE}")
+        raise UsageError(f"${VARIABLE} is only for the scripts of 'kcli completion'", f"Remove it: unset {VARIABLE}")
     protocol = protocol_class(program, {}, "kcli", VARIABLE)
     if instruction == "source":
         return protocol.source()

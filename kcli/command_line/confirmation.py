@@ -17,7 +17,7 @@ from kcli.command_line import cluster_names, prompts, protection
 from kcli.command_line.conventions import NOTHING_CHANGED
 from kcli.command_line.kafka_scripts import is_script_call
 from kcli.command_line.options import output_format
-from kcli.errors import Failure, Setup
+from kcli.errors import ConfigurationError, Failure
 from kcli.printing import format_message, print_message
 
 # Longer plans are cut to this many lines.
@@ -72,7 +72,7 @@ def show_plan(lines: Sequence[str], *, is_whole: bool = False) -> None:
 def confirm(prompt: Prompt, subject: Subject | None = None) -> None:
     """Show a plan and prompt at a terminal.
 
-    Raises Failure if a script lacks a required --yes, or Setup if the user declines.
+    Raises Failure if a script lacks a required --yes, or ConfigurationError if the user declines.
     """
     if not (prompt.is_required or is_interactive()):
         return
@@ -85,7 +85,7 @@ def confirm(prompt: Prompt, subject: Subject | None = None) -> None:
     with prompts.on_terminal():
         show_plan(prompt.lines, is_whole=prompt.is_required)
     if not prompt_yes_no(prompt.question, where=prompt.where, subject=subject):
-        raise Setup(prompt.declined)
+        raise ConfigurationError(prompt.declined)
 
 
 def confirm_plan(
@@ -107,7 +107,7 @@ def prompt_yes_no(question: str, *, where: str | None = None, subject: Subject |
     confirmed.
 
     where    the name of the cluster, if it is not the one that this command connects to
-    subject  the topics that must not change while the prompt is open; if they do, a yes raises Setup
+    subject  the topics that must not change while the prompt is open; if they do, a yes raises ConfigurationError
     err      whether to prompt on standard error even if standard output is a terminal
     """
     _reject_read_only(where)
@@ -165,7 +165,7 @@ def _await_confirmation(read_reply: Callable[[], bool], subject: Subject | None,
     return True
 
 
-def changed_meanwhile(change: str) -> Setup:
+def changed_meanwhile(change: str) -> ConfigurationError:
     """Return the error for a plan that became outdated before its first request was sent."""
     moment = "while the prompt was open" if prompts.was_confirmed() else "after this command read it"
-    return Setup(f"{change} {moment}", f"{NOTHING_CHANGED} Run the command again.")
+    return ConfigurationError(f"{change} {moment}", f"{NOTHING_CHANGED} Run the command again.")

@@ -20,7 +20,7 @@ from kcli.client.transport import request_trace
 from kcli.command_line import cluster_names, protection, waiting
 from kcli.command_line.jopt_simple import CONTEXT, LONG
 from kcli.command_line.suggestions import cluster_options, store_cluster_options
-from kcli.errors import Failure, Setup
+from kcli.errors import ConfigurationError, Failure
 from kcli.printing import print_message
 
 Body = Callable[..., Any]
@@ -224,7 +224,10 @@ def _wait_for_names(connection: Connection) -> None:
 
 
 def check_configs(configs: Iterable[str], *, has_address: bool) -> None:
-    """Warn of unknown client configs. Raises Setup if one looks like a misspelled address or security config."""
+    """Warn of unknown client configs.
+
+    Raises ConfigurationError if one looks like a misspelled address or security config.
+    """
     # These are imported here because most calls have no configs.
     from kcli import server_files
     from kcli.client.pipeline import known_configs
@@ -232,7 +235,7 @@ def check_configs(configs: Iterable[str], *, has_address: bool) -> None:
     unknown = known_configs.unknown_configs(configs, server_files.broker_configs, addressed=has_address)
     for config in unknown:
         if config.affects_connection:
-            raise Setup(
+            raise ConfigurationError(
                 f"Unknown config {config.name}: it looks like a misspelled address or security config",
                 f"Did you mean {config.suggestion}?" if config.suggestion else "Correct or remove it.",
             )

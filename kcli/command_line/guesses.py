@@ -11,7 +11,7 @@ import re
 from collections.abc import Callable, Container, Mapping, Sequence
 
 from kcli.command_line.conventions import ACTION_WORDS
-from kcli.errors import Usage
+from kcli.errors import UsageError
 
 # Other names of commands. kcat has a flag for each mode.
 COMMANDS = {
@@ -251,9 +251,9 @@ def _separator(text: str) -> str:
 
 
 def _retention(text: str) -> str:
-    """Validate a --retention duration. Raises Usage for a bare number, since a wrong unit would lose records."""
+    """Validate a --retention duration. Raises UsageError for a bare number, since a wrong unit would lose records."""
     if text.strip().lstrip("+").isdigit():
-        raise Usage(f"--retention {text} has no unit", "Add one, as in 500ms, 12h or 7d. For no limit, write -1.")
+        raise UsageError(f"--retention {text} has no unit", "Add one, as in 500ms, 12h or 7d. For no limit, write -1.")
     return text
 
 
@@ -269,7 +269,7 @@ VALUE_TYPES: Mapping[str, Callable[[str], str]] = {
 def translate_guesses(
     args: Sequence[str], commands: Container[str], parses: Callable[[Sequence[str]], bool]
 ) -> list[str]:
-    """Rewrite guessed command and action words at the start of a command line to kcli's own. Raises Usage.
+    """Rewrite guessed command and action words at the start of a command line to kcli's own. Raises UsageError.
 
     commands  the names of the existing commands
     parses    whether a command's parser knows all words of a line
@@ -309,7 +309,7 @@ def option_translation(command: str, spelled: str) -> str | None:
 
 
 def filled(translation: str, *values: str) -> list[str]:
-    """Split a translation into words, and fill its placeholders with `values`. Raises Usage."""
+    """Split a translation into words, and fill its placeholders with `values`. Raises UsageError."""
 
     def convert(placeholder: re.Match[str]) -> str:
         value = values[int(placeholder[1] or 0)]

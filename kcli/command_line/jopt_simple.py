@@ -19,7 +19,7 @@ from kcli.client.connection import contexts, properties
 from kcli.command_line import conventions, suggestions
 from kcli.command_line.kafka_scripts import is_script_call
 from kcli.command_line.seconds import Seconds
-from kcli.errors import Failure, Setup, Usage
+from kcli.errors import ConfigurationError, Failure, UsageError
 from kcli.printing import print_message, print_result, table_layout
 from kcli.text import spelling
 
@@ -48,7 +48,7 @@ PRINTING_OPTIONS = ("help", "help-all", "version")
 EXPLAIN_HELP = "If authorization fails, print the commands that add the missing ACLs."
 
 
-class UnknownWord(Usage):
+class UnknownWord(UsageError):
     """An option, action or subcommand that a command does not have. `message` is worded as by Kafka's parser.
 
     what  the unknown word and its kind, for kcli's own message: "option --tail"
@@ -58,14 +58,14 @@ class UnknownWord(Usage):
         super().__init__(message, advice)
         self.what = what
 
-    def for_reader(self, ctx: click.Context) -> Usage:
+    def for_reader(self, ctx: click.Context) -> UsageError:
         """Return this error in kcli's wording for a user at a terminal, and unchanged for a script."""
         if not sys.stderr.isatty() or is_script_call():
             return self
-        return Usage(f"{ctx.command_path} has no {self.what}", self.advice)
+        return UsageError(f"{ctx.command_path} has no {self.what}", self.advice)
 
 
-class Given:
+class GivenOptions:
     """The options of one command line as they were typed: usage rules check them before any value is converted."""
 
     def __init__(self) -> None:
@@ -106,19 +106,19 @@ class Given:
             print_message(text)
 
     def need(self, *names: str, advice: str | None = None) -> None:
-        """Raise Usage for the first of `names` that was not given."""
+        """Raise UsageError for the first of `names` that was not given."""
         for name in names:
             if not self.has(name):
-                raise Usage(f'Missing required argument "[{name}]"', advice)
+                raise UsageError(f'Missing required argument "[{name}]"', advice)
 
     def forbid(self, name: str, *others: str) -> None:
-        """Raise Usage for the first of `others` that was given together with `name`."""
+        """Raise UsageError for the first of `others` that was given together with `name`."""
         for conflicting in others:
             if self.has(name) and self.has(conflicting):
-                raise Usage(f'Option "[{name}]" can\'t be used with option "[{conflicting}]"')
+                raise UsageError(f'Option "[{name}]" can\'t be used with option "[{conflicting}]"')
 
     def exclude(self, names: Sequence[str]) -> None:
-        """Raise Usage if two of the mutually exclusive options `names` were given."""
+        """Raise UsageError if two of the mutually exclusive options `names` were given."""
         for index, name in enumerate(names):
             self.forbid(name, *names[index + 1 :])
 
@@ -182,7 +182,7 @@ class KafkaCommand(click.Command):
     options_by_action
                    the options of each action, without those that all take: for its help, and to find a default action
     joint          the separator before the last action, where Kafka's tool lists the actions
-    check          checks the usage rules before values are converted; raises Usage
+    check          checks the usage rules before values are converted; raises UsageError
     envelope       the prefix of failures in Kafka's tool; such failures are printed on standard output
     examples       lines of the help
     purpose        what Kafka's tool prints if it is called without arguments
@@ -198,7 +198,7 @@ class KafkaCommand(click.Command):
         actions: Mapping[str, str] | None = None,
         options_by_action: Mapping[str, Collection[str]] | None = None,
         joint: str = " or ",
-        check: Callable[[Given], None] | None = None,
+        check: Callable[[GivenOptions], None] | None = None,
         envelope: str | None = None,
         examples: str = "",
         purpose: str | None = None,
@@ -242,12 +242,12 @@ class KafkaCommand(click.Command):
         self.params += [_debug_option(), _help_all_option()]
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        parsed = Given()
+        parsed = GivenOptions()
         try:
             normalized = self._normalize(ctx, args, parsed)
             normalized += self._default_action(ctx, args, parsed)
             if self.purpose and not args and not normalized:
-                raise Usage(self.purpose, self._suggest_list(ctx))
+                raise UsageError(self.purpose, self._suggest_list(ctx))
             self._remember_action(ctx, parsed)
             if parsed.action_words or parsed.has_short_form or ctx.info_name in conventions.ALIASES:
                 ctx.meta[SHORT_FORM] = True
@@ -294,16 +294,16 @@ class KafkaCommand(click.Command):
         """
         try:
             with ctx.scope():
-                self._normalize(ctx, args, Given())
+                self._normalize(ctx, args, GivenOptions())
         except Failure:
             return False
         return not isinstance(self, click.Group)
 
-    def _remember_action(self, ctx: click.Context, parsed: Given) -> None:
+    def _remember_action(self, ctx: click.Context, parsed: GivenOptions) -> None:
         if len(actions := [*filter(parsed.has, self.options_by_action)]) == 1:
             ctx.meta[ACTION] = actions[0] if actions[0] in parsed.action_words else f"--{actions[0]}"
 
-    def _default_action(self, ctx: click.Context, args: Sequence[str], parsed: Given) -> list[str]:
+    def _default_action(self, ctx: click.Context, args: Sequence[str], parsed: GivenOptions) -> list[str]:
         """Return the flag of the default action, if the command line has no action and may omit it."""
         if not self.options_by_action or any(map(parsed.has, (*self.options_by_action, *PRINTING_OPTIONS))):
             return []
@@ -325,15 +325,15 @@ class KafkaCommand(click.Command):
             return None
         return f"Try '{ctx.command_path} list', or '{ctx.command_path} --help'."
 
-    def _check_options(self, parsed: Given) -> None:
+    def _check_options(self, parsed: GivenOptions) -> None:
         if self.actions and sum(parsed.has(name) for name in self.actions) != 1:
             flags = [f"--{name}" for name in self.actions]
             choices = ", ".join(flags[:-1]) + f"{self.joint}{flags[-1]}" if flags[1:] else flags[0]
-            raise Usage(f"Command must include exactly one action: {choices}", self._explain_second_action(parsed))
+            raise UsageError(f"Command must include exactly one action: {choices}", self._explain_second_action(parsed))
         if self.check:
             self.check(parsed)
 
-    def _explain_second_action(self, parsed: Given) -> str | None:
+    def _explain_second_action(self, parsed: GivenOptions) -> str | None:
         """Advice for `topics describe list`: a topic or group may be named like an action."""
         option = conventions.MAIN_OPTIONS.get(str(self.name))
         if option is None or not parsed.action_words or parsed.has(option.lstrip("-")):
@@ -344,7 +344,7 @@ class KafkaCommand(click.Command):
     def _complete_failure(self, ctx: click.Context, failure: Failure, output: str) -> None:
         """Complete a failure with this tool's message prefix, or with the advice to read --help."""
         suggestions.complete_advice(failure)
-        if isinstance(failure, Usage):
+        if isinstance(failure, UsageError):
             has_action_word = ctx.meta.get(ACTION) in self.options_by_action
             path = f"{ctx.command_path} {ctx.meta[ACTION]}" if has_action_word else ctx.command_path
             failure.advice = failure.advice or f"Try '{path} --help'."
@@ -353,7 +353,7 @@ class KafkaCommand(click.Command):
             failure.stdout = output == "text"
             failure.framed = False
 
-    def _normalize(self, ctx: click.Context, args: Sequence[str], parsed: Given) -> list[str]:
+    def _normalize(self, ctx: click.Context, args: Sequence[str], parsed: GivenOptions) -> list[str]:
         """Rewrite `args` in click's unambiguous form: `--name=value`, `--flag`, then the plain words."""
         by_spelling = self._options_by_spelling(ctx)
         normalized = list[str]()
@@ -388,9 +388,9 @@ class KafkaCommand(click.Command):
         return [*normalized, "--", *words] if words else normalized
 
     def _normalize_words(
-        self, ctx: click.Context, words: Sequence[str], parsed: Given, previous: click.Option | None
+        self, ctx: click.Context, words: Sequence[str], parsed: GivenOptions, previous: click.Option | None
     ) -> list[str]:
-        """Convert positional words to the options that they stand for. Raises Usage.
+        """Convert positional words to the options that they stand for. Raises UsageError.
 
         `previous` is the option before the first word.
         """
@@ -411,19 +411,24 @@ class KafkaCommand(click.Command):
         advice = advice or self._suggest_option(stray, self._options_by_spelling(ctx), parsed)
         if self.actions and not any(map(parsed.has, self.actions)) and "=" not in stray:
             raise UnknownWord(message, advice, f"action '{stray}'")
-        raise Usage(message, advice)
+        raise UsageError(message, advice)
 
     def _options_by_spelling(self, ctx: click.Context) -> dict[str, click.Option]:
         options = [param for param in self.get_params(ctx) if isinstance(param, click.Option)]
         return {spelled: option for option in options for spelled in _spellings(option)}
 
     def _option_or_short_form(
-        self, ctx: click.Context, by_spelling: Mapping[str, click.Option], token: str, rest: list[str], parsed: Given
+        self,
+        ctx: click.Context,
+        by_spelling: Mapping[str, click.Option],
+        token: str,
+        rest: list[str],
+        parsed: GivenOptions,
     ) -> click.Option | None:
         """Return the option for a token; or None for a short form, whose long form is put at the front of `rest`."""
         try:
             return self._find_option(by_spelling, token)
-        except Usage:
+        except UsageError:
             # A protected context needs --yes of any command that writes.
             if token == "--yes" and not isinstance(self, click.Group):
                 parsed.add("yes", "")
@@ -438,7 +443,7 @@ class KafkaCommand(click.Command):
             rest[:0] = long_form
             return None
 
-    def _explain_second_value(self, option: click.Option, word: str, parsed: Given) -> str | None:
+    def _explain_second_value(self, option: click.Option, word: str, parsed: GivenOptions) -> str | None:
         """Advice for a plain word after the value of an option that takes one value."""
         name = long_name(option)
         value = (parsed.values(name) or [""])[-1]
@@ -452,7 +457,7 @@ class KafkaCommand(click.Command):
             )
         return None
 
-    def _suggest_option(self, word: str, by_spelling: Mapping[str, click.Option], parsed: Given) -> str | None:
+    def _suggest_option(self, word: str, by_spelling: Mapping[str, click.Option], parsed: GivenOptions) -> str | None:
         """Advice for a plain word: it may be a mistyped action, or a topic or group without its option."""
         if "=" in word and "--add-config" in by_spelling:
             return f"Did you mean --add-config {properties.hide_secrets(word)}?"
@@ -483,7 +488,7 @@ class KafkaCommand(click.Command):
                 return older[0]
             if older:
                 names = ", ".join(sorted(f"--{long_name(option)}" for option in older))
-                raise Usage(f"ambiguous option: {spelled} could match {names}")
+                raise UsageError(f"ambiguous option: {spelled} could match {names}")
         name = spelled.lstrip("-")
         known = [name for name in by_spelling if name.startswith("--")]
         suggested = [option for option in known if option != "--help-all" or name.startswith("h")]  # not for --all
@@ -496,23 +501,23 @@ class KafkaCommand(click.Command):
             f"option {spelled}",
         )
 
-    def _take_value(self, option: click.Option, token: str, rest: list[str], parsed: Given) -> str:
+    def _take_value(self, option: click.Option, token: str, rest: list[str], parsed: GivenOptions) -> str:
         return take_value(option, token, rest, parsed)
 
-    def _invalid_value(self, error: click.BadParameter, parsed: Given) -> Failure:
+    def _invalid_value(self, error: click.BadParameter, parsed: GivenOptions) -> Failure:
         if not isinstance(error.param, click.Option) or isinstance(error, click.MissingParameter):
-            return Usage(error.format_message())
+            return UsageError(error.format_message())
         name = long_name(error.param)
         value = parsed.values(name)[-1]
         message = f"Cannot parse argument '{value}' of option {name}"
         from kcli.command_line import short_forms
 
         if advice := short_forms.explain_units(error.param, value):
-            return Setup(message, advice)
+            return ConfigurationError(message, advice)
         if isinstance(error.param.type, click.Choice):
-            return Setup(message, f"Choose from {', '.join(map(str, error.param.type.choices))}.")
+            return ConfigurationError(message, f"Choose from {', '.join(map(str, error.param.type.choices))}.")
         if isinstance(error.param.type, click.IntRange | click.FloatRange):
-            return Setup(message, error.message)
+            return ConfigurationError(message, error.message)
         return Failure(message)
 
 
@@ -563,7 +568,9 @@ class ToolGroup(KafkaCommand, click.Group):
 
             known = self.list_commands(ctx)
             advice = short_forms.explain_word(ctx, args[0]) or spelling.did_you_mean(args[0], known)
-            raise Usage(f"{ctx.command_path} has no command '{args[0]}'", advice or f"Choose from {', '.join(known)}.")
+            raise UsageError(
+                f"{ctx.command_path} has no command '{args[0]}'", advice or f"Choose from {', '.join(known)}."
+            )
         return super().resolve_command(ctx, args)
 
 
@@ -576,7 +583,7 @@ def long_name(option: click.Option) -> str:
     return max(option.opts, key=len).lstrip("-")
 
 
-def take_value(option: click.Option, token: str, rest: list[str], parsed: Given) -> str:
+def take_value(option: click.Option, token: str, rest: list[str], parsed: GivenOptions) -> str:
     """Take the option's value from `token` or from the front of `rest`; return both in click's form."""
     name = long_name(option)
     (_, equals, value) = token.partition("=")
@@ -589,13 +596,13 @@ def take_value(option: click.Option, token: str, rest: list[str], parsed: Given)
         value = rest.pop(0) if rest and option.is_value(rest[0]) else option.bare
     elif not equals:
         if not rest:
-            raise Usage(f"Option {name} requires an argument")
+            raise UsageError(f"Option {name} requires an argument")
         value = rest.pop(0)
     # An empty value comes from a variable that is not set, and must not mean "no file".
     if not value and option.metavar == FILE:
-        raise Usage(f"--{name} requires a file name, but its value is empty")
+        raise UsageError(f"--{name} requires a file name, but its value is empty")
     if option.metavar not in (FILE, DIRECTORY) and not spelling.is_text(value):
-        raise Usage(f"--{name} {spelling.escaped(value)}: this is not valid UTF-8")
+        raise UsageError(f"--{name} {spelling.escaped(value)}: this is not valid UTF-8")
     if parsed.has(name) and not option.multiple:
         raise Failure(f"Found multiple arguments for option {name}, but you asked for only one")
     if value[:1].isdigit() and value[-1:].isalpha():
@@ -610,7 +617,7 @@ def take_value(option: click.Option, token: str, rest: list[str], parsed: Given)
 def _reject_negated_yes(token: str) -> None:
     """Reject --yes=false and the like. A flag's value is ignored, as in Kafka's tools, so a no would become a yes."""
     if token.lower() in ("--yes=false", "--yes=no", "--yes=0", "--yes="):
-        raise Usage("--yes takes no value", "Omit it to get a confirmation prompt.")
+        raise UsageError("--yes takes no value", "Omit it to get a confirmation prompt.")
 
 
 def _context_option() -> click.Option:

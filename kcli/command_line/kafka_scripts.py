@@ -11,7 +11,7 @@ from contextlib import contextmanager, suppress
 from itertools import dropwhile
 
 from kcli.command_line import confluent_scripts
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.printing import message_wrapping
 
 # The commands that do what a script of Kafka 4.4.0 does. Not `jmx`, which supports only kcli's nodes.
@@ -160,7 +160,7 @@ def current_command() -> list[str]:
     name = command_name(_script_line[0])
     args = _script_line[1:]
     if name == "run-class":
-        with suppress(Usage):
+        with suppress(UsageError):
             return command_of_class(args)
     return [confluent_scripts.COMMANDS.get(name, (name,))[0], *args]
 
@@ -175,7 +175,7 @@ def command_name(typed: str) -> str:
 def command_of_class(words: Sequence[str]) -> list[str]:
     """Translate the arguments of kafka-run-class.sh into a kcli command line.
 
-    Raises Usage if there is no equivalent.
+    Raises UsageError if there is no equivalent.
     """
     rest = list(words)
     daemon = list[str]()
@@ -188,11 +188,11 @@ def command_of_class(words: Sequence[str]) -> list[str]:
             del rest[:1]
     if not rest or rest[0] in ("-h", "--help"):
         usage = "USAGE: kcli run-class [-daemon] [-name servicename] [-loggc] classname [opts]"
-        raise Usage(usage, "Each tool is also a kcli command: see kcli --help")
+        raise UsageError(usage, "Each tool is also a kcli command: see kcli --help")
     class_name, *rest = rest
     command = _CONNECT_CLASSES.get(class_name) or CLASSES.get(class_name.rpartition(".")[2])
     if command is None:
-        raise Usage(
+        raise UsageError(
             f"kcli cannot run Java classes, and has no command for {class_name}",
             "Use Apache Kafka's kafka-run-class.sh.",
         )
@@ -200,7 +200,7 @@ def command_of_class(words: Sequence[str]) -> list[str]:
 
 
 def reject_unsupported_script(typed: str, name: str) -> None:
-    """Reject `typed` if it is a script of Kafka for which kcli has no command. Raises Usage.
+    """Reject `typed` if it is a script of Kafka for which kcli has no command. Raises UsageError.
 
     name  the script's name without `kafka-` and `.sh`
     """
@@ -208,6 +208,6 @@ def reject_unsupported_script(typed: str, name: str) -> None:
     if windows:
         name = windows[1].removeprefix("kafka-")
     if name in UNSUPPORTED:
-        raise Usage(*UNSUPPORTED[name])
+        raise UsageError(*UNSUPPORTED[name])
     if windows:
-        raise Usage(f"{windows[0]} is a script for Windows", f"Run: kcli {name}")
+        raise UsageError(f"{windows[0]} is a script for Windows", f"Run: kcli {name}")

@@ -38,7 +38,7 @@ from kcli.command_line.jopt_simple import (
     INT,
     LONG,
     SHORT_FORM,
-    Given,
+    GivenOptions,
     KafkaCommand,
     OptionalValue,
     Tool,
@@ -46,7 +46,7 @@ from kcli.command_line.jopt_simple import (
     ToolWithSubcommands,
     long_name,
 )
-from kcli.errors import FAILED, SUCCESS, Setup
+from kcli.errors import FAILED, SUCCESS, ConfigurationError
 from kcli.printing import print_message, print_result
 from kcli.report import Report, printable_json
 
@@ -59,7 +59,7 @@ __all__ = [
     "LONG",
     "Body",
     "Decorator",
-    "Given",
+    "GivenOptions",
     "KafkaCommand",
     "OptionalValue",
     "Tool",
@@ -240,7 +240,7 @@ def check_timestamp(
 
     if warning := doubtful_text(text, offset_option):
         if changes:
-            raise Setup(warning.message, warning.advice)
+            raise ConfigurationError(warning.message, warning.advice)
         print_message(f"Warning: {warning.message} {warning.advice}")
         return
     utc_offset_min = 0 if moment.has_zone else time.localtime(moment.ms / 1000).tm_gmtoff // 60

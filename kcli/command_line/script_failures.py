@@ -31,7 +31,7 @@ from kcli.clock import wall_clock_ms
 from kcli.command_line import java_exceptions as java
 from kcli.command_line import kafka_scripts
 from kcli.command_line.java_exceptions import JavaException
-from kcli.errors import Failure, NotAuthenticated, Setup, Usage, causes, exception_class
+from kcli.errors import ConfigurationError, Failure, NotAuthenticated, UsageError, causes, exception_class
 
 
 class Kind(Enum):
@@ -226,7 +226,7 @@ def script_output(failure: Failure) -> Layout | None:
     fields = {"topic": _value_of("--topic", args), "waited_ms": str(java.waited_ms(failure)), "record": ""}
     timeout = next((text for option, text in tool.timeouts.items() if option in args or not option), "")
     exception = java.java_exception(failure, timeout.format_map(fields), _no_client_message(name))
-    if exception is None and tool.default and not isinstance(failure, Usage):
+    if exception is None and tool.default and not isinstance(failure, UsageError):
         exception = JavaException(tool.default, failure.original_message)
     if exception is None:
         return None
@@ -268,7 +268,7 @@ def _no_client_message(tool: str) -> str:
 def _choose_layout(tool: Tool, failure: Failure, exception: JavaException) -> Layout:
     layout = next((tool.special[kind] for kind in _kinds(failure, exception) if kind in tool.special), tool.layout)
     # No tool reports wrong options on standard output.
-    return PLAIN if isinstance(failure, Usage) and layout.out else layout
+    return PLAIN if isinstance(failure, UsageError) and layout.out else layout
 
 
 def _own_message(failure: Failure, printed: str) -> str:
@@ -285,9 +285,9 @@ def _kinds(failure: Failure, exception: JavaException) -> Iterator[Kind]:
         yield Kind.UNCONNECTED
     if exception.is_remote:
         yield Kind.REMOTE
-    if isinstance(failure, Usage) or exception.name == java.NO_SUCH_FILE:
+    if isinstance(failure, UsageError) or exception.name == java.NO_SUCH_FILE:
         yield Kind.START
-    if is_unknown_host(failure) or (isinstance(failure, Setup) and exception.name == java.CONFIG):
+    if is_unknown_host(failure) or (isinstance(failure, ConfigurationError) and exception.name == java.CONFIG):
         yield Kind.NO_CLIENT
 
 

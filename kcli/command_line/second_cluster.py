@@ -13,7 +13,7 @@ from kcli.client.connection import Connection, contexts, properties, target
 from kcli.client.transport import request_trace
 from kcli.command_line import cluster_names, connecting, suggestions, waiting
 from kcli.command_line.advice_lines import advice_line
-from kcli.errors import NO_BROKER, Failure, Setup
+from kcli.errors import NO_BROKER, ConfigurationError, Failure
 
 
 class NamedCluster(NamedTuple):
@@ -73,9 +73,12 @@ def cluster_options(prefix: str, role: str) -> connecting.Decorator:
 def named_cluster(
     prefix: str, label: str, context: str | None, bootstrap: str | None, config: str | None
 ) -> NamedCluster | None:
-    """Return the cluster that the --PREFIX options specify; None if none of them was given. Raises Setup."""
+    """Return the cluster that the --PREFIX options specify; None if none of them was given.
+
+    Raises ConfigurationError.
+    """
     if context is not None and bootstrap is not None:
-        raise Setup(
+        raise ConfigurationError(
             f"--{prefix}-context and --{prefix}-bootstrap-server both specify a cluster", "Use only one of them."
         )
     if context is None and bootstrap is None:
@@ -83,7 +86,7 @@ def named_cluster(
             return None
         if target.BOOTSTRAP not in properties.load(config):
             advice = f"Add --{prefix}-bootstrap-server HOST:PORT, or --{prefix}-context NAME."
-            raise Setup(f"{config} has no {target.BOOTSTRAP}", advice)
+            raise ConfigurationError(f"{config} has no {target.BOOTSTRAP}", advice)
     connection = target.connection(bootstrap, config, (), context)
     connecting.check_configs(connection.configs, has_address=True)
     connection = waiting.with_wait(connection)

@@ -12,7 +12,7 @@ import click
 
 from kcli.command_line import conventions, guesses, hints
 from kcli.command_line.kafka_scripts import is_script_call
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.printing import print_message
 from kcli.text import quantities, spelling
 
@@ -65,7 +65,7 @@ def long_form(
             # With a value, such as -y=false, it may mean the opposite.
             return None if equals else translation.split()
         if not (equals or rest):
-            raise Usage(f"Option {spelled.lstrip('-')} requires an argument")
+            raise UsageError(f"Option {spelled.lstrip('-')} requires an argument")
         return guesses.filled(translation, value if equals else rest.pop(0))
     old_spellings = conventions.OLD_SPELLINGS.get(command_name(ctx), {})
     if spelled not in old_spellings:
@@ -182,7 +182,7 @@ def _main_tokens(
 ) -> list[str] | None:
     """Return the main option's tokens for these words, or None if they cannot be its values.
 
-    Raises Usage for too many.
+    Raises UsageError for too many.
     """
     command = command_name(ctx)
     name = conventions.MAIN_OPTIONS.get(command)
@@ -206,7 +206,7 @@ def _main_tokens(
             advice += f" To send a record: --value {shlex.quote(' '.join(words[1:]))}"
         elif command.endswith("-perf-test") and words[1].isdigit():
             advice += f" For the number of records: --num-records {words[1]}"
-        raise Usage(f"'{words[1]}' is not a valid argument here", advice)
+        raise UsageError(f"'{words[1]}' is not a valid argument here", advice)
     return [f"{name}={word}" for word in words]
 
 
@@ -248,7 +248,7 @@ def _pair_tokens(ctx: click.Context, name: str, pairs: Sequence[str]) -> list[st
 def plain_value(option: click.Option, value: str) -> str:
     """Convert a value with a unit to the form that the option expects, usually a bare number.
 
-    A value whose unit does not fit is returned unchanged. Raises Usage.
+    A value whose unit does not fit is returned unchanged. Raises UsageError.
     """
     try:
         if option.metavar in conventions.DURATION_METAVARS:
@@ -290,4 +290,4 @@ def _duration(option: click.Option, value: str) -> str:
     if isinstance(option.type, click.types.FloatParamType):
         return str(duration_ms / unit_ms)
     unit = "seconds" if unit_ms == quantities.MILLISECONDS["s"] else "minutes"
-    raise Usage(f"{option.opts[0]} takes whole {unit}, not {value}")
+    raise UsageError(f"{option.opts[0]} takes whole {unit}, not {value}")

@@ -14,7 +14,7 @@ import click
 from kcli.client.connection import target
 from kcli.client.connection.properties import SECRET, hide_url_passwords
 from kcli.command_line.kafka_scripts import is_script_call
-from kcli.errors import Failure, Setup
+from kcli.errors import ConfigurationError, Failure
 
 # The key in click's context for the options that select this invocation's cluster.
 CLUSTER_OPTIONS = "kcli.cluster_options"
@@ -98,7 +98,7 @@ def remember_cluster(values: Callable[[str], Sequence[str]]) -> None:
         next(reversed(values(name)), None) for name in ("bootstrap-server", "command-config", "context")
     )
     # Setup means that the line selects no cluster.
-    with suppress(Setup):
+    with suppress(ConfigurationError):
         if CLUSTER_OPTIONS not in _context_data():
             options = target.options(address, config, values("command-property"), context)
             store_cluster_options(options, is_typed=address is not None or context is not None)

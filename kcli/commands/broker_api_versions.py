@@ -10,7 +10,7 @@ import click
 from kcli.brokers.api_versions import report_api_versions
 from kcli.client.admin import Admin
 from kcli.command_line import options
-from kcli.errors import Unreachable, Usage
+from kcli.errors import Unreachable, UsageError
 from kcli.report import Report
 
 PURPOSE = "This tool helps to retrieve broker version information."
@@ -40,7 +40,7 @@ class _Tool(options.Tool):
         except Unreachable as unreachable:
             if not ctx.meta[NO_ARGUMENTS]:
                 raise
-            raise Usage(
+            raise UsageError(
                 PURPOSE, f"{unreachable.message}: specify a broker with --bootstrap-server HOST:PORT."
             ) from unreachable
 

@@ -4,7 +4,7 @@ import click
 from click.shell_completion import ZshComplete
 
 from kcli.command_line import kafka_scripts, options
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.printing import print_result
 
 SHELLS = ("bash", "zsh", "fish")
@@ -80,7 +80,7 @@ def _shell_names(ctx: click.Context, param: click.Parameter, incomplete: str) ->
 def command(shell: str) -> None:
     """Print a shell completion script. Load it from your shell's startup file."""
     if shell not in SHELLS:
-        raise Usage(f"kcli has no completion for '{shell}'", f"Choose from {', '.join(SHELLS)}.")
+        raise UsageError(f"kcli has no completion for '{shell}'", f"Choose from {', '.join(SHELLS)}.")
     program = click.get_current_context().find_root().command
     zsh_script = ZSH_BEGIN + ZshComplete(program, {}, "kcli", "_KCLI_COMPLETE").source()
     print_result({"bash": BASH_SCRIPT, "zsh": zsh_script, "fish": FISH_SCRIPT}[shell])

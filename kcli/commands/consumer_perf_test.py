@@ -20,8 +20,8 @@ from kcli.client.pipeline.known_configs import GROUP_MEMBER_CONFIGS, producer_on
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.clock import wall_clock_ms
 from kcli.command_line import options, suggestions
-from kcli.command_line.options import INT, Given
-from kcli.errors import Failure, Setup, Usage
+from kcli.command_line.options import INT, GivenOptions
+from kcli.errors import ConfigurationError, Failure, UsageError
 from kcli.perf import consumer_run, json_results, perf_consumers, progress, render
 from kcli.perf.client_option import KAFKA_PYTHON, client_option
 from kcli.perf.java_dates import format_local_time
@@ -61,11 +61,11 @@ class ConsumerPerfRequest(NamedTuple):
     shared: ConsumerOptions
 
 
-def check_options(given: Given) -> None:
+def check_options(given: GivenOptions) -> None:
     """Apply Kafka's usage checks, in Kafka's order."""
     perf_consumers.check_records(given)
     if given.has("topic") == given.has("include"):
-        raise Usage("Exactly one of the following arguments is required: [topic], [include]")
+        raise UsageError("Exactly one of the following arguments is required: [topic], [include]")
     perf_consumers.warn_of_deprecated_options(given)
 
 
@@ -137,17 +137,19 @@ def command(request: ConsumerPerfRequest) -> Report:
 
 
 def _check_values(request: ConsumerPerfRequest, records: int) -> None:
-    """Raise Usage or Setup for invalid option values."""
+    """Raise UsageError or ConfigurationError for invalid option values."""
     if records <= 0:
-        raise Usage("--num-records should be greater than zero.")
+        raise UsageError("--num-records should be greater than zero.")
     perf_consumers.check_numbers(request.shared)
     if request.topic == "":
-        raise Usage("--topic must not be empty.")
+        raise UsageError("--topic must not be empty.")
     if request.group is not None and not request.group.strip():
-        raise Usage("The configured group.id should not be an empty string or whitespace.")
+        raise UsageError("The configured group.id should not be an empty string or whitespace.")
     if request.topic and "," in request.topic:
         several = request.topic.replace(",", "|")
-        raise Setup(f"Invalid topics: [{request.topic}]", f"--topic takes one. For several: --include '{several}'.")
+        raise ConfigurationError(
+            f"Invalid topics: [{request.topic}]", f"--topic takes one. For several: --include '{several}'."
+        )
 
 
 def _measurement(
@@ -160,7 +162,7 @@ def _measurement(
     if request.client != KAFKA_PYTHON:
         return lambda **reporting: consumer_run.ConsumerRun(task, connection, config, **reporting).run()
     if request.count_only:
-        raise Usage("--client kafka-python does not support --count-only: it decodes every record.")
+        raise UsageError("--client kafka-python does not support --count-only: it decodes every record.")
     # Importing kafka-python takes longer than a short run.
     from kcli.perf.kafka_python.configs import consumer_arguments
     from kcli.perf.kafka_python.consumer_run import run_consumer
@@ -208,7 +210,7 @@ def _expression(text: str | None) -> re.Pattern[str] | None:
     try:
         return None if text is None else re.compile(text)
     except re.error as error:
-        raise Setup(f"--include: '{text}' is not a regular expression: {error}") from error
+        raise ConfigurationError(f"--include: '{text}' is not a regular expression: {error}") from error
 
 
 def _report(run: consumer_run.ConsumerResult, request: ConsumerPerfRequest, connection: Connection) -> Report:

@@ -9,7 +9,7 @@ from kcli.client.connection import contexts, marks, registry_configs, target
 from kcli.client.connection.contexts import Contexts
 from kcli.client.connection.properties import parse_addresses
 from kcli.command_line import options, protection
-from kcli.errors import Failure, Usage
+from kcli.errors import Failure, UsageError
 from kcli.printing import print_message, terminal_columns
 from kcli.report import Report
 from kcli.text import shell_commands
@@ -55,7 +55,7 @@ def list_() -> Report:
     return Report("".join(lines), {"contexts": data})
 
 
-def _check_set_options(given: options.Given) -> None:
+def _check_set_options(given: options.GivenOptions) -> None:
     given.exclude(MARK_OPTIONS)
     given.exclude(("placement-rules", "no-placement-rules"))
 
@@ -91,7 +91,7 @@ def set_(
     A read-only or protected context stores its cluster's id, so the protection applies under any address.
     """
     if not name.strip():
-        raise Usage("A context needs a name.")
+        raise UsageError("A context needs a name.")
     updates = _source_configs(bootstrap_server, command_config, schema_registry)
     if placement_rules or no_placement_rules:
         updates[contexts.PLACEMENT_RULES] = _checked_rules(placement_rules) if placement_rules else ""
@@ -102,7 +102,7 @@ def set_(
     if writable:
         updates |= {contexts.PROTECTION: "", contexts.CLUSTER_ID: ""}
     if not updates:
-        raise Usage(
+        raise UsageError(
             "A context needs bootstrap servers, client properties, or both",
             "Add --bootstrap-server or --command-config.",
         )
@@ -112,7 +112,7 @@ def set_(
         previous = saved.named.get(name, {})
         configs = {key: text for key, text in (previous | updates).items() if text}
         if configs.keys().isdisjoint(contexts.SOURCE_KEYS):
-            raise Usage(f"Context {name} would be empty", "Add --bootstrap-server, or delete the context.")
+            raise UsageError(f"Context {name} would be empty", "Add --bootstrap-server, or delete the context.")
         if any(configs.get(key) != previous.get(key) for key in ("bootstrap-server", "command-config")):
             configs.pop(contexts.CLUSTER_ID, None)
         report = _save(Contexts(saved.current or name, saved.named | {name: configs}), name)
@@ -139,7 +139,7 @@ def _source_configs(
 
 
 def _checked_rules(path: str) -> str:
-    """Validate a placement rules file, and return its absolute path. Raises Setup: the file is invalid."""
+    """Validate a placement rules file, and return its absolute path. Raises ConfigurationError: the file is invalid."""
     from kcli.files import documents  # only this option needs the schemas
 
     path = os.path.abspath(os.path.expanduser(path))
@@ -192,7 +192,7 @@ def _registry_address(urls: str) -> str:
         registry_configs.parse_urls(urls)
     if urls != registry_configs.without_credentials(urls):
         advice = "Put basic.auth.user.info=NAME:PASSWORD in the --command-config file."
-        raise Usage("This URL contains a password, which a context cannot store", advice)
+        raise UsageError("This URL contains a password, which a context cannot store", advice)
     return urls
 
 

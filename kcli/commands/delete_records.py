@@ -11,15 +11,15 @@ from typing import NamedTuple
 import click
 
 from kcli.changes.effects import usage
-from kcli.changes.execution import Change, NoEntry, NoPrompt, carry_out
+from kcli.changes.execution import Change, NoEntry, NoPrompt, execute_change
 from kcli.changes.resources import ClusterResources, Errors, topic_ids
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, TopicPartition
 from kcli.client.model.offsets import LogPosition, RecordDeletion
 from kcli.command_line import confirmation, options
 from kcli.command_line.confirmation import Prompt
-from kcli.command_line.options import Given
-from kcli.errors import BrokerError, Failure, Setup
+from kcli.command_line.options import GivenOptions
+from kcli.errors import BrokerError, ConfigurationError, Failure
 from kcli.files import documents
 from kcli.report import Report
 from kcli.text import parse_timestamps as timestamps
@@ -86,7 +86,7 @@ class _LogStarts(ClusterResources[TopicPartition, int]):
         return key.topic
 
 
-def check_options(given_options: Given) -> None:
+def check_options(given_options: GivenOptions) -> None:
     given_options.forbid("offset-json-file", *WITHOUT_FILE)
     given_options.forbid("before", "before-offset")
     if any(map(given_options.has, WITHOUT_FILE)):
@@ -155,7 +155,7 @@ def command(admin: Admin, typed: OffsetOptions, dry_run: bool, yes: bool) -> Rep
             lines = [*(() if losses else partitions), *losses, *_consumers(admin, deletions), total]
             prompt = Prompt(lines, question, yes)
     starts = _LogStarts(admin)
-    errors = carry_out(Change(starts, {}, offsets, NoEntry.IRREVERSIBLE, ids), prompt)
+    errors = execute_change(Change(starts, {}, offsets, NoEntry.IRREVERSIBLE, ids), prompt)
     results = {partition: errors[partition] or starts.offsets[partition] for partition in offsets}
     rejected = {partition: result for partition, result in results.items() if isinstance(result, BrokerError)}
     data = render.deleted_data(results, (), dry_run=False)
@@ -183,7 +183,9 @@ def _offsets_in_topic(admin: Admin, typed: OffsetOptions) -> dict[TopicPartition
     partition = typed.partition
     assert name is not None
     if before_offset is not None and before_offset < 0:
-        raise Setup(f"--before-offset {before_offset} is not an offset", "To delete all records: --before latest")
+        raise ConfigurationError(
+            f"--before-offset {before_offset} is not an offset", "To delete all records: --before latest"
+        )
     if before_offset is not None:
         return dict.fromkeys(_partitions(admin, name, partition), before_offset)
     assert before is not None

@@ -10,7 +10,7 @@ import click
 
 from kcli.command_line import options
 from kcli.command_line.jopt_simple import INT
-from kcli.errors import FAILED, SUCCESS, Failure, Setup
+from kcli.errors import FAILED, SUCCESS, ConfigurationError, Failure
 from kcli.logs import content_formats, index_dumps, indexes, segment_json, segment_text
 from kcli.logs.batches import read_batches
 from kcli.logs.index_dumps import AddLine, IndexFindings
@@ -68,7 +68,7 @@ class DumpRequest(NamedTuple):
         return next((name for name, is_set in flags.items() if is_set), None)
 
 
-def check_options(given_options: options.Given) -> None:
+def check_options(given_options: options.GivenOptions) -> None:
     given_options.need("files")
 
 
@@ -195,7 +195,7 @@ def _dump_log(path: str, request: DumpRequest, findings: IndexFindings, add_line
     with open_file(path) as file:
         if limit < 0:
             description = f"FileRecords(size={file.size}, file={path}, start=0, end={ALL_BYTES})"
-            raise Setup(f"Invalid size: {limit} in read from {description}")
+            raise ConfigurationError(f"Invalid size: {limit} in read from {description}")
         end = min(file.size, limit)
         position = 0
         text = segment_text.SegmentText(path, text_options, _write)
@@ -222,7 +222,7 @@ def _dump_log(path: str, request: DumpRequest, findings: IndexFindings, add_line
 def _range_of_name(path: str) -> str:
     """Return the heading with the start offset of a log or the end offset of a snapshot, from its name.
 
-    Raises Setup.
+    Raises ConfigurationError.
     """
     name = os.path.basename(path)
     if name.endswith(".log"):
@@ -231,17 +231,21 @@ def _range_of_name(path: str) -> str:
         return "KRaft bootstrap snapshot"
     match = CHECKPOINT.fullmatch(name)
     if not match:
-        raise Setup("No value present", f"{path} is not a valid snapshot file name: OFFSET-EPOCH.checkpoint.")
+        raise ConfigurationError(
+            "No value present", f"{path} is not a valid snapshot file name: OFFSET-EPOCH.checkpoint."
+        )
     return f"Snapshot end offset: {int(match[1])}, epoch: {int(match[2])}"
 
 
 def _base_offset(name: str) -> int:
-    """The offset in a segment's name. Raises Setup."""
+    """The offset in a segment's name. Raises ConfigurationError."""
     digits = name.split(".")[0]
     try:
         return options.LONG(digits)
     except ValueError as error:
-        raise Setup(f'For input string: "{digits}"', "A segment file must be named after its base offset.") from error
+        raise ConfigurationError(
+            f'For input string: "{digits}"', "A segment file must be named after its base offset."
+        ) from error
 
 
 def _text_options(request: DumpRequest) -> segment_text.TextOptions:

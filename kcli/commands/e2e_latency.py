@@ -11,8 +11,8 @@ from kcli.client.model import NewTopic
 from kcli.client.pipeline.client_configs import FetchConfig, ProducerConfig
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import options, suggestions
-from kcli.command_line.options import INT, Given
-from kcli.errors import Failure, Usage
+from kcli.command_line.options import INT, GivenOptions
+from kcli.errors import Failure, UsageError
 from kcli.perf import create_topic, disk_check, json_results, limit_options, progress, render
 from kcli.perf.disk_use import Writing
 from kcli.perf.latency_run import LatencyResult, LatencyRun, RecordShape
@@ -60,7 +60,7 @@ class Tool(options.Tool):
         first_option = next((index for index, word in enumerate(words) if word.startswith("--")), len(words))
         words, rest = words[:first_option], words[first_option:]
         if len(words) not in (len(NAMES) - 1, len(NAMES)):
-            raise Usage(
+            raise UsageError(
                 f"Invalid number of arguments. Expected {len(NAMES) - 1} or {len(NAMES)} positional arguments, but got "
                 f"{len(words)}. Usage: {' '.join(NAMES[:-1])} [optional] {NAMES[-1]}"
             )
@@ -71,13 +71,13 @@ class Tool(options.Tool):
         return [part for name, word in zip(NAMES, words, strict=False) for part in (f"--{name}", word)] + rest
 
 
-def check_options(given_options: Given) -> None:
+def check_options(given_options: GivenOptions) -> None:
     """Check the options against the usage rules of Kafka's tool, in the same order."""
     given_options.need(
         "topic", "duration" if given_options.has("duration") else "num-records", "producer-acks", "record-size"
     )
     if given_options.values("producer-acks")[-1] not in ("1", "all"):
-        raise Usage(
+        raise UsageError(
             "Invalid value for --producer-acks. Latency testing requires synchronous acknowledgement. Please use '1' "
             "or 'all'."
         )
@@ -85,7 +85,7 @@ def check_options(given_options: Given) -> None:
 
 def _check_numbers(request: LatencyRequest) -> None:
     if request.num_records is not None and request.num_records <= 0:
-        raise Usage("Value for --num-records must be a positive integer.")
+        raise UsageError("Value for --num-records must be a positive integer.")
     sizes = {
         "record-size": request.record_size,
         "record-key-size": request.record_key_size,
@@ -93,11 +93,11 @@ def _check_numbers(request: LatencyRequest) -> None:
     }
     for option, size in sizes.items():
         if size < 0:
-            raise Usage(f"Value for --{option} must be a non-negative integer.")
+            raise UsageError(f"Value for --{option} must be a non-negative integer.")
     if request.record_header_size < -1:
-        raise Usage("Value for --record-header-size must be a non-negative integer or -1 for null header value.")
+        raise UsageError("Value for --record-header-size must be a non-negative integer or -1 for null header value.")
     if request.num_headers < 0:
-        raise Usage("Value for --num-headers must be a non-negative integer.")
+        raise UsageError("Value for --num-headers must be a non-negative integer.")
 
 
 def _number_option(name: str, unit: str, meaning: str) -> Callable[[Callable[..., Report]], Callable[..., Report]]:

@@ -9,8 +9,8 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.offsets import LogPosition
 from kcli.clock import wall_clock_ms
 from kcli.command_line import options, unknown
-from kcli.command_line.options import Given
-from kcli.errors import BrokerError, Failure, Setup, Usage, few_of
+from kcli.command_line.options import GivenOptions
+from kcli.errors import BrokerError, ConfigurationError, Failure, UsageError, few_of
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text import parse_timestamps as timestamps
@@ -53,9 +53,9 @@ class _Tool(options.Tool):
             raise
 
 
-def check_options(given_options: Given) -> None:
+def check_options(given_options: GivenOptions) -> None:
     if given_options.has("topic-partitions") and (given_options.has("topic") or given_options.has("partitions")):
-        raise Usage("--topic-partitions cannot be used with --topic or --partitions")
+        raise UsageError("--topic-partitions cannot be used with --topic or --partitions")
 
 
 @click.command(cls=_Tool, check=check_options, examples=EXAMPLES, purpose=PURPOSE)
@@ -110,7 +110,7 @@ def _get_offsets(admin: Admin, request: OffsetsRequest) -> Report:
     partitions = [tp for tp in partitions if is_requested(*tp)]
     if not partitions:
         suggestion = did_you_mean(request.topic, [described.name for described in topics]) if request.topic else None
-        raise Setup(
+        raise ConfigurationError(
             "Could not match any topic-partitions with the specified filters",
             suggestion or "See which topics exist:",
             command=() if suggestion else ("topics", "--list"),

@@ -18,9 +18,9 @@ import click
 from kcli.client.admin import Admin
 from kcli.client.model.groups import GroupLag
 from kcli.command_line import options, suggestions, unknown
-from kcli.command_line.options import Given
+from kcli.command_line.options import GivenOptions
 from kcli.command_line.seconds import Seconds
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.groups import lag as group_lag
 from kcli.groups.plan import lag as plan
 from kcli.groups.plan.stuck import StuckPartition
@@ -47,9 +47,9 @@ SAMPLE_MS = 1_000
 CLEAR = "\x1b[H\x1b[2J"
 
 
-def check_options(given: Given) -> None:
+def check_options(given: GivenOptions) -> None:
     if given.has("times") and not given.has("watch"):
-        raise Usage("Option times is only allowed if watch is used")
+        raise UsageError("Option times is only allowed if watch is used")
 
 
 @click.command(cls=options.Tool, check=check_options, examples=EXAMPLES)
@@ -105,7 +105,7 @@ def command(
     from its neighbors, and how to skip it.
     """
     if watch and not interval:
-        raise Usage("Option interval has to be more than 0 if watch is used")
+        raise UsageError("Option interval has to be more than 0 if watch is used")
     topic_matches = topic_matcher(topic)
     explains = bool(group) and not watch
     history: deque[plan.OffsetSnapshot] = deque()

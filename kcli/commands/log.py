@@ -10,7 +10,7 @@ import click
 
 from kcli.clock import wall_clock_ms
 from kcli.command_line import options
-from kcli.errors import Failure, Usage
+from kcli.errors import Failure, UsageError
 from kcli.logs import partition_directory, record_lookup, render, replica_comparison
 from kcli.logs.replica_comparison import Comparison
 from kcli.report import Report
@@ -72,15 +72,15 @@ def explain(partition: str, place: str, directory: str | None) -> Report:
 
 
 def _parse_position(text: str) -> tuple[int, int | None]:
-    """Parse OFFSET or @TIME into (offset, None) or (0, timestamp in ms). Raises Usage."""
+    """Parse OFFSET or @TIME into (offset, None) or (0, timestamp in ms). Raises UsageError."""
     if text.startswith("@"):
         timestamp = timestamps.parse_timestamp(text[1:], wall_clock_ms())
         if timestamp is None:
-            raise Usage(f"'{text[1:]}' is not a time", f"Write it as @{timestamps.EXAMPLES}.")
+            raise UsageError(f"'{text[1:]}' is not a time", f"Write it as @{timestamps.EXAMPLES}.")
         options.check_timestamp(text[1:], timestamp)
         return 0, timestamp.ms
     if not re.fullmatch(r"[0-9]{1,19}", text):
-        raise Usage(
+        raise UsageError(
             f"'{text}' is not an offset", "An offset is a number. Prefix a timestamp with @: @2026-01-31T12:00."
         )
     return int(text), None

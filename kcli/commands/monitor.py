@@ -9,9 +9,9 @@ import click
 from kcli.client.connection import Connection, contexts, target
 from kcli.command_line import options, suggestions
 from kcli.command_line.jopt_simple import CONTEXT
-from kcli.command_line.options import Given
+from kcli.command_line.options import GivenOptions
 from kcli.command_line.seconds import Seconds
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.printing import terminal_columns
 from kcli.report import Report
 from kcli.text.tables import on_terminal
@@ -48,18 +48,18 @@ SERVER_OPTIONS = (
 )
 
 
-def check_options(given_options: Given) -> None:
+def check_options(given_options: GivenOptions) -> None:
     for action in ("once", "terminal", "hash-password"):
         if given_options.has(action):
             given_options.forbid(action, *SERVER_OPTIONS)
     if given_options.has("terminal") and not (sys.stdin.isatty() and sys.stdout.isatty()):
-        raise Usage("--terminal needs a terminal", "kcli monitor --once prints the state once.")
+        raise UsageError("--terminal needs a terminal", "kcli monitor --once prints the state once.")
     if given_options.has("role") and not given_options.has("hash-password"):
-        raise Usage("--role requires --hash-password")
+        raise UsageError("--role requires --hash-password")
     if given_options.has("output") and not given_options.has("once"):
-        raise Usage("--output requires --once")
+        raise UsageError("--output requires --once")
     if given_options.has("tls-certificate") != given_options.has("tls-key"):
-        raise Usage("--tls-certificate and --tls-key must be used together")
+        raise UsageError("--tls-certificate and --tls-key must be used together")
 
 
 @click.command(cls=options.Tool, check=check_options, examples=EXAMPLES)

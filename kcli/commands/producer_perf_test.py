@@ -21,8 +21,8 @@ from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.pipeline.known_configs import consumer_only_configs
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import argparse4j, options, suggestions
-from kcli.command_line.options import INT, LONG, Given
-from kcli.errors import Failure, Setup, Usage
+from kcli.command_line.options import INT, LONG, GivenOptions
+from kcli.errors import ConfigurationError, Failure, UsageError
 from kcli.perf import (
     disk_check,
     json_results,
@@ -139,7 +139,7 @@ class Tool(argparse4j.Tool):
             return super()._find_option(
                 {name: option for name, option in by_spelling.items() if option.name not in KCLI_OPTIONS}, token
             )
-        except Usage:
+        except UsageError:
             return super()._find_option(by_spelling, token)
 
 
@@ -158,13 +158,13 @@ def repeat_property_options(args: Sequence[str]) -> list[str]:
     return words
 
 
-def check_options(given: Given) -> None:
+def check_options(given: GivenOptions) -> None:
     """Validate the options in the same order as Kafka's tool."""
     if not given.has("num-records") and not given.has("duration"):
-        raise Usage("argument --num-records is required")
+        raise UsageError("argument --num-records is required")
     for old, new in DEPRECATED.items():
         if given.has(old) and given.has(new):
-            raise Usage(f"--{new} and --{old} cannot be specified together.")
+            raise UsageError(f"--{new} and --{old} cannot be specified together.")
     # If the output is data, notices go to standard error.
     for old, new in DEPRECATED.items():
         if given.has(old):
@@ -173,36 +173,36 @@ def check_options(given: Given) -> None:
 
 def _check_numbers(request: ProducerPerfRequest) -> None:
     if request.records <= 0:
-        raise Usage("--num-records should be greater than zero.")
+        raise UsageError("--num-records should be greater than zero.")
     if request.warmup_records >= request.records:
-        raise Usage(
+        raise UsageError(
             "The value for --warmup-records must be strictly fewer than the number of records in the test, "
             "--num-records."
         )
     if request.record_size is not None and request.record_size <= 0:
-        raise Usage("--record-size should be greater than zero.")
+        raise UsageError("--record-size should be greater than zero.")
     if request.transaction_duration_ms is not None and request.transaction_duration_ms <= 0:
-        raise Usage("--transaction-duration-ms should be greater than zero.")
+        raise UsageError("--transaction-duration-ms should be greater than zero.")
     if request.reporting_interval <= 0:
-        raise Usage("--reporting-interval should be greater than zero.")
+        raise UsageError("--reporting-interval should be greater than zero.")
     record_options.check_key_range(request)
     if request.throughput == 0:
-        raise Usage("--throughput 0 would never send a record. Use -1 for no limit.")
+        raise UsageError("--throughput 0 would never send a record. Use -1 for no limit.")
 
 
 def _check_kcli_options(request: ProducerPerfRequest) -> None:
     """Check the options that Kafka's tool does not have."""
     max_size = request.record_size_max
     if max_size is not None and (max_size < (request.record_size or RECORD_BYTES) or _has_payloads(request)):
-        raise Usage("--record-size-max requires --record-size, and must not be smaller.")
+        raise UsageError("--record-size-max requires --record-size, and must not be smaller.")
     for name, value in {"record-size": request.record_size, "record-size-max": max_size}.items():
         if value is not None and value > payloads.MAX_RECORD_BYTES:
-            raise Usage(f"--{name} is above {payloads.MAX_RECORD_BYTES}.")
+            raise UsageError(f"--{name} is above {payloads.MAX_RECORD_BYTES}.")
     if not 1 <= request.producers <= MAX_PRODUCERS:
-        raise Usage(f"--producers must be a number from 1 to {MAX_PRODUCERS}.")
+        raise UsageError(f"--producers must be a number from 1 to {MAX_PRODUCERS}.")
     record_options.check_keys_and_headers(request)
     if request.producers > request.records - request.warmup_records:
-        raise Usage("--producers is above the number of records.")
+        raise UsageError("--producers is above the number of records.")
 
 
 def _has_payloads(request: ProducerPerfRequest) -> bool:
@@ -304,7 +304,7 @@ def _connection(request: ProducerPerfRequest) -> Connection:
     typed = (*request.command_property, *request.producer_props)
     for text in typed:
         if "=" not in text:  # further "=" belong to the value, as in sasl.jaas.config; Kafka's tool rejects that
-            raise Setup(f"Invalid property: {text}", "Write it as NAME=VALUE.")
+            raise ConfigurationError(f"Invalid property: {text}", "Write it as NAME=VALUE.")
     config = request.command_config or request.producer_config
     connection = options.connect_to(request.bootstrap_server, config, typed)
     configs = {"client.id": CLIENT_ID} | dict(connection.configs)
@@ -322,7 +322,7 @@ def _loads(request: ProducerPerfRequest, config: ProducerConfig) -> list[Produce
     make_payloads = _payloads(request, wide=config.codec != 0)
     topics = [name for name in (part.strip() for part in request.topics.split(",")) if name]
     if not topics:
-        raise Usage("--topic must not be empty.")
+        raise UsageError("--topic must not be empty.")
     throughput = request.throughput / producers if request.throughput > 0 else -1.0
     headers = record_options.make_headers(request)
     transaction_ms = request.transaction_duration_ms or TRANSACTION_MS
@@ -403,7 +403,7 @@ def _run_factory(
     if request.client != KAFKA_PYTHON:
         return partial(ProducerRun, connection=connection, config=config, metered=metered)
     if metered and request.producers > 1:
-        raise Usage("--client kafka-python does not support --print-metrics with several --producers.")
+        raise UsageError("--client kafka-python does not support --print-metrics with several --producers.")
     # Importing kafka-python takes longer than a short run.
     from kcli.perf.kafka_python.configs import producer_arguments
     from kcli.perf.kafka_python.producer_run import KafkaPythonProducerRun

@@ -15,7 +15,7 @@ from kcli.cluster.processes import Process
 from kcli.cluster.servers import StartingServer, StartupEvent
 from kcli.command_line import options
 from kcli.command_line.progress import ProgressLine
-from kcli.errors import Failure, Usage
+from kcli.errors import Failure, UsageError
 from kcli.printing import print_message, print_result
 
 EXAMPLES = """
@@ -39,7 +39,7 @@ def command(config: str | None, daemon: bool, override: Sequence[str]) -> None:
     With -daemon and LOG_DIR set, the log is $LOG_DIR/kafkaServer.out. Ctrl-C or kcli server-stop stops the server.
     """
     if config is None:
-        raise Usage("USAGE: kcli server-start [-daemon] server.properties [--override property=value]*")
+        raise UsageError("USAGE: kcli server-start [-daemon] server.properties [--override property=value]*")
     if directory := node_directory_of(config):
         directory.prepare_data()  # a copy of a local cluster's directory may still refer to the original's data
     overrides = [text if "=" in text else f"{text}=" for text in server_files.without_units_in_pairs(override)]

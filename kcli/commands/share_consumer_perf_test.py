@@ -13,8 +13,8 @@ from kcli.client.consumer.shares.share_configs import ShareConfig
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.clock import wall_clock_ms
 from kcli.command_line import options, suggestions
-from kcli.command_line.options import INT, Given
-from kcli.errors import Failure, Usage
+from kcli.command_line.options import INT, GivenOptions
+from kcli.errors import Failure, UsageError
 from kcli.perf import json_results, perf_consumers, render, share_consumer_run
 from kcli.perf.java_dates import format_local_time
 from kcli.perf.kafka_metrics import share_metrics
@@ -45,7 +45,7 @@ class SharePerfRequest(NamedTuple):
     shared: ConsumerOptions
 
 
-def check_options(given: Given) -> None:
+def check_options(given: GivenOptions) -> None:
     """Apply Kafka's usage checks, in Kafka's order."""
     given.need("topic")
     perf_consumers.check_records(given)
@@ -115,7 +115,7 @@ def command(request: SharePerfRequest) -> Report:
 
 def _check_numbers(request: SharePerfRequest) -> None:
     if not 0 < request.threads <= MAX_CONSUMERS:
-        raise Usage(f"--threads must be a number from 1 to {MAX_CONSUMERS}.")
+        raise UsageError(f"--threads must be a number from 1 to {MAX_CONSUMERS}.")
     perf_consumers.check_numbers(request.shared)
 
 

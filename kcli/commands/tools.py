@@ -16,7 +16,7 @@ from typing import NamedTuple
 import click
 
 from kcli.command_line import confluent_scripts, kafka_scripts, options
-from kcli.errors import Failure, Usage
+from kcli.errors import Failure, UsageError
 from kcli.report import Report
 from kcli.text.tables import table_text
 
@@ -148,7 +148,7 @@ def uninstall(directory: str) -> Report:
 
 def _absolute(directory: str) -> str:
     if not directory:  # from a variable that is not set: this must not mean the current directory
-        raise Usage("DIR must not be empty")
+        raise UsageError("DIR must not be empty")
     return os.path.abspath(directory)
 
 

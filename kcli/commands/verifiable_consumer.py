@@ -22,8 +22,8 @@ from kcli.client.pipeline.network import FOREVER_MS, Network
 from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.clock import wall_clock_ms
 from kcli.command_line import argparse4j, options
-from kcli.command_line.options import INT, Given
-from kcli.errors import Usage, error_message
+from kcli.command_line.options import INT, GivenOptions
+from kcli.errors import UsageError, error_message
 from kcli.perf import render_verifiable as render
 from kcli.perf.verifiable import VerifiableRun
 from kcli_protocol.records.batch import Record
@@ -60,7 +60,7 @@ class VerifiableConsumerRequest(NamedTuple):
     consumer_config: str | None
 
 
-def check_options(given: Given) -> None:
+def check_options(given: GivenOptions) -> None:
     argparse4j.check_config(given, "consumer.config")
 
 
@@ -106,7 +106,7 @@ def command(request: VerifiableConsumerRequest) -> int:
     """Consume in a group, and print each event as JSON."""
     # With a negative timeout, Kafka's tool never ends.
     if request.close_timeout < 0:
-        raise Usage("The timeout cannot be negative.", "--close-timeout must be 0 or more milliseconds.")
+        raise UsageError("The timeout cannot be negative.", "--close-timeout must be 0 or more milliseconds.")
     connection = options.connect_to(request.bootstrap_server, request.command_config or request.consumer_config)
     configs = _configs(request, connection.configs)
     connection = connection._replace(configs=configs)

@@ -22,8 +22,8 @@ from kcli.client.producer.producer import Producer
 from kcli.client.producer.sender import FailedRecords
 from kcli.clock import wall_clock_ms
 from kcli.command_line import argparse4j, options, suggestions
-from kcli.command_line.options import INT, LONG, Given
-from kcli.errors import FAILED, SUCCESS, BrokerError, Failure, Usage
+from kcli.command_line.options import INT, LONG, GivenOptions
+from kcli.errors import FAILED, SUCCESS, BrokerError, Failure, UsageError
 from kcli.perf import render_verifiable as render
 from kcli.perf.plan import Pace
 from kcli.printing import print_message
@@ -55,7 +55,7 @@ class VerifiableProducerRequest(NamedTuple):
     producer_config: str | None
 
 
-def check_options(given: Given) -> None:
+def check_options(given: GivenOptions) -> None:
     argparse4j.check_config(given, "producer.config")
 
 
@@ -90,7 +90,7 @@ def check_options(given: Given) -> None:
 def command(request: VerifiableProducerRequest) -> int:
     """Produce increasing numbers, and print each result as JSON."""
     if request.throughput == 0:
-        raise Usage("--throughput 0 would never send a record. Use -1 for no limit.")
+        raise UsageError("--throughput 0 would never send a record. Use -1 for no limit.")
     if (first_ms := request.message_create_time) > 0 and (doubt := doubtful_number(first_ms)):
         print_message(f"Warning: --message-create-time {doubt.message}")
     config = request.command_config or request.producer_config

@@ -20,7 +20,7 @@ from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.clock import wall_clock_ms
 from kcli.command_line import argparse4j, options
 from kcli.command_line.options import INT
-from kcli.errors import BrokerError, Failure, Usage
+from kcli.errors import BrokerError, Failure, UsageError
 from kcli.perf import render_verifiable as render
 from kcli.perf.verifiable import VerifiableRun
 
@@ -93,9 +93,9 @@ def command(request: VerifiableShareRequest) -> int:
         raise Failure(f"No enum constant {tool}.{mode.upper()}", f"Choose from {', '.join(MODES)}.")
     pattern = read_pattern(request.ack_pattern)
     if pattern and mode.lower() == AUTO:
-        raise Usage("--ack-pattern requires --acknowledgement-mode to be 'sync' or 'async', not 'auto'")
+        raise UsageError("--ack-pattern requires --acknowledgement-mode to be 'sync' or 'async', not 'auto'")
     if pattern and set(pattern) == {RENEW}:
-        raise Usage(
+        raise UsageError(
             "--ack-pattern must contain at least one non-RENEW type; a pattern of only 'renew' would re-deliver every "
             "record indefinitely without ever resolving it"
         )

@@ -16,7 +16,7 @@ from kcli.client.connection.broker_wait import is_unknown_host
 from kcli.client.model import Broker, Cluster
 from kcli.client.transport import parallel, sockets
 from kcli.doctor.model import NO_ANSWER, NO_LOGIN, NO_NAME, TOO_SLOW, ConnectionProblem, Snapshot
-from kcli.errors import ClusterChanged, Failure, HungUp, Setup
+from kcli.errors import ClusterChanged, ConfigurationError, Failure, HungUp
 
 RESPONSE_TIMEOUT_MS = 3_000
 CERTIFICATE_TIMEOUT_S = 2.0
@@ -142,6 +142,8 @@ def _kind(failure: Failure) -> str:
     causes = errors.causes(failure)
     if is_unknown_host(failure):
         return NO_NAME
-    if any(isinstance(cause, Setup | HungUp) for cause in causes) and not isinstance(failure, ClusterChanged):
+    if any(isinstance(cause, ConfigurationError | HungUp) for cause in causes) and not isinstance(
+        failure, ClusterChanged
+    ):
         return NO_LOGIN
     return TOO_SLOW if any(isinstance(cause, TimeoutError) for cause in causes) else NO_ANSWER

@@ -13,7 +13,7 @@ from importlib import resources
 from itertools import islice
 from typing import Any, BinaryIO
 
-from kcli.errors import Setup, few_of
+from kcli.errors import ConfigurationError, few_of
 from kcli.text import spelling
 
 MAX_SHOWN_ERRORS = 10
@@ -36,7 +36,7 @@ def load(
     quick_item_check: Callable[[Any], bool] | None = None,
     allows_stdin: bool = False,
 ) -> Any:
-    """Read a JSON file that must match schemas/`schema`.schema.json. Raises Setup.
+    """Read a JSON file that must match schemas/`schema`.schema.json. Raises ConfigurationError.
 
     empty, lacking, quick_check  as for `parse`
     allows_stdin                 whether the path "-" stands for standard input
@@ -64,7 +64,7 @@ def parse(
     quick_check: Callable[[Any], bool] | None = None,
     quick_item_check: Callable[[Any], bool] | None = None,
 ) -> Any:
-    """Read JSON text that must match a schema. Raises Setup.
+    """Read JSON text that must match a schema. Raises ConfigurationError.
 
     named        the name of the document in error messages
     empty        Kafka's message for text that is not JSON
@@ -78,44 +78,46 @@ def parse(
         message = f"{named} is not JSON: {error}"
         advice = _advice(error, named)
         raise (
-            Setup(empty, f"{message}\n{advice}" if advice else message) if empty else Setup(message, advice)
+            ConfigurationError(empty, f"{message}\n{advice}" if advice else message)
+            if empty
+            else ConfigurationError(message, advice)
         ) from error
     for field, words in lacking.items():
         if isinstance(value, dict) and field not in value:
-            raise Setup(words, f'{named} must be an object with the field "{field}".')
+            raise ConfigurationError(words, f'{named} must be an object with the field "{field}".')
     if quick_check is None or not quick_check(value):
         check(value, schema, named, quick_item_check)
     return value
 
 
 def load_yaml(path: str, schema: str) -> Any:
-    """Read a YAML file that must match a schema; duplicate names are rejected. Raises Setup."""
+    """Read a YAML file that must match a schema; duplicate names are rejected. Raises ConfigurationError."""
     from kcli.files import yaml_values  # slow to import, and rarely needed
 
     data = read_bytes(path, MAX_YAML_BYTES, "Even an inventory of 100 hosts is smaller.")
     try:
         value = yaml_values.read_yaml(decode_text(data)[0])
     except yaml_values.InvalidYaml as error:
-        raise Setup(f"{path}{f', line {error.line}' if error.line else ''}: {error}") from error
+        raise ConfigurationError(f"{path}{f', line {error.line}' if error.line else ''}: {error}") from error
     except ValueError as error:
-        raise Setup(f"{path}, {error}", "Save it as UTF-8.") from error
+        raise ConfigurationError(f"{path}, {error}", "Save it as UTF-8.") from error
     check(value, schema, path)
     return value
 
 
 def read_bytes(path: str, max_bytes: int, advice: str) -> bytes:
-    """Read a file of at most `max_bytes` bytes. Raises Setup if it cannot be read, or is larger."""
+    """Read a file of at most `max_bytes` bytes. Raises ConfigurationError if it cannot be read, or is larger."""
     try:
         with open(path, "rb") as file:
             return _read_limited(file, path, max_bytes, advice)
     except OSError as error:
-        raise Setup(f"Unable to read file {path}", f"{error.strerror}.") from error
+        raise ConfigurationError(f"Unable to read file {path}", f"{error.strerror}.") from error
 
 
 def _read_limited(file: BinaryIO, name: str, max_bytes: int, advice: str) -> bytes:
     data = file.read(max_bytes + 1)
     if len(data) > max_bytes:
-        raise Setup(f"{name} is larger than {max_bytes >> 20} MB", f"Is it the right file? {advice}")
+        raise ConfigurationError(f"{name} is larger than {max_bytes >> 20} MB", f"Is it the right file? {advice}")
     return data
 
 
@@ -140,7 +142,7 @@ def _not_text(data: bytes, error: UnicodeDecodeError) -> ValueError:
 
 
 def check(value: Any, schema: str, named: str, quick_item_check: Callable[[Any], bool] | None = None) -> None:
-    """Check that a value matches schemas/`schema`.schema.json. Raises Setup."""
+    """Check that a value matches schemas/`schema`.schema.json. Raises ConfigurationError."""
     import jsonschema  # takes 60 ms
 
     validator_type = jsonschema.Draft202012Validator
@@ -158,7 +160,7 @@ def check(value: Any, schema: str, named: str, quick_item_check: Callable[[Any],
         shown_errors = errors[:MAX_SHOWN_ERRORS]
         further = len(errors) - len(shown_errors)
         note = [f"and {further} more{', at least' if len(errors) == MAX_ERRORS else ''}"] if further else []
-        raise Setup("\n".join([f"{named} is invalid", *shown_errors, *note]))
+        raise ConfigurationError("\n".join([f"{named} is invalid", *shown_errors, *note]))
 
 
 def mistyped_fields(value: Any, schema: str, named: str) -> list[str]:

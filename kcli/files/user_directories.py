@@ -8,19 +8,19 @@ directory, as in many containers, get a fixed one under the temporary directory.
 import os
 import stat
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 
 NAME = "kcli-kafka"
 CLONE_SCHEMAS = "clone-schemas"  # in the directory of a local cluster
 
 
 def config_directory() -> str:
-    """$XDG_CONFIG_HOME/kcli-kafka, which may not exist yet. Raises Setup."""
+    """$XDG_CONFIG_HOME/kcli-kafka, which may not exist yet. Raises ConfigurationError."""
     return _directory("XDG_CONFIG_HOME", ".config")
 
 
 def state_directory() -> str:
-    """$XDG_STATE_HOME/kcli-kafka, which may not exist yet. Raises Setup."""
+    """$XDG_STATE_HOME/kcli-kafka, which may not exist yet. Raises ConfigurationError."""
     return _directory("XDG_STATE_HOME", ".local", "state")
 
 
@@ -60,7 +60,9 @@ def _temporary(variable: str) -> str:
         os.makedirs(home, mode=0o700, exist_ok=True)
         status = os.lstat(home)
     except OSError as error:
-        raise Setup(f"There is no home directory, and {home} cannot be created: {error.strerror}", advice) from error
+        raise ConfigurationError(
+            f"There is no home directory, and {home} cannot be created: {error.strerror}", advice
+        ) from error
     if status.st_uid != os.getuid() or not stat.S_ISDIR(status.st_mode):
-        raise Setup(f"There is no home directory, and {home} belongs to another user", advice)
+        raise ConfigurationError(f"There is no home directory, and {home} belongs to another user", advice)
     return home

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 
-from kcli.changes.execution import Change, NoPrompt, carry_out
+from kcli.changes.execution import Change, NoPrompt, execute_change
 from kcli.changes.resources import TopicIds
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
@@ -40,7 +40,7 @@ def plan_commit(
 
 def commit_resets(change: OffsetChange, resets: Resets, prompt: Prompt | NoPrompt) -> tuple[Resets, tuple[str, ...]]:
     """Commit the new offsets. Return the resets that succeeded, and a line for each error."""
-    errors = carry_out(change, prompt)
+    errors = execute_change(change, prompt)
     committed = {
         group: [reset for reset in group_resets if errors[group, TopicPartition(reset.topic, reset.partition)] is None]
         for group, group_resets in resets.items()

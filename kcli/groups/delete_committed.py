@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from kcli.changes.execution import NoPrompt, carry_out
+from kcli.changes.execution import NoPrompt, execute_change
 from kcli.changes.journal import Document
 from kcli.changes.resources import Errors, topic_ids
 from kcli.client.admin import Admin
@@ -70,7 +70,7 @@ def delete_offsets(
     previous = {(name, partition): committed.get(partition) for partition in partitions}
     change = OffsetChange(_OffsetDeletion(admin), previous, dict.fromkeys(previous), "delete-offsets", ids)
     try:
-        errors = by_group(carry_out(change, NoPrompt.NO_LOSS)).get(name, {})
+        errors = by_group(execute_change(change, NoPrompt.NO_LOSS)).get(name, {})
     except BrokerError as rejected:
         group_error = rejected
     failed = {

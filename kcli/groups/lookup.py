@@ -32,7 +32,9 @@ STREAMS = GroupKind("streams", STREAMS_TYPE, plan.STREAMS_STATES, 89)
 
 @contextmanager
 def explain_unsupported(kind: GroupKind) -> Iterator[None]:
-    """Turn UNSUPPORTED_VERSION into a Setup error which says that the cluster has no groups of this kind."""
+    """Turn UNSUPPORTED_VERSION into a ConfigurationError error which says that the cluster has no groups of this
+    kind.
+    """
     try:
         yield
     except BrokerError as error:
@@ -44,7 +46,7 @@ def explain_unsupported(kind: GroupKind) -> Iterator[None]:
 def list_groups(admin: Admin, failed: Failed, kind: GroupKind | None = None) -> tuple[GroupListing, ...]:
     """List all groups of a kind (None: consumer groups), sorted by name. Unresponsive brokers are added to `failed`.
 
-    Raises Setup: the brokers do not support groups of this kind.
+    Raises ConfigurationError: the brokers do not support groups of this kind.
     """
     missing: Failed = {}
     groups = admin.list_groups(missing)

@@ -6,8 +6,8 @@ from typing import NamedTuple
 import click
 
 from kcli.command_line import options
-from kcli.command_line.options import Decorator, Given, together
-from kcli.errors import Usage
+from kcli.command_line.options import Decorator, GivenOptions, together
+from kcli.errors import UsageError
 from kcli.groups.plan.resets import ScenarioOptions
 
 # --describe shows one of these.
@@ -116,54 +116,57 @@ def views(members: str = "Describe the group's members.", states: str = "") -> D
     )
 
 
-def check_describe(given: Given, views: Collection[str] = VIEWS) -> None:
-    """Validate the options of --describe. Raises Usage."""
+def check_describe(given: GivenOptions, views: Collection[str] = VIEWS) -> None:
+    """Validate the options of --describe. Raises UsageError."""
     check_groups(given, "describe", "[all-groups], [group]")
     if sum(map(given.has, views)) > 1:
         choices = ", ".join(f"[{name}]" for name in views)
-        raise Usage(f"Option [describe] takes at most one of these options: {choices}")
+        raise UsageError(f"Option [describe] takes at most one of these options: {choices}")
     if any(given.values("state")):
-        raise Usage("Option [describe] does not take a value for [state]")
+        raise UsageError("Option [describe] does not take a value for [state]")
 
 
-def check_views(given: Given) -> None:
-    """Raise Usage for a view or filter option that the given action does not accept. Kafka's tools check this first."""
+def check_views(given: GivenOptions) -> None:
+    """Raise UsageError for a view or filter option that the given action does not accept.
+
+    Kafka's tools check this first.
+    """
     reject_options([name for name in (*STREAMS_VIEWS, "verbose", "type") if _is_misplaced(given, name)])
 
 
-def _is_misplaced(given: Given, name: str) -> bool:
+def _is_misplaced(given: GivenOptions, name: str) -> bool:
     return given.has(name) and not any(
         given.has(action) for action, names in OPTIONS_BY_ACTION.items() if name in names
     )
 
 
 def reject_options(names: Collection[str]) -> None:
-    """Raise Usage for misplaced options, if there are any."""
+    """Raise UsageError for misplaced options, if there are any."""
     if names:
-        raise Usage(f"Option(s) [{', '.join(names)}] are unavailable given other options on the command line")
+        raise UsageError(f"Option(s) [{', '.join(names)}] are unavailable given other options on the command line")
 
 
-def check_groups(given: Given, action: str, choices: str) -> None:
-    """Raise Usage unless --group or --all-groups is given. `choices` lists these options as Kafka's tool does."""
+def check_groups(given: GivenOptions, action: str, choices: str) -> None:
+    """Raise UsageError unless --group or --all-groups is given. `choices` lists these options as Kafka's tool does."""
     if not (given.has("group") or given.has("all-groups")):
-        raise Usage(f"Option [{action}] takes one of these options: {choices}")
+        raise UsageError(f"Option [{action}] takes one of these options: {choices}")
 
 
-def has_execute_or_dry_run(given: Given) -> bool:
-    """Return whether --reset-offsets has --execute or --dry-run. Raises Usage if it has both."""
+def has_execute_or_dry_run(given: GivenOptions) -> bool:
+    """Return whether --reset-offsets has --execute or --dry-run. Raises UsageError if it has both."""
     if given.has("dry-run") and given.has("execute"):
-        raise Usage("Option [reset-offsets] only accepts one of [execute] and [dry-run]")
+        raise UsageError("Option [reset-offsets] only accepts one of [execute] and [dry-run]")
     return given.has("dry-run") or given.has("execute")
 
 
-def require_execute_or_dry_run(given: Given) -> None:
-    """Raise Usage unless --reset-offsets has either --execute or --dry-run."""
+def require_execute_or_dry_run(given: GivenOptions) -> None:
+    """Raise UsageError unless --reset-offsets has either --execute or --dry-run."""
     if not has_execute_or_dry_run(given):
-        raise Usage("Option [reset-offsets] takes the option: [execute] or [dry-run]")
+        raise UsageError("Option [reset-offsets] takes the option: [execute] or [dry-run]")
 
 
-def require_scenario(given: Given, scenarios: Collection[str]) -> None:
-    """Raise Usage for --reset-offsets without an option that selects the new offsets."""
+def require_scenario(given: GivenOptions, scenarios: Collection[str]) -> None:
+    """Raise UsageError for --reset-offsets without an option that selects the new offsets."""
     if not any(map(given.has, scenarios)):
         choices = ", ".join(f"[{name}]" for name in scenarios)
-        raise Usage(f"Option '[reset-offsets]' requires one of the following scenarios: [{choices}]")
+        raise UsageError(f"Option '[reset-offsets]' requires one of the following scenarios: [{choices}]")

@@ -53,7 +53,7 @@ class ResetScenario:
     def offsets(
         self, admin: Admin, partitions: Partitions, current: Mapping[str, Offsets], failed: lookup.Failed
     ) -> dict[str, plan.Plan]:
-        """The new offsets by group, without partitions whose offsets are unknown. Raises BrokerError, Usage.
+        """The new offsets by group, without partitions whose offsets are unknown. Raises BrokerError, UsageError.
 
         current  the committed offsets
         """

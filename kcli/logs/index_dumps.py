@@ -8,7 +8,7 @@ import os
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, NamedTuple
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.logs import checked_records, indexes, old_messages, record_spans
 from kcli.logs.batches import SegmentBatch, read_batches
 from kcli.logs.corruption import CorruptFile, UnreadableBatch
@@ -83,7 +83,7 @@ class IndexFindings:
 def dump_offset_index(
     path: str, base: int, mode: DumpMode, max_message_size: int, add_line: AddLine, findings: IndexFindings
 ) -> None:
-    """Dump an `.index` file. Raises Setup, Damaged."""
+    """Dump an `.index` file. Raises ConfigurationError, Damaged."""
     full_path = os.path.abspath(path)
     with open_file(_sibling(full_path, LOG)) as log:
         data = _index_content(full_path)
@@ -105,7 +105,7 @@ def dump_offset_index(
 
 
 def dump_time_index(path: str, base: int, mode: DumpMode, add_line: AddLine, findings: IndexFindings) -> None:
-    """Dump a `.timeindex` file. Raises Setup, Damaged."""
+    """Dump a `.timeindex` file. Raises ConfigurationError, Damaged."""
     full_path = os.path.abspath(path)
     with open_file(_sibling(full_path, LOG)) as log:
         offsets = list(
@@ -167,7 +167,7 @@ class _BatchSearch:
 
 
 def dump_transaction_index(path: str, add_line: AddLine) -> None:
-    """Dump a `.txnindex` file. Raises Setup, Damaged."""
+    """Dump a `.txnindex` file. Raises ConfigurationError, Damaged."""
     entry_count = 0
     try:
         for transaction in indexes.read_aborted_transactions(read_file(path)):
@@ -189,7 +189,7 @@ def dump_transaction_index(path: str, add_line: AddLine) -> None:
 
 
 def dump_producer_snapshot(path: str, add_line: AddLine) -> None:
-    """Dump a producer `.snapshot`. Raises Setup, indexes.Corrupt."""
+    """Dump a producer `.snapshot`. Raises ConfigurationError, indexes.Corrupt."""
     for producer in indexes.read_producer_snapshot(read_file(path)):
         first_offset = producer.txn_first_offset
         batch = ""
@@ -226,7 +226,7 @@ def _sibling(path: str, suffix: str) -> str:
 def _index_content(path: str) -> bytes:
     if not os.path.exists(path):
         note = "" if not os.path.exists(_sibling(path, ".log")) else f"\n{NOT_WRITTEN_YET}"
-        raise Setup("Invalid max index size: -1", f"There is no file {path}.{note}")
+        raise ConfigurationError("Invalid max index size: -1", f"There is no file {path}.{note}")
     return read_file(path)
 
 
@@ -239,7 +239,7 @@ def _check_position(log: OpenFile, index: str, position: int, size: int) -> None
     elif position > log.size:
         message = f"Slice from position {position} exceeds end position of {description}"
     elif size < 0:
-        raise Setup(f"Invalid size: {size} in read from {description}")
+        raise ConfigurationError(f"Invalid size: {size} in read from {description}")
     if message:
         raise CorruptFile(message, index, 0)
 

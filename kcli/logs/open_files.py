@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import NamedTuple
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.logs.batches import Read
 
 
@@ -19,19 +19,19 @@ class OpenFile(NamedTuple):
 
 @contextmanager
 def open_file(path: str) -> Iterator[OpenFile]:
-    """Open a file for reading. Raises Setup: it does not exist, or cannot be read."""
+    """Open a file for reading. Raises ConfigurationError: it does not exist, or cannot be read."""
     try:
         descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
     except FileNotFoundError as error:
-        raise Setup(path, "There is no such file.") from error
+        raise ConfigurationError(path, "There is no such file.") from error
     except OSError as error:
-        raise Setup(path, f"It cannot be opened: {error.strerror}.") from error
+        raise ConfigurationError(path, f"It cannot be opened: {error.strerror}.") from error
 
     def read(position: int, size: int) -> bytes:
         try:
             return os.pread(descriptor, size, position)
         except OSError as error:
-            raise Setup(path, f"It cannot be read at position {position}: {error.strerror}.") from error
+            raise ConfigurationError(path, f"It cannot be read at position {position}: {error.strerror}.") from error
 
     try:
         yield OpenFile(path, os.fstat(descriptor).st_size, read)
@@ -40,6 +40,6 @@ def open_file(path: str) -> Iterator[OpenFile]:
 
 
 def read_file(path: str) -> bytes:
-    """The contents of a small file. Raises Setup."""
+    """The contents of a small file. Raises ConfigurationError."""
     with open_file(path) as file:
         return file.read(0, file.size)

@@ -50,7 +50,7 @@ def find_segments(path: str) -> tuple[Segment, ...]:
 def batches_from(segments: Iterable[Segment], start: int = 0) -> Iterator[tuple[Segment, SegmentBatch]]:
     """Yield the batches of a log, starting with the batch that has offset `start`.
 
-    Raises CorruptFile, UnreadableBatch, Setup.
+    Raises CorruptFile, UnreadableBatch, ConfigurationError.
     """
     segments = list(segments)
     for index, segment in enumerate(segments):

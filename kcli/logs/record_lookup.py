@@ -37,7 +37,10 @@ class LookupResult(NamedTuple):
 
 
 def find_by_offset(segments: Sequence[Segment], offset: int) -> LookupResult:
-    """Find the record with an offset, or the next one if it no longer exists. Raises CorruptFile, Setup."""
+    """Find the record with an offset, or the next one if it no longer exists.
+
+    Raises CorruptFile, ConfigurationError.
+    """
     if offset < segments[0].base:
         message = f"Offset {offset} is before the first segment, {segments[0].name}: it has been deleted."
         return LookupResult((), None, f"{message} A broker answers OFFSET_OUT_OF_RANGE.")
@@ -65,7 +68,7 @@ def find_by_offset(segments: Sequence[Segment], offset: int) -> LookupResult:
 
 
 def find_by_time(segments: Sequence[Segment], moment_ms: int) -> LookupResult:
-    """Find the first record that is not older than a timestamp. Raises CorruptFile, Setup."""
+    """Find the first record that is not older than a timestamp. Raises CorruptFile, ConfigurationError."""
     steps: list[LookupStep] = []
     searched_time = format_utc(moment_ms)
     for segment in segments:

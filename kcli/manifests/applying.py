@@ -136,7 +136,7 @@ def prepare(target: Target, manifest: Manifest, paths: Sequence[str], mode: Mode
     return Job(task, plan, credentials, manifest.resources)
 
 
-def carry_out(target: Target, job: Job, mode: Mode) -> Report:
+def apply_manifest(target: Target, job: Job, mode: Mode) -> Report:
     """Show a plan, prompt for confirmation, and execute it. Raises Failure if the user declines."""
     plan = job.plan
     text = render.plan_text(job.plan, target.description)

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from kcli.access.scram_credentials import new_credential
 from kcli.client.connection import properties
 from kcli.client.model.quotas import NewScram
-from kcli.errors import Failure, Setup
+from kcli.errors import ConfigurationError, Failure
 from kcli.manifests import render, yaml_nodes
 from kcli.manifests.configs_catalog import catalog
 from kcli.manifests.model import Change, Gap, Manifest, Node, Severity, Step
@@ -17,7 +17,7 @@ from kcli.printing import print_message
 def read(paths: Sequence[str]) -> Manifest:
     """Read a manifest from files and directories, and collect its problems.
 
-    Raises Setup: a file is unreadable or not YAML.
+    Raises ConfigurationError: a file is unreadable or not YAML.
     """
     sources = list[list[Node]]()
     gaps = list[Gap]()
@@ -29,23 +29,25 @@ def read(paths: Sequence[str]) -> Manifest:
             # The last value may be cut off too: a retention of 604800000 would become a much shorter one.
             if documents and pruning.is_truncated_export(text, documents) and not text.endswith(("\n", "\r")):
                 advice = "Export it again. If it is complete, remove its first line."
-                raise Setup(f"{file} is an export that is truncated in the middle of a line", advice)
+                raise ConfigurationError(f"{file} is an export that is truncated in the middle of a line", advice)
             sources[-1] += documents
             gaps += pruning.gaps_of(file, text, documents)
         # A failed `export > file` leaves an empty file.
         if not sources[-1]:
-            raise Setup(f"{path} is empty", "'kcli manifest export' writes the manifest of a running cluster.")
+            raise ConfigurationError(
+                f"{path} is empty", "'kcli manifest export' writes the manifest of a running cluster."
+            )
     return reading.read_manifest(sources, os.environ, catalog())._replace(gaps=tuple(gaps))
 
 
 def load(paths: Sequence[str], rejected_from: Severity = Severity.BROKEN_RULE) -> Manifest:
     """Read a manifest, and print its minor problems as warnings.
 
-    Raises Setup for problems of the given severity or worse.
+    Raises ConfigurationError for problems of the given severity or worse.
     """
     manifest = read(paths)
     if serious := [problem for problem in manifest.problems if problem.severity >= rejected_from]:
-        raise Setup("\n".join(render.problems(serious)))
+        raise ConfigurationError("\n".join(render.problems(serious)))
     for line in render.problems(manifest.problems, as_warnings=True):
         print_message(line)
     return manifest

@@ -31,7 +31,7 @@ class Consent(Enum):
 
 
 class InitialManifest:
-    """A manifest to apply to a new cluster. Raises Setup if its files have errors."""
+    """A manifest to apply to a new cluster. Raises ConfigurationError if its files have errors."""
 
     def __init__(self, paths: Sequence[str]) -> None:
         self._paths = paths
@@ -88,7 +88,7 @@ class InitialManifest:
                 job = applying.prepare(target, manifest, self._paths, Mode())
                 if consent is Consent.ONLY_HARMLESS and (losses := render.losses(job.plan)):
                     raise Failure("\n".join(losses), "To apply it:", command=("manifest", "apply", *self._paths))
-                result = applying.carry_out(target, job, Mode(yes=consent is not Consent.ASK))
+                result = applying.apply_manifest(target, job, Mode(yes=consent is not Consent.ASK))
         except Failure as failure:
             failure.message = f"The cluster is up, but the manifest has not been applied.\n{failure.message}"
             raise

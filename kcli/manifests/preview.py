@@ -44,7 +44,10 @@ def with_effects(admin: Admin, plan: Plan, principal: str | None) -> Plan:
 
 
 def require_same_losses(admin: Admin, plan: Plan) -> None:
-    """After a prompt, check that new configs delete no more records than the plan has shown. Raises Setup."""
+    """After a prompt, check that new configs delete no more records than the plan has shown.
+
+    Raises ConfigurationError.
+    """
     retention.require_same_losses(admin, _config_changes(plan), plan.losses)
 
 

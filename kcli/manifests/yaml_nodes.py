@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 
 import yaml
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.files import documents
 from kcli.files.yaml_values import MAX_CHARACTERS, MAX_DEPTH, MAX_VALUES, Extent, InvalidYaml
 from kcli.manifests.model import Node
@@ -33,13 +33,13 @@ def files_of(path: str) -> list[str]:
     """Return `path` if it is a file; otherwise the YAML files below that directory, sorted, without hidden files.
 
     Symbolic links are followed: a prune would delete what a skipped directory declares.
-    Raises Setup if there are no such files, or a directory cannot be read.
+    Raises ConfigurationError if there are no such files, or a directory cannot be read.
     """
     if not os.path.isdir(path):
         return [path]
 
     def reject(error: OSError) -> None:
-        raise Setup(f"Unable to read directory {error.filename}", f"{error.strerror}.")
+        raise ConfigurationError(f"Unable to read directory {error.filename}", f"{error.strerror}.")
 
     files = list[str]()
     visited = set[str]()
@@ -53,41 +53,43 @@ def files_of(path: str) -> list[str]:
             if file.lower().endswith(SUFFIXES):
                 files.append(file)
             elif os.path.islink(file) and not os.path.exists(file):
-                raise Setup(
+                raise ConfigurationError(
                     (f"{file} is a symlink to {os.readlink(file)}, which does not exist and may have had manifests"),
                     "Restore its target, or remove the link.",
                 )
     if not files:
-        raise Setup(f"The directory {path} has no files that end in {', '.join(SUFFIXES)}")
+        raise ConfigurationError(f"The directory {path} has no files that end in {', '.join(SUFFIXES)}")
     return sorted(files)
 
 
 def read_text(path: str) -> tuple[str, str]:
-    """The text of a file with its byte order mark, and its encoding. Raises Setup."""
+    """The text of a file with its byte order mark, and its encoding. Raises ConfigurationError."""
     data = documents.read_bytes(
         "/dev/stdin" if path == STANDARD_INPUT else path, MAX_BYTES, "That is enough for 50,000 topics."
     )
     try:
         return documents.decode_text(data)
     except ValueError as error:
-        raise Setup(f"{path}, {error}", "Save it as UTF-8.") from error
+        raise ConfigurationError(f"{path}, {error}", "Save it as UTF-8.") from error
 
 
 def load(path: str) -> list[Node]:
-    """The documents of a file, without empty ones. Raises Setup."""
+    """The documents of a file, without empty ones. Raises ConfigurationError."""
     return parse(read_text(path)[0], path)
 
 
 def parse(text: str, file: str) -> list[Node]:
-    """Parse YAML text into its documents, omitting empty documents. Raises Setup."""
+    """Parse YAML text into its documents, omitting empty documents. Raises ConfigurationError."""
     text = text.removeprefix("\ufeff")
     if marker := CONFLICT_MARKER.search(text):
         line = text.count("\n", 0, marker.start()) + 1
-        raise Setup(f"{file}, line {line}: unresolved merge conflict", "Resolve it, and remove the conflict markers.")
+        raise ConfigurationError(
+            f"{file}, line {line}: unresolved merge conflict", "Resolve it, and remove the conflict markers."
+        )
     try:
         return _Builder(yaml.parse(text, getattr(yaml, "CBaseLoader", yaml.BaseLoader)), file).documents()
     except InvalidYaml as error:
-        raise Setup(f"{file}, line {error.line}: {error}") from error
+        raise ConfigurationError(f"{file}, line {error.line}: {error}") from error
     except yaml.MarkedYAMLError as error:
         line = error.problem_mark.line if error.problem_mark else 0
         source = "".join(text.split("\n")[line : line + 1])
@@ -97,9 +99,9 @@ def parse(text: str, file: str) -> list[Node]:
         # The parser notices such a space only at the next name.
         for number, previous in [*enumerate(text.split("\n")[: line + 1], start=1)][-2:]:
             advice = f"In line {number}, {_space_problem(previous)}." if ODD_SPACE.search(previous) else advice
-        raise Setup(f"{file}, line {line + 1}: invalid YAML: {error.problem}", advice) from error
+        raise ConfigurationError(f"{file}, line {line + 1}: invalid YAML: {error.problem}", advice) from error
     except yaml.YAMLError as error:
-        raise Setup(f"{file} is not valid YAML: it contains control characters") from error
+        raise ConfigurationError(f"{file} is not valid YAML: it contains control characters") from error
 
 
 def _space_problem(text: str) -> str:

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 import orjson
 
 from kcli.clock import wall_clock_ms
-from kcli.errors import Failure, Setup
+from kcli.errors import ConfigurationError, Failure
 from kcli.files import documents
 from kcli.monitor import alert_rules
 from kcli.monitor.alert_delivery import SENDER, AlertDelivery, AlertReceiver
@@ -40,12 +40,12 @@ class AlertConfig(NamedTuple):
 
 
 def load_configs(path: str) -> AlertConfig:
-    """Read a file of rules, YAML or JSON. Raises Setup."""
+    """Read a file of rules, YAML or JSON. Raises ConfigurationError."""
     document = documents.load_yaml(path, "monitor-alerts")
     try:
         rules = alert_rules.parse_rules(document["rules"])
     except re.error as error:
-        raise Setup(f"{path} has an invalid regular expression: {error}") from error
+        raise ConfigurationError(f"{path} has an invalid regular expression: {error}") from error
     mail = document.get("mail")
     return AlertConfig(
         rules=rules,

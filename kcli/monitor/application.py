@@ -16,7 +16,7 @@ from starlette.responses import FileResponse, RedirectResponse, Response
 from starlette.routing import Mount, Route
 from starlette.staticfiles import StaticFiles
 
-from kcli.errors import Failure, Setup, Usage
+from kcli.errors import ConfigurationError, Failure, UsageError
 from kcli.monitor.cluster_queries import NotFound
 from kcli.monitor.command_requests import ChangesNotAllowed, Editor
 from kcli.monitor.command_runner import TooManyCommands
@@ -32,7 +32,14 @@ KEY_HEADER = "x-kcli-key"
 JSON = "application/json"
 MAX_BODY_BYTES = 4 << 20  # of a form
 # The HTTP status of rejected requests; other failures are 503, because the cluster does not respond.
-STATUS = {NotFound: 404, Usage: 400, Setup: 400, ChangesNotAllowed: 403, AlreadyChanging: 409, TooManyCommands: 429}
+STATUS = {
+    NotFound: 404,
+    UsageError: 400,
+    ConfigurationError: 400,
+    ChangesNotAllowed: 403,
+    AlreadyChanging: 409,
+    TooManyCommands: 429,
+}
 
 
 class Access(NamedTuple):
@@ -220,7 +227,7 @@ async def _body(request: Request) -> bytearray:
     async for chunk in request.stream():
         body += chunk
         if len(body) > MAX_BODY_BYTES:
-            raise Usage(f"The form is larger than {MAX_BODY_BYTES >> 20} MB")
+            raise UsageError(f"The form is larger than {MAX_BODY_BYTES >> 20} MB")
     return body
 
 
@@ -232,9 +239,9 @@ def _form(request: Request, body: bytearray) -> QueryParams:
     try:
         fields = orjson.loads(body)
     except orjson.JSONDecodeError as error:
-        raise Usage(f"The form is not JSON: {error}") from error
+        raise UsageError(f"The form is not JSON: {error}") from error
     if not isinstance(fields, dict) or not all(isinstance(value, str) for value in fields.values()):
-        raise Usage("The form is not a JSON object of strings")
+        raise UsageError("The form is not a JSON object of strings")
     return QueryParams(fields)
 
 

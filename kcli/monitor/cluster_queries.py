@@ -13,7 +13,7 @@ from kcli.client.model import ConfigEntry, ConfigResource, TopicPartition
 from kcli.client.model.acls import EVERY, OPERATIONS, ResourcePattern
 from kcli.client.model.features import Feature, Features
 from kcli.client.model.quotas import CLIENT, IP, USER
-from kcli.errors import BrokerError, Failure, Usage
+from kcli.errors import BrokerError, Failure, UsageError
 from kcli.groups import unread_records
 from kcli.groups.render.lag import partitions_data
 from kcli.monitor import config_rows, poller, rates, security_rows
@@ -195,7 +195,7 @@ class ClusterQueries:
         kind = fields.get("kind")
         name = fields.get("name", "")
         if kind is not None and kind not in permissions.OPTIONS:
-            raise Usage("There is no such kind of resource")
+            raise UsageError("There is no such kind of resource")
         pattern = None if kind is None else ResourcePattern(kind, name, "MATCH")
         words = () if kind is None else (permissions.OPTIONS[kind], name, "--resource-pattern-type", "match")
         table = self._table(lambda admin: security_rows.acls(admin.describe_acls(pattern)), "acls", "--list", *words)

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 from kcli.client.connection.marks import Mark
 from kcli.command_line import protection
-from kcli.errors import Failure, Usage
+from kcli.errors import Failure, UsageError
 from kcli.guard import ChangeNotAllowed
 from kcli.monitor.audit_log import STARTED, AuditedCommand, AuditLog
 from kcli.monitor.cluster_queries import ClusterQueries
@@ -46,7 +46,7 @@ class CommandRequests:
         """Return the command line for a form, or a message about what the form still lacks."""
         try:
             command = build(fields)
-        except Usage as usage:
+        except UsageError as usage:
             return {"line": None, "missing": usage.message, "meaning": ()}
         return {"line": command.line(self._cluster.cluster_options), "missing": None, "meaning": command.meaning}
 
@@ -90,7 +90,7 @@ class CommandRequests:
                 raise ChangesNotAllowed(message, "To change it, type the name of the context.")
             command = command._replace(approved_context=mark.context)
         if command.secret == "":
-            raise Usage("Enter the password")
+            raise UsageError("Enter the password")
         if command.sends and command.stdin:
             command = command._replace(meaning=self._queries.check_record(command.sends, command.stdin))
         cluster = self._cluster
@@ -100,7 +100,7 @@ class CommandRequests:
         return self.runner.start(command.with_cluster_in_prompt(self._original_cluster.description), audited, cluster)
 
     def command(self, fields: Fields) -> FormCommand:
-        """Return the command for a submitted form, or the command that fixes a doctor finding. Raises Usage."""
+        """Return the command for a submitted form, or the command that fixes a doctor finding. Raises UsageError."""
         if fields.get("form") != "fix":
             return form_command(fields)
         result = self._poll_loop.doctor_loop.result
@@ -139,7 +139,7 @@ class CommandRequests:
     def _change(self, fields: Fields) -> Change:
         change = self.runner.get(fields.get("id", ""))
         if change is None:
-            raise Usage("The monitor does not know this command", "It may have been restarted.")
+            raise UsageError("The monitor does not know this command", "It may have been restarted.")
         return change
 
 

@@ -6,7 +6,7 @@ from contextlib import ExitStack
 
 import orjson
 
-from kcli.errors import Failure, Usage
+from kcli.errors import Failure, UsageError
 from kcli.monitor.command_process import kcli_arguments
 from kcli.monitor.event_streams import Events
 from kcli.monitor.forms.command import Fields
@@ -44,7 +44,7 @@ def dead_letter_events(cluster: MonitoredCluster, fields: Fields) -> Events:
                 continue
             messages = errors.decode(errors="replace").strip()
             if not output.strip():
-                raise Usage(messages or f"kcli dead-letters has ended with exit code {process.returncode}")
+                raise UsageError(messages or f"kcli dead-letters has ended with exit code {process.returncode}")
             yield {**orjson.loads(output), "notices": messages.splitlines()}
             return
-    raise Usage(f"Reading was stopped after {TIME_LIMIT_S:g} s", "Enter a time in Since, or use a terminal.")
+    raise UsageError(f"Reading was stopped after {TIME_LIMIT_S:g} s", "Enter a time in Since, or use a terminal.")

@@ -10,7 +10,7 @@ import hmac
 import os
 from typing import NamedTuple
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 
 FORMAT = "scrypt-15-8-1"  # log2 of the cost, the block size, the threads: each guess takes 32 MB and 0.1 s
 COST = 1 << 15
@@ -49,7 +49,10 @@ def hash_password(password: str, role: str | None = None) -> str:
 
 
 class Passwords:
-    """Verifies passwords against the hashes of a password file. Raises Setup for lines not from `hash_password`."""
+    """Verifies passwords against the hashes of a password file.
+
+    Raises ConfigurationError for lines not from `hash_password`.
+    """
 
     def __init__(self, text: str) -> None:
         self._hashes: dict[str | None, _Hash] = {}
@@ -60,7 +63,9 @@ class Passwords:
         ]
         for role, password_hash in map(_parse_line, lines or [""]):
             if role in self._hashes:
-                raise Setup(f"The password file has two passwords for the role {role or 'none'}", "Remove the old one.")
+                raise ConfigurationError(
+                    f"The password file has two passwords for the role {role or 'none'}", "Remove the old one."
+                )
             self._hashes[role] = password_hash
         # Guesses are checked one after another, so that they cannot overload the monitor.
         self._lock = asyncio.Lock()
@@ -116,14 +121,14 @@ def _parse_line(line: str) -> tuple[str | None, _Hash]:
     parts = [part.strip() for part in line.split(":")]
     role = parts.pop(0) if len(parts) == 4 else None
     if role not in (None, VIEWER, EDITOR):
-        raise Setup("The password file has a role other than viewer and editor", f"{ADVICE} --role viewer")
+        raise ConfigurationError("The password file has a role other than viewer and editor", f"{ADVICE} --role viewer")
     try:
         format_, salt, digest = parts
         password_hash = _Hash(bytes.fromhex(salt), bytes.fromhex(digest))
     except ValueError:
-        raise Setup("The password file has no valid password hash", ADVICE) from None
+        raise ConfigurationError("The password file has no valid password hash", ADVICE) from None
     if format_ != FORMAT or not password_hash.digest:
-        raise Setup("The password file has no valid password hash", ADVICE)
+        raise ConfigurationError("The password file has no valid password hash", ADVICE)
     return role, password_hash
 
 

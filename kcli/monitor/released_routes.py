@@ -4,7 +4,7 @@ import time
 from collections.abc import Callable, Mapping
 from contextlib import closing
 
-from kcli.errors import Failure, Usage
+from kcli.errors import Failure, UsageError
 from kcli.monitor.command_requests import Editor
 from kcli.monitor.command_runner import ASKING, RUNNING, Change
 from kcli.monitor.endpoints import Endpoints
@@ -125,7 +125,7 @@ class ReleasedRoutes:
 
 
 def _order_command(fields: Fields) -> FormCommand:
-    """Return the command that the request's `order` field selects. Raises Usage."""
+    """Return the command that the request's `order` field selects. Raises UsageError."""
     order = fields.get("order", "")
     if order in ("drain", "balance"):
         return form_command({**fields, "form": order})
@@ -134,7 +134,7 @@ def _order_command(fields: Fields) -> FormCommand:
         target = dict.fromkeys(("time", "shift"), fields.get("value", ""))
         return form_command({**fields, **target, "form": order, "topic": topic, "partitions": partitions})
     if order not in UNDO_JOURNALS:
-        raise Usage("There is no such form")
+        raise UsageError("There is no such form")
     command = form_command({"form": "undo", "journal": UNDO_JOURNALS[order]})
     return throttled(command, fields) if order == "rollback" else command
 

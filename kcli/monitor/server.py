@@ -18,7 +18,7 @@ from typing import NamedTuple
 import uvicorn
 from starlette.types import ASGIApp
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.files import documents, user_directories
 from kcli.monitor.alerting import Alerting, load_configs
 from kcli.monitor.application import Access, create_application
@@ -60,7 +60,7 @@ def serve(
     open_browser: bool,
     allow_changes: bool,
 ) -> None:
-    """Serve the pages until Ctrl-C. Raises Setup: the address cannot be used, or would not be safe.
+    """Serve the pages until Ctrl-C. Raises ConfigurationError: the address cannot be used, or would not be safe.
 
     allow_changes  whether editors, and users who open the printed URL, may change the clusters
     """
@@ -138,7 +138,7 @@ def _listen(address: ListenAddress) -> socket.socket:
     except OSError as error:
         reason = os.strerror(error.errno) if error.errno else str(error)
         is_wrong_host = error.errno == errno.EADDRNOTAVAIL
-        raise Setup(
+        raise ConfigurationError(
             f"The monitor cannot listen on {address.host}:{address.port}: {reason}",
             "Choose another address with --host, such as ::1." if is_wrong_host else "--port 0 uses any free port.",
         ) from error
@@ -147,11 +147,11 @@ def _listen(address: ListenAddress) -> socket.socket:
 def _access(passwords: Passwords | None, *, allow_changes: bool) -> Access:
     """Return the access rules for changes, with a generated key unless password roles decide who may make changes.
 
-    Raises Setup if changes are allowed but no password permits them.
+    Raises ConfigurationError if changes are allowed but no password permits them.
     """
     roles = passwords.roles if passwords else {None}
     if allow_changes and not {None, EDITOR} & roles:
-        raise Setup(
+        raise ConfigurationError(
             "--allow-changes: the password file has no password for editors",
             "Add the line that this prints: kcli monitor --hash-password --role editor",
         )
@@ -161,10 +161,10 @@ def _access(passwords: Passwords | None, *, allow_changes: bool) -> Access:
 def _load_passwords(address: ListenAddress) -> Passwords | None:
     """Read the passwords of the page, if it has any.
 
-    Raises Setup if other machines can connect, but there is no password, or no TLS to protect it.
+    Raises ConfigurationError if other machines can connect, but there is no password, or no TLS to protect it.
     """
     if not is_loopback(address.host) and not (address.password_file and address.certificate):
-        raise Setup(
+        raise ConfigurationError(
             f"Other machines can connect to {address.host}: that requires a password and TLS",
             "Add --password-file FILE --tls-certificate FILE --tls-key FILE, or omit --host.",
         )
@@ -174,7 +174,7 @@ def _load_passwords(address: ListenAddress) -> Passwords | None:
         with open(address.password_file, "rb") as file:
             return Passwords(documents.decode_text(file.read(MAX_PASSWORD_FILE_BYTES))[0])
     except (OSError, ValueError) as error:
-        raise Setup(f"The password file cannot be read: {error}") from error
+        raise ConfigurationError(f"The password file cannot be read: {error}") from error
 
 
 def _raise_file_limit() -> None:
@@ -190,6 +190,6 @@ def _check_certificate(address: ListenAddress) -> None:
     try:
         ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(address.certificate, address.key)
     except (OSError, ssl.SSLError) as error:
-        raise Setup(
+        raise ConfigurationError(
             f"The certificate cannot be used: {error}", "Both files must be PEM, and the key must have no password."
         ) from error

@@ -13,7 +13,7 @@ from contextlib import ExitStack
 from typing import IO
 
 from kcli.client.connection.registry_configs import URL
-from kcli.errors import OUT_OF_MEMORY, Failure, Usage
+from kcli.errors import OUT_OF_MEMORY, Failure, UsageError
 from kcli.monitor import limited_process
 from kcli.monitor.command_process import kcli_arguments, unnamed_file
 from kcli.monitor.forms.command import Fields, text
@@ -56,9 +56,9 @@ def query_events(cluster: MonitoredCluster, fields: Fields) -> Generator[Row, No
         messages.seek(0)
         message = messages.read(MAX_MESSAGE_BYTES).decode(errors="replace").strip()
         if exit_code < 0 or exit_code == OUT_OF_MEMORY:
-            raise Usage("The query needs more memory or temporary files than the monitor allows", NARROW_IT)
+            raise UsageError("The query needs more memory or temporary files than the monitor allows", NARROW_IT)
         if exit_code:
-            raise Usage(message or f"kcli sql has ended with exit code {exit_code}")
+            raise UsageError(message or f"kcli sql has ended with exit code {exit_code}")
         yield {"notices": message.splitlines()}
 
 
@@ -104,7 +104,7 @@ def query_environment(environment: Mapping[str, str], configs: Mapping[str, str]
 def _lines(output: IO[bytes]) -> Iterator[list[bytes]]:
     """Yield the output lines that have arrived, possibly none, at least every EVENT_INTERVAL_S.
 
-    Raises Usage if the time limit or size limit is exceeded.
+    Raises UsageError if the time limit or size limit is exceeded.
     """
     deadline_s, rest, size = time.monotonic() + TIME_LIMIT_S, b"", 0
     with selectors.DefaultSelector() as selector:
@@ -115,10 +115,12 @@ def _lines(output: IO[bytes]) -> Iterator[list[bytes]]:
                 return
             size += len(data or b"")
             if size > MAX_OUTPUT_BYTES:
-                raise Usage(f"The result is larger than {MAX_OUTPUT_BYTES >> 20} MB", "Select fewer columns or rows.")
+                raise UsageError(
+                    f"The result is larger than {MAX_OUTPUT_BYTES >> 20} MB", "Select fewer columns or rows."
+                )
             *lines, rest = (rest + (data or b"")).split(b"\n")
             yield lines
-    raise Usage(f"The query was stopped after {TIME_LIMIT_S:g} s", NARROW_IT)
+    raise UsageError(f"The query was stopped after {TIME_LIMIT_S:g} s", NARROW_IT)
 
 
 def _row(line: bytes) -> dict[str, JsonValue]:

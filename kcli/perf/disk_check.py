@@ -35,7 +35,10 @@ class Disk(NamedTuple):
 
 
 def check_room(connection: Connection, topics: Sequence[str], writing: Writing) -> Room:
-    """Print how much disk space a large run needs. Raises Setup if the run cannot fit on a local cluster's disk."""
+    """Print how much disk space a large run needs.
+
+    Raises ConfigurationError if the run cannot fit on a local cluster's disk.
+    """
     if writing.bytes < MIN_CHECKED_BYTES:
         return Room()
     storage = list[TopicStorage]()

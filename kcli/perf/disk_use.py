@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from math import inf
 from typing import NamedTuple, Self
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.text.units import format_duration, format_size
 
 ANNOUNCED_BYTES = 10**9
@@ -110,7 +110,8 @@ def describe_size(size: float, replicated: float) -> str:
 
 
 def find_room(writing: Writing, topics: Sequence[TopicStorage], free_bytes: int | None, check_ms: int) -> Room:
-    """Check whether a run that writes to these topics in turn fits on the disk. Raises Setup if it cannot fit.
+    """Check whether a run that writes to these topics in turn fits on the disk. Raises ConfigurationError if it cannot
+    fit.
 
     topics      empty if nothing is known about the topics
     free_bytes  the free space of a local cluster; None for other clusters, whose operators may have other plans
@@ -133,7 +134,7 @@ def find_room(writing: Writing, topics: Sequence[TopicStorage], free_bytes: int 
         saver = "compression" if writing.is_compressed else "compaction"
         return Room((*notices, f"{free}: the run fits only if {saver} saves enough."))
     replicas = f" with {copies:g} replicas" if copies > 1 else ""
-    raise Setup(
+    raise ConfigurationError(
         f"{free}, and this run needs {format_size(int(peak))}{replicas}",
         f"About {fitting_records:,} such records fit. Produce fewer, or reduce the replication factor or retention.",
     )

@@ -6,23 +6,23 @@ Not supported: weeks of a month or of a year, and eras.
 import re
 from datetime import UTC, datetime
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 
 _PART = re.compile(r"'((?:[^']|'')*)'|([A-Za-z])\2*|[^A-Za-z']", re.DOTALL)
 
 
 def format_local_time(ms: float, pattern: str) -> str:
-    """Format a time, in ms since 1970, in the local time zone. Raises Setup: the pattern is wrong."""
+    """Format a time, in ms since 1970, in the local time zone. Raises ConfigurationError: the pattern is wrong."""
     return format_date(datetime.fromtimestamp(ms / 1000, UTC).astimezone(), pattern)
 
 
 def format_date(time: datetime, pattern: str) -> str:
-    """Format a time with a pattern such as yyyy-MM-dd HH:mm:ss:SSS. Raises Setup: the pattern is wrong."""
+    """Format a time with a pattern such as yyyy-MM-dd HH:mm:ss:SSS. Raises ConfigurationError: the pattern is wrong."""
     output, position = [], 0
     while position < len(pattern):
         part = _PART.match(pattern, position)
         if part is None:
-            raise Setup(f"Unterminated quote in --date-format '{pattern}'")
+            raise ConfigurationError(f"Unterminated quote in --date-format '{pattern}'")
         position = part.end()
         quoted, letter = part.groups()
         if quoted is not None:
@@ -59,7 +59,9 @@ def _field(time: datetime, letter: str, width: int) -> str:
         return time.tzname() or ""
     if letter in "ZX":
         return _zone_offset(time, letter, width)
-    raise Setup(f"Illegal pattern character '{letter}'", "--date-format takes patterns like yyyy-MM-dd HH:mm:ss:SSS.")
+    raise ConfigurationError(
+        f"Illegal pattern character '{letter}'", "--date-format takes patterns like yyyy-MM-dd HH:mm:ss:SSS."
+    )
 
 
 def _zone_offset(time: datetime, letter: str, width: int) -> str:

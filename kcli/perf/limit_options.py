@@ -7,7 +7,7 @@ from typing import NamedTuple
 import click
 
 from kcli.command_line.options import Decorator, together
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.perf.limits import BYTES_PER_S, MISSED, Rate
 from kcli.text import quantities
 
@@ -29,7 +29,7 @@ class Quantity(NamedTuple):
             try:
                 return self.parse(text)
             except ValueError as error:
-                raise Usage(f"{names[0]}: '{text}' is not {self.expected}.") from error
+                raise UsageError(f"{names[0]}: '{text}' is not {self.expected}.") from error
 
         return click.option(*names, type=convert, metavar=self.metavar, default=default, help=help)
 

@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from kcli.client.pipeline.encoding import Headers, RecordChunk
-from kcli.errors import Failure, Setup
+from kcli.errors import ConfigurationError, Failure
 from kcli.perf.java_random import SplittableRandom
 from kcli.perf.plan import split_payloads
 
@@ -120,7 +120,7 @@ def drawn_letters(size: int, records: int, seed: int, key_range: int = 0) -> Pay
 
 
 def read_pieces(path: str, delimiter: str) -> list[bytes]:
-    """Read a payload file and split it at the delimiter. Raises Setup, Failure.
+    """Read a payload file and split it at the delimiter. Raises ConfigurationError, Failure.
 
     Bytes that are not UTF-8 are sent unchanged; Kafka's tool replaces them by question marks (U+FFFD).
     """
@@ -129,7 +129,7 @@ def read_pieces(path: str, delimiter: str) -> list[bytes]:
     except FileNotFoundError:
         text = ""
     except OSError as error:
-        raise Setup(f"Cannot read {path}: {error.strerror}") from error
+        raise ConfigurationError(f"Cannot read {path}: {error.strerror}") from error
     if not text:
         raise Failure("File does not exist or empty file provided.", "--payload-file needs a text file with payloads.")
     pieces = [piece.encode(errors="surrogateescape") for piece in split_payloads(text, delimiter)]

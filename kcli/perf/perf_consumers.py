@@ -8,8 +8,8 @@ import click
 from kcli.client.connection import Connection
 from kcli.clock import wall_clock_ms
 from kcli.command_line import options
-from kcli.command_line.options import INT, LONG, Decorator, Given, together
-from kcli.errors import Usage
+from kcli.command_line.options import INT, LONG, Decorator, GivenOptions, together
+from kcli.errors import UsageError
 from kcli.perf import limit_options
 from kcli.perf.java_dates import format_local_time
 from kcli.perf.limits import ENDLESS, Limits
@@ -94,16 +94,19 @@ def reporting_options(metrics: str, details: str) -> Decorator:
     )
 
 
-def check_records(parsed: Given) -> None:
-    """Raise Usage unless exactly one of --num-records and --messages is given. With --duration, both may be omitted."""
+def check_records(parsed: GivenOptions) -> None:
+    """Raise UsageError unless exactly one of --num-records and --messages is given.
+
+    With --duration, both may be omitted.
+    """
     counts = parsed.has("messages") + parsed.has("num-records")
     if counts > 1 or not (counts or parsed.has("duration")):
         advice = None if counts else "Add --num-records N, or --duration 60s."
-        raise Usage("Exactly one of the following arguments is required: [messages], [num-records]", advice)
+        raise UsageError("Exactly one of the following arguments is required: [messages], [num-records]", advice)
 
 
-def warn_of_deprecated_options(parsed: Given) -> None:
-    """Warn about deprecated options. Raises Usage if both --consumer.config and --command-config are given."""
+def warn_of_deprecated_options(parsed: GivenOptions) -> None:
+    """Warn about deprecated options. Raises UsageError if both --consumer.config and --command-config are given."""
     parsed.forbid("consumer.config", "command-config")
     # If the output is data, notices go to standard error.
     for old, new in {"messages": "num-records", "consumer.config": "command-config"}.items():
@@ -112,13 +115,13 @@ def warn_of_deprecated_options(parsed: Given) -> None:
 
 
 def check_numbers(shared: ConsumerOptions) -> None:
-    """Raise Usage if --reporting-interval, --timeout or --fetch-size is out of range."""
+    """Raise UsageError if --reporting-interval, --timeout or --fetch-size is out of range."""
     if shared.reporting_interval <= 0:
-        raise Usage("Reporting interval must be greater than 0.")
+        raise UsageError("Reporting interval must be greater than 0.")
     if shared.timeout < 0:
-        raise Usage("--timeout must be 0 or more milliseconds.")
+        raise UsageError("--timeout must be 0 or more milliseconds.")
     if shared.fetch_size is not None and shared.fetch_size <= 0:
-        raise Usage("--fetch-size should be greater than zero.")
+        raise UsageError("--fetch-size should be greater than zero.")
 
 
 def record_count(shared: ConsumerOptions) -> int:
@@ -148,7 +151,7 @@ def run_data(shared: ConsumerOptions) -> dict[str, float | None]:
 
 
 def connect_to(shared: ConsumerOptions) -> Connection:
-    """Return the connection that the options specify. Raises Setup."""
+    """Return the connection that the options specify. Raises ConfigurationError."""
     config = shared.command_config or shared.consumer_config
     return options.connect_to(shared.bootstrap_server, config, shared.command_property)
 

@@ -5,7 +5,7 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.perf import hdr_histogram
 from kcli.perf.model import MB, Latencies
 from kcli.text.libraries import missing_libraries
@@ -18,7 +18,7 @@ PERCENTILE_TICKS = {1: "0", 2: "50", 10: "90", 100: "99", 1000: "99.9", 10_000: 
 
 
 def new_figure(size_inches: tuple[int, int]) -> Any:
-    """Return an empty matplotlib figure. Raises Setup if matplotlib is not installed."""
+    """Return an empty matplotlib figure. Raises ConfigurationError if matplotlib is not installed."""
     try:
         importlib.import_module("matplotlib").use("agg")  # without a window
         figures = importlib.import_module("matplotlib.figure")
@@ -28,19 +28,22 @@ def new_figure(size_inches: tuple[int, int]) -> Any:
 
 
 def save(figure: Any, path: str) -> None:
-    """Write a figure as a PNG. Raises Setup."""
+    """Write a figure as a PNG. Raises ConfigurationError."""
     try:
         figure.savefig(path, format="png", dpi=DOTS_PER_INCH)
     except OSError as error:
-        raise Setup(f"Cannot write {path}: {error.strerror}") from error
+        raise ConfigurationError(f"Cannot write {path}: {error.strerror}") from error
 
 
 def check_can_plot(path: str) -> None:
-    """Raise Setup if matplotlib is missing or `path` is not writable, so a long run fails early. Imports nothing."""
+    """Raise ConfigurationError if matplotlib is missing or `path` is not writable, so a long run fails early.
+
+    Imports nothing.
+    """
     if importlib.util.find_spec("matplotlib") is None:
         raise missing_libraries("--png", ["matplotlib"])
     if os.path.isdir(path) or not os.access(os.path.dirname(path) or ".", os.W_OK):
-        raise Setup(f"Cannot write {path}", "Specify a file in an existing, writable directory.")
+        raise ConfigurationError(f"Cannot write {path}", "Specify a file in an existing, writable directory.")
 
 
 def finish_latency_axes(axes: Any) -> None:
@@ -54,11 +57,11 @@ def finish_latency_axes(axes: Any) -> None:
 
 
 def stored_latencies(run: Mapping[str, Any], name: str) -> Latencies:
-    """Return the latency histogram stored in a run's result; empty if there is none. Raises Setup."""
+    """Return the latency histogram stored in a run's result; empty if there is none. Raises ConfigurationError."""
     try:
         return Latencies(hdr_histogram.decoded(run["histogram"]["hdr"]) if "histogram" in run else [])
     except ValueError as error:
-        raise Setup(f"The histogram of {name} cannot be read: {error}") from error
+        raise ConfigurationError(f"The histogram of {name} cannot be read: {error}") from error
 
 
 def percentile_curve(latencies: Latencies) -> list[tuple[float, float]]:
@@ -72,7 +75,10 @@ def percentile_curve(latencies: Latencies) -> list[tuple[float, float]]:
 
 
 def draw(run: Mapping[str, Any], title: str, path: str) -> None:
-    """Write a PNG of the result of a run. Raises Setup: no library, no such directory, an invalid result."""
+    """Write a PNG of the result of a run.
+
+    Raises ConfigurationError: no library, no such directory, an invalid result.
+    """
     figure = new_figure(SIZE_INCHES)
     latencies = stored_latencies(run, title)
     windows = [window for window in run["series"] if window["elapsed_ms"]]

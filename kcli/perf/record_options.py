@@ -7,7 +7,7 @@ import click
 
 from kcli.client.pipeline.encoding import Headers
 from kcli.command_line.options import INT, LONG, together
-from kcli.errors import Setup, Usage
+from kcli.errors import ConfigurationError, UsageError
 from kcli.perf import payloads
 from kcli.perf.java_random import SplittableRandom
 from kcli.perf.payloads import Payloads
@@ -73,28 +73,28 @@ class KeysAndHeaders(Protocol):
 
 
 def check_key_range(request: KeysAndHeaders) -> None:
-    """Validate --record-key-range and --key-distribution in the same order as Kafka's tool. Raises Usage."""
+    """Validate --record-key-range and --key-distribution in the same order as Kafka's tool. Raises UsageError."""
     key_count = request.record_key_range
     has_keys = request.key_distribution != NO_KEYS
     if key_count is not None and key_count <= 0:
-        raise Usage("--record-key-range should be greater than zero.")
+        raise UsageError("--record-key-range should be greater than zero.")
     if has_keys and key_count is None:
-        raise Usage("--record-key-range is required when --key-distribution is 'range' or 'random'.")
+        raise UsageError("--record-key-range is required when --key-distribution is 'range' or 'random'.")
     if key_count is not None and not has_keys:
-        raise Usage("--key-distribution must be 'range' or 'random' when --record-key-range is specified.")
+        raise UsageError("--key-distribution must be 'range' or 'random' when --record-key-range is specified.")
 
 
 def check_keys_and_headers(request: KeysAndHeaders) -> None:
-    """Validate --keys, --headers and --header-size, which Kafka's tool does not have. Raises Usage."""
+    """Validate --keys, --headers and --header-size, which Kafka's tool does not have. Raises UsageError."""
     for name, number, high in (
         ("keys", request.keys, MAX_KEYS),
         ("headers", request.headers, MAX_HEADERS),
         ("header-size", request.header_size, MAX_HEADER_BYTES),
     ):
         if not 0 <= number <= high:
-            raise Usage(f"--{name} must be a number from 0 to {high}.")
+            raise UsageError(f"--{name} must be a number from 0 to {high}.")
     if request.keys and request.record_key_range:
-        raise Usage("--keys and --record-key-range cannot be specified together.")
+        raise UsageError("--keys and --record-key-range cannot be specified together.")
 
 
 def read_payload_file(path: str, delimiter: str) -> list[bytes]:
@@ -102,7 +102,7 @@ def read_payload_file(path: str, delimiter: str) -> list[bytes]:
     try:
         return payloads.read_pieces(path, delimiter)
     except re.error as error:
-        raise Setup(f"--payload-delimiter is not a regular expression: {error}") from error
+        raise ConfigurationError(f"--payload-delimiter is not a regular expression: {error}") from error
 
 
 def with_keys(values: Payloads, request: KeysAndHeaders, *, start: int = 0, seed: int = 0) -> Payloads:

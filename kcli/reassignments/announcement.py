@@ -3,7 +3,7 @@
 from kcli.client.admin import Admin
 from kcli.command_line import prompts
 from kcli.command_line.confirmation import Subject, prompt_yes_no
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.printing import print_message
 from kcli.reassignments import cordons, render, render_runs, throttles
 from kcli.reassignments.model import MAX_DISK, ReplicaMove
@@ -36,7 +36,10 @@ def planned_changes(admin: Admin, run: PreparedRun) -> list[str]:
 
 
 def confirm_run(admin: Admin, run: PreparedRun) -> None:
-    """Show the moves, unless a planner already has, and prompt for confirmation. Raises Setup if the user declines."""
+    """Show the moves, unless a planner already has, and prompt for confirmation.
+
+    Raises ConfigurationError if the user declines.
+    """
     if not run.has_moves:
         return
     title = run.task.title
@@ -51,7 +54,7 @@ def confirm_run(admin: Admin, run: PreparedRun) -> None:
     _show_duration(run)
     subject = Subject(admin, {topic for topic, _ in run.first.partitions})
     if not run.task.yes and prompts.can_prompt() and not prompt_yes_no("Apply this plan?", subject=subject):
-        raise Setup("Nothing was changed.")
+        raise ConfigurationError("Nothing was changed.")
 
 
 def describe_start(admin: Admin, run: PreparedRun) -> None:

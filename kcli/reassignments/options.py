@@ -9,7 +9,7 @@ import click
 
 from kcli.client.model.moves import RunLimits
 from kcli.command_line.options import together
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.reassignments.apply_options import NO_THROTTLE, ApplyOptions, parse_rate_option, parse_throttle
 from kcli.reassignments.journal import AUTO
 from kcli.reassignments.model import MAX_DISK
@@ -30,7 +30,7 @@ def number_callback(
     def callback(context: click.Context, parameter: click.Parameter, text: str | None) -> Number | None:
         if text is None:
             return None
-        usage = Usage(f"{parameter.opts[0]} {text} is not {expected}", f"Expected a value such as {examples}.")
+        usage = UsageError(f"{parameter.opts[0]} {text} is not {expected}", f"Expected a value such as {examples}.")
         try:
             number = parse(text)
         except ValueError as error:

@@ -59,7 +59,7 @@ def _has_address(configs: Mapping[str, str], connection: Connection) -> bool:
 
 
 def read_rules(path: str) -> tuple[PlacementRule, ...]:
-    """Read a file of placement rules. Raises Setup if it cannot be read, or does not match its schema."""
+    """Read a file of placement rules. Raises ConfigurationError if it cannot be read, or does not match its schema."""
     return tuple(map(_parse_rule, documents.load(path, "placement-rules")["rules"]))
 
 

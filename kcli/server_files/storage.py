@@ -66,7 +66,10 @@ class FormattedNode(NamedTuple):
 
 
 def read_node(path: str) -> FormattedNode:
-    """Read a node's server.properties. Raises Setup, Failure: it cannot be read, or has an invalid value."""
+    """Read a node's server.properties.
+
+    Raises ConfigurationError, Failure: it cannot be read, or has an invalid value.
+    """
     return parse_node(properties.read(path), path)
 
 
@@ -99,7 +102,7 @@ def parse_node(text: str | bytes, path: str, extra: Mapping[str, str] | None = N
 def first_listener(path: str, overrides: Mapping[str, str]) -> Endpoint:
     """Return a server's first client listener as reachable from this machine. The Endpoint's `name` is its protocol.
 
-    Raises Setup, Failure.
+    Raises ConfigurationError, Failure.
     """
     config = load_config(properties.read(path), path, overrides)
     first = next(

@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, TypedDict
 
 from kcli.changes.effects.deletion import DeletionPreview, preview_deletion
-from kcli.changes.execution import Change, NoEntry, NoPrompt, carry_out
+from kcli.changes.execution import Change, NoEntry, NoPrompt, execute_change
 from kcli.changes.journal import Document, journal_of_changes
 from kcli.changes.optional_reads import Unknown, if_allowed
 from kcli.changes.outcomes import REJECTED, UNKNOWN, is_rejection
@@ -229,7 +229,7 @@ class StreamsTopics:
 
     def _delete(self, names: Collection[str], action: str | NoEntry) -> dict[str, BrokerError]:
         topics = [topic for topic in self._existing if topic.name in names]
-        errors = dict(carry_out(TopicDeletion(self._admin, topics).plan(action), NoPrompt.CONFIRMED))
+        errors = dict(execute_change(TopicDeletion(self._admin, topics).plan(action), NoPrompt.CONFIRMED))
         # Only the broker can say why the remaining topics could not be described.
         if others := [name for name in names if name not in errors]:
             errors |= self._admin.delete_topics(others)

@@ -300,8 +300,8 @@ KEEPING_DATA = (
     GuardBug(
         name="a-doubtful-time-only-warns",
         file="kcli/command_line/options.py",
-        old="        if changes:\n            raise Setup(warning",
-        new="        if False:\n            raise Setup(warning",
+        old="        if changes:\n            raise ConfigurationError(warning",
+        new="        if False:\n            raise ConfigurationError(warning",
         harm="a time in microseconds deletes all records",
         tests=("tests/unit/kcli/records/test_ranges.py::test_timestamp_not_in_milliseconds_is_rejected_for_changes",),
     ),

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.client.model import Broker
-from kcli.errors import Failure, Setup, Usage
+from kcli.errors import ConfigurationError, Failure, UsageError
 
 LISTENER = "metrics.listener"
 ALL_ADDRESSES = ("0.0.0.0", "::", "")
@@ -27,22 +27,22 @@ class JmxAddress(NamedTuple):
 
 
 def parse_jmx_url(url: str) -> JmxAddress:
-    """The address in a JMX URL; kcli sends an HTTP request there. Raises Usage."""
+    """The address in a JMX URL; kcli sends an HTTP request there. Raises UsageError."""
     match = _URL.fullmatch(url)
     if match is None:
         is_jmx = url.startswith("service:jmx:")
         message = f"Wrong JMX URL: {url}" if is_jmx else "Service URL must start with service:jmx:"
-        raise Usage(message, "Use the address of metrics.listener: service:jmx:rmi:///jndi/rmi://HOST:PORT/jmxrmi")
+        raise UsageError(message, "Use the address of metrics.listener: service:jmx:rmi:///jndi/rmi://HOST:PORT/jmxrmi")
     return JmxAddress(match[1].strip("[]") or "localhost", int(match[2]))
 
 
 def choose_broker(brokers: Sequence[Broker], broker_id: int | None) -> Broker:
-    """Return the broker with this id, or the first broker if `broker_id` is None. Raises Setup."""
+    """Return the broker with this id, or the first broker if `broker_id` is None. Raises ConfigurationError."""
     for broker in brokers:
         if broker_id in (None, broker.id):
             return broker
     existing = ", ".join(str(broker.id) for broker in brokers) or "none"
-    raise Setup(f"There is no broker {broker_id}", f"Brokers: {existing}.")
+    raise ConfigurationError(f"There is no broker {broker_id}", f"Brokers: {existing}.")
 
 
 def metrics_address(broker: Broker, configs: Mapping[str, str | None]) -> JmxAddress:

@@ -8,7 +8,7 @@ from kcli.changes.effects.plan import Effect
 from kcli.changes.effects.record_counts import count_records
 from kcli.client.admin import Admin
 from kcli.command_line import confirmation, prompts
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli_protocol.special_timestamps import LATEST
 
 
@@ -22,7 +22,9 @@ class DeletionPreview(NamedTuple):
     empty_topics: Sequence[str] = ()
 
     def require_still_empty(self, admin: Admin) -> None:
-        """After a prompt, raise Setup unless the topics that the preview treated as empty are still empty."""
+        """After a prompt, raise ConfigurationError unless the topics that the preview treated as empty are still
+        empty.
+        """
         if prompts.was_confirmed():
             for name, count in count_records(admin, dict.fromkeys(self.empty_topics, LATEST)).items():
                 if count != 0:
@@ -36,6 +38,6 @@ def preview_deletion(admin: Admin, names: Sequence[str]) -> DeletionPreview:
     return DeletionPreview(lines, [name for name in names if name not in lost])
 
 
-def _no_longer_empty(name: str, count: int | None) -> Setup:
+def _no_longer_empty(name: str, count: int | None) -> ConfigurationError:
     state = "may have received records" if count is None else "is no longer empty"
     return confirmation.changed_meanwhile(f"Topic '{name}' {state}")

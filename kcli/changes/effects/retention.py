@@ -35,7 +35,7 @@ def find_losses(admin: Admin, changes: ConfigChanges) -> dict[ConfigResource, Lo
 
 
 def require_same_losses(admin: Admin, changes: ConfigChanges, shown: Mapping[ConfigResource, Losses]) -> None:
-    """After a prompt, check that the change loses no more than the user has seen. Raises Setup."""
+    """After a prompt, check that the change loses no more than the user has seen. Raises ConfigurationError."""
     if prompts.was_confirmed():
         for resource, losses in find_losses(admin, changes).items():
             if losses.exceeds(shown.get(resource, Losses())):

@@ -251,7 +251,8 @@ class Admin(Protocol):
     ) -> Mapping[str, StreamsGroup | BrokerError]:
         """Groups of Kafka Streams. Raises BrokerError: the brokers have no such groups.
 
-        with_description  also request the nodes of their topologies. Raises Setup: the brokers are too old for this
+        with_description  also request the nodes of their topologies. Raises ConfigurationError: the brokers are too old
+                          for this
         """
 
     def remove_group_members(self, group: str, members: Collection[tuple[str, str | None]]) -> None:

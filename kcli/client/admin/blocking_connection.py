@@ -14,7 +14,7 @@ from kcli.client.admin.api_codecs import ApiCodec, codec, codec_of
 from kcli.client.connection import Address
 from kcli.client.transport import cluster_check, request_trace, sockets
 from kcli.client.transport.deadlines import Deadline, in_seconds, receive, send
-from kcli.errors import CONTROLLER_ADDRESS, BrokerError, Setup, Unreachable
+from kcli.errors import CONTROLLER_ADDRESS, BrokerError, ConfigurationError, Unreachable
 from kcli.waits import Wait
 from kcli_protocol import api, frames
 from kcli_protocol.api_keys import ApiKey
@@ -57,7 +57,7 @@ class BlockingConnection:
     def __init__(
         self, address: Address, configs: Mapping[str, str], connect_s: float, timeout_s: float, ports: Ports
     ) -> None:
-        """Connect within `connect_s`, negotiate within `timeout_s`. Raises Unreachable, Setup."""
+        """Connect within `connect_s`, negotiate within `timeout_s`. Raises Unreachable, ConfigurationError."""
         self.address = address
         self._clock = ports.clock
         self._sleep = ports.sleep
@@ -241,5 +241,7 @@ def _idle_s(configs: Mapping[str, str]) -> float:
     try:
         ms = int(configs.get(name, "-1"))
     except ValueError as error:
-        raise Setup(f"Invalid value {configs[name]} for configuration {name}: Not a number of type LONG") from error
+        raise ConfigurationError(
+            f"Invalid value {configs[name]} for configuration {name}: Not a number of type LONG"
+        ) from error
     return IDLE_S if ms < 0 else min(max(ms / 1000, SHORTEST_IDLE_S), IDLE_S)

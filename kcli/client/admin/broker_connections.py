@@ -35,7 +35,7 @@ from kcli.client.connection.cluster_pin import ClusterPin
 from kcli.client.connection.properties import advice_on_value
 from kcli.client.model import Cluster, Topic
 from kcli.client.transport import cluster_check, parallel, request_kinds
-from kcli.errors import NO_BROKER, Failure, HungUp, Setup, Unreachable
+from kcli.errors import NO_BROKER, ConfigurationError, Failure, HungUp, Unreachable
 from kcli.printing import print_message
 from kcli.waits import Wait
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
@@ -379,5 +379,7 @@ def _milliseconds(configs: Mapping[str, str], name: str, default: int) -> int:
     if text is None:
         return default
     if not text.strip().isdigit():
-        raise Setup(f"Invalid value {text} for configuration {name}: Not a number of type INT", advice_on_value(text))
+        raise ConfigurationError(
+            f"Invalid value {text} for configuration {name}: Not a number of type INT", advice_on_value(text)
+        )
     return int(text)

@@ -19,7 +19,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, NamedTuple
 
-from kcli.errors import Setup, UnreadableFile
+from kcli.errors import ConfigurationError, UnreadableFile
 from kcli.files import user_directories
 from kcli.text import spelling
 
@@ -62,21 +62,24 @@ def path() -> str:
 def chosen_context(name: str | None = None) -> str | None:
     """Return the context for a command without an address: `name`, else $KCLI_CONTEXT, else the current context.
 
-    Returns None if $KCLI_BOOTSTRAP_SERVER or the default supplies the address. Raises Setup if both variables are set.
+    Returns None if $KCLI_BOOTSTRAP_SERVER or the default supplies the address. Raises ConfigurationError if both
+    variables are set.
     """
     address = os.environ.get(ADDRESS)
     variable = os.environ.get(CHOSEN)
     if name is not None:
         return name
     if address and variable:
-        raise Setup(f"{ADDRESS}={address} and {CHOSEN}={variable} both specify a cluster", "Unset one of them.")
+        raise ConfigurationError(
+            f"{ADDRESS}={address} and {CHOSEN}={variable} both specify a cluster", "Unset one of them."
+        )
     return None if address else variable or load().current
 
 
 def cluster_source(name: str | None = None) -> ClusterSource:
     """The source of the cluster for a command without an address.
 
-    Raises Setup if there is no such context, or if two environment variables both specify a cluster.
+    Raises ConfigurationError if there is no such context, or if two environment variables both specify a cluster.
     """
     context = chosen_context(name)
     if context is None:
@@ -101,7 +104,7 @@ def contexts_with(key: str) -> dict[str, dict[str, str]]:
     """
     try:
         data = _data()
-    except Setup:
+    except ConfigurationError:
         return {}
     # UTF-16 has a zero byte beside each ASCII character.
     if key.encode() not in data.replace(b"\0", b""):
@@ -117,28 +120,33 @@ def leads_to(bootstrap: str) -> bool:
     """Return whether a command without an address would connect to `bootstrap`."""
     try:
         return cluster_source().bootstrap == bootstrap
-    except Setup:  # connecting reports it
+    except ConfigurationError:  # connecting reports it
         return False
 
 
 def configs_of(contexts: Contexts, name: str, source: str = "") -> dict[str, str]:
-    """Return the configs of the context `name`. Raises Setup if it does not exist, with `source` ending the message."""
+    """Return the configs of the context `name`.
+
+    Raises ConfigurationError if it does not exist, with `source` ending the message.
+    """
     if name in contexts.named:
         return contexts.named[name]
     advice = f"Known: {', '.join(sorted(contexts.named))}." if contexts.named else "Create one: kcli context set --help"
-    raise Setup(f"There is no context '{name}'{source}", spelling.did_you_mean(name, contexts.named) or advice)
+    raise ConfigurationError(
+        f"There is no context '{name}'{source}", spelling.did_you_mean(name, contexts.named) or advice
+    )
 
 
 def complete_name(ctx: object, param: object, incomplete: str) -> list[str]:
     """Return the context names that start with `incomplete`, for shell completion."""
     try:
         return [name for name in sorted(load().named) if name.startswith(incomplete)]
-    except Setup:
+    except ConfigurationError:
         return []  # completion must not print errors
 
 
 def load() -> Contexts:
-    """Load the contexts file. Raises Setup if it cannot be read, or is invalid."""
+    """Load the contexts file. Raises ConfigurationError if it cannot be read, or is invalid."""
     data = _data()
     try:
         return parse_contexts(data)
@@ -187,7 +195,7 @@ def read_corrupt(data: bytes) -> tuple[Contexts, tuple[str, ...]]:
 def repair() -> tuple[Contexts, tuple[str, ...], str | None]:
     """Replace a corrupt contexts file. Returns its contexts, the unreadable lines, and the path of a backup.
 
-    The path is None if the file was not corrupt. Raises Setup.
+    The path is None if the file was not corrupt. Raises ConfigurationError.
     """
     with _writing():
         data = _data()
@@ -204,13 +212,19 @@ def repair() -> tuple[Contexts, tuple[str, ...], str | None]:
 
 @contextmanager
 def changing() -> Iterator[Contexts]:
-    """Yield the contexts under a lock, so that no other kcli process writes them meanwhile. Raises Setup."""
+    """Yield the contexts under a lock, so that no other kcli process writes them meanwhile.
+
+    Raises ConfigurationError.
+    """
     with _writing():
         yield load()
 
 
 def save(contexts: Contexts) -> None:
-    """Write the contexts file atomically, preserving a symlink to it. Call this within `changing`. Raises Setup."""
+    """Write the contexts file atomically, preserving a symlink to it.
+
+    Call this within `changing`. Raises ConfigurationError.
+    """
     # Most calls only read the contexts.
     from kcli.files import atomic_writes
 
@@ -235,11 +249,11 @@ def _errors_as_setup() -> Iterator[None]:
     try:
         yield
     except OSError as error:
-        raise Setup(f"Cannot write {path()}: {error.strerror}") from error
+        raise ConfigurationError(f"Cannot write {path()}: {error.strerror}") from error
 
 
 def _data() -> bytes:
-    """Read the contexts file; empty if it does not exist. Raises Setup."""
+    """Read the contexts file; empty if it does not exist. Raises ConfigurationError."""
     try:
         with open(path(), "rb") as file:
             return file.read()

@@ -9,7 +9,7 @@ Source: CONFIGURATION.md of librdkafka.
 from collections.abc import Mapping
 
 from kcli.client.connection import properties
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 
 JAAS = "sasl.jaas.config"
 # The names of librdkafka's configs.
@@ -23,7 +23,7 @@ HELD = {"ssl.certificate.location": "ssl.keystore.certificate.chain", "ssl.key.l
 def to_kafka_configs(configs: Mapping[str, str]) -> dict[str, str]:
     """Translate librdkafka's configs to Kafka's names. If both are set, librdkafka's remain, to be rejected as unknown.
 
-    Raises Setup: a name or a password is missing, or a file cannot be read.
+    Raises ConfigurationError: a name or a password is missing, or a file cannot be read.
     """
     translated = dict(configs)
     for their_name, our_name in SAME.items():
@@ -36,7 +36,9 @@ def to_kafka_configs(configs: Mapping[str, str]) -> dict[str, str]:
         return translated
     for name in (NAME, PASSWORD):
         if not translated.get(name):
-            raise Setup(f"{name} is not set", f"{NAME} and {PASSWORD} must be set together, as in librdkafka.")
+            raise ConfigurationError(
+                f"{name} is not set", f"{NAME} and {PASSWORD} must be set together, as in librdkafka."
+            )
     translated[JAAS] = (
         f"LoginModule required username={_quoted(translated.pop(NAME))} password={_quoted(translated.pop(PASSWORD))};"
     )

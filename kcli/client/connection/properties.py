@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING
 
 from kcli.client.connection import Address
-from kcli.errors import Setup, UnreadableFile
+from kcli.errors import ConfigurationError, UnreadableFile
 from kcli.printing import print_message
 
 if TYPE_CHECKING:
@@ -32,7 +32,8 @@ _SHOWN = re.compile(
 
 
 def load(path: str) -> dict[str, str]:
-    """Read a properties file, and warn of ambiguous lines on standard error. Raises Setup: it cannot be read.
+    """Read a properties file, and warn of ambiguous lines on standard error. Raises ConfigurationError: it cannot be
+    read.
 
     Values are returned as they are in the file; `resolve_configs` processes them as Kafka's clients do.
     """
@@ -45,7 +46,7 @@ def load(path: str) -> dict[str, str]:
 
 
 def read(path: str) -> bytes:
-    """The bytes of a properties file. Raises Setup: it cannot be read, or is too large."""
+    """The bytes of a properties file. Raises ConfigurationError: it cannot be read, or is too large."""
     from kcli_protocol.properties import MAX_BYTES  # most calls read no file
 
     try:
@@ -54,14 +55,16 @@ def read(path: str) -> bytes:
     except OSError as error:
         raise _unreadable(path, error) from error
     if len(data) > MAX_BYTES:
-        raise Setup(f"{path} is larger than {MAX_BYTES >> 20} MB", "A properties file has lines like name=value.")
+        raise ConfigurationError(
+            f"{path} is larger than {MAX_BYTES >> 20} MB", "A properties file has lines like name=value."
+        )
     return data
 
 
 def resolve_configs(texts: Mapping[str, str]) -> dict[str, str]:
     """Process configs as Kafka's clients do: resolve config.providers, and strip whitespace around values.
 
-    Raises Setup if a provider is unknown, or lacks the value.
+    Raises ConfigurationError if a provider is unknown, or lacks the value.
     """
     if not texts:
         return {}
@@ -73,7 +76,7 @@ def resolve_configs(texts: Mapping[str, str]) -> dict[str, str]:
         try:
             texts = config_providers.resolve_values(texts, provider_sources())
         except config_providers.BadProvider as error:
-            raise Setup(str(error)) from error
+            raise ConfigurationError(str(error)) from error
     return {name: trim_value(value) for name, value in texts.items()}
 
 
@@ -88,14 +91,17 @@ def parse_pairs(texts: Iterable[str]) -> dict[str, str]:
     """Parse `key=value` strings, split at the first `=`. Without `=`, the value is empty.
 
     A secret may be in a file, `ssl.key.password=@/run/secrets/key`: all users of a machine can see its command lines.
-    Raises Setup: there is no such file.
+    Raises ConfigurationError: there is no such file.
     """
     split = (text.partition("=") for text in texts)
     return {key.strip(): read_secret(value) if SECRET.search(key.strip()) else value for key, _, value in split}
 
 
 def read_secret(value: str) -> str:
-    """Return a secret as it was typed or, for a value like @/run/secrets/key, the file's contents. Raises Setup."""
+    """Return a secret as it was typed or, for a value like @/run/secrets/key, the file's contents.
+
+    Raises ConfigurationError.
+    """
     if not value.startswith("@") or "/" not in value:
         return value
     import json  # for its encoding detection: Windows shells write UTF-16, or UTF-8 with a byte order mark
@@ -130,21 +136,25 @@ def hide_secrets(word: str) -> str:
 
 
 def parse_addresses(text: str, config: str = "bootstrap.servers") -> tuple[Address, ...]:
-    """Parse `host:port,host:port`; IPv6 addresses are in brackets. Raises Setup with Kafka's message."""
+    """Parse `host:port,host:port`; IPv6 addresses are in brackets. Raises ConfigurationError with Kafka's message."""
     addresses = []
     for entry in filter(None, (part.strip() for part in text.split(","))):
         match = re.fullmatch(r"(?:[A-Za-z_]\w*://)?(\[[0-9a-fA-F:.%]+\]|[^\s:/\[\]]+):([0-9]+)", entry)
         if not match:
             advice = ("Write it as HOST:PORT, e.g. localhost:9092.", advice_on_value(entry))
-            raise Setup(f"Invalid url in {config}: {_truncate(entry)}", " ".join(filter(None, advice)))
+            raise ConfigurationError(f"Invalid url in {config}: {_truncate(entry)}", " ".join(filter(None, advice)))
         host = match[1].strip("[]")
         digits = match[2].lstrip("0") or "0"
         port = int(digits[:6])  # more than six are too many in any case, and Python reads no more than 4,300
         if not 0 < port < 65536:
-            raise Setup(f"Invalid port in {config}: {_truncate(entry)}", "A port is a number from 1 to 65535.")
+            raise ConfigurationError(
+                f"Invalid port in {config}: {_truncate(entry)}", "A port is a number from 1 to 65535."
+            )
         addresses.append((host, port))
     if not addresses:
-        raise Setup(f"No resolvable bootstrap urls given in {config}", "Write it as HOST:PORT, e.g. localhost:9092.")
+        raise ConfigurationError(
+            f"No resolvable bootstrap urls given in {config}", "Write it as HOST:PORT, e.g. localhost:9092."
+        )
     return tuple(addresses)
 
 
@@ -161,14 +171,16 @@ def _loaded(path: str, version: tuple[int, ...]) -> dict[str, str]:
     try:
         entries = properties.parse(read(path))
     except properties.BadProperties as error:
-        raise Setup(f"{path}:{error.line}: {error}", BACKSLASHES if "\\" in str(error) else None) from error
+        raise ConfigurationError(
+            f"{path}:{error.line}: {error}", BACKSLASHES if "\\" in str(error) else None
+        ) from error
     note = properties.encoding_note(entries, path)
     if note:
         print_message(note)
     return {entry.name: entry.value for entry in entries}
 
 
-def _unreadable(path: str, error: OSError) -> Setup:
+def _unreadable(path: str, error: OSError) -> ConfigurationError:
     return UnreadableFile(
         f"Cannot read {path or 'the properties file'}: {error.strerror if path else 'its name is empty'}"
     )

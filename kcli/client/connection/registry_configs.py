@@ -4,7 +4,7 @@ import re
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 
 PREFIX = "schema.registry."
 URL = "schema.registry.url"
@@ -23,12 +23,12 @@ class RegistryIdentity(NamedTuple):
 
 
 def parse_urls(text: str) -> tuple[str, ...]:
-    """The addresses in the value of schema.registry.url. Raises Setup."""
+    """The addresses in the value of schema.registry.url. Raises ConfigurationError."""
     urls = [url.strip().rstrip("/") for url in re.split(r",(?=\s*\w+://|[^@]*$)", text) if url.strip()]
     for url in urls or [""]:
         if not re.fullmatch(_URL, url):
             advice = "Write it as http://HOST:PORT or https://HOST:PORT."
-            raise Setup(f"Invalid url in {URL}: {without_credentials(url)}", advice)
+            raise ConfigurationError(f"Invalid url in {URL}: {without_credentials(url)}", advice)
     return tuple(re.sub(r"^\w+", lambda scheme: scheme[0].lower(), url) for url in urls)
 
 

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from kcli.client.connection.properties import advice_on_value
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli_security import jaas, login, oauthbearer, scram
 from kcli_security.scram import Conversation
 
@@ -51,20 +51,20 @@ def msk_configs(configs: Mapping[str, str], host: str) -> dict[str, str] | None:
 
 
 def start_authentication(configs: Mapping[str, str], host: str) -> LogIn:
-    """Return the SASL mechanism and exchange that the configs select for a broker. Raises Setup."""
+    """Return the SASL mechanism and exchange that the configs select for a broker. Raises ConfigurationError."""
     mechanism = configs.get("sasl.mechanism", "GSSAPI")
     options = jaas_options(configs, mechanism)
     if bearer_configs := msk_configs(configs, host):
         return LogIn(oauthbearer.MECHANISM, login.conversation(oauthbearer.MECHANISM, options, bearer_configs, host))
     if "sasl.mechanism" not in configs and "sasl.kerberos.service.name" not in configs:
-        raise Setup(
+        raise ConfigurationError(
             "sasl.mechanism is not set, and Kafka's default is GSSAPI, which needs sasl.kerberos.service.name",
             f"Set sasl.mechanism to one of {', '.join((*login.MECHANISMS, MSK))}.",
         )
     if mechanism not in login.MECHANISMS:
         advice = advice_on_value(mechanism) or f"Choose from {', '.join((*login.MECHANISMS, MSK))}."
-        raise Setup(f"sasl.mechanism: {mechanism} is not supported", advice)
+        raise ConfigurationError(f"sasl.mechanism: {mechanism} is not supported", advice)
     for key in PLUGINS:
         if configs.get(key) and not (key == HANDLER and mechanism == oauthbearer.MECHANISM):
-            raise Setup(f"{key} is not supported", "Put the username and password in sasl.jaas.config.")
+            raise ConfigurationError(f"{key} is not supported", "Put the username and password in sasl.jaas.config.")
     return LogIn(mechanism, login.conversation(mechanism, options, configs, host))

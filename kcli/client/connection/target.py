@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping
 
 from kcli.client.connection import Connection, contexts, properties, registry_configs
 from kcli.client.connection.cluster_pin import ClusterPin
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 
 BOOTSTRAP = "bootstrap.servers"
 CREDENTIAL_PREFIXES = ("security.", "sasl.", "ssl.")
@@ -25,7 +25,7 @@ RELATIVE_TO_CONTEXT = (*STORES, *(registry_configs.PREFIX + name for name in STO
 def connection(
     bootstrap: str | None, config: str | None, overrides: Iterable[str] = (), context: str | None = None
 ) -> Connection:
-    """Choose the cluster and read the configs. Raises Setup.
+    """Choose the cluster and read the configs. Raises ConfigurationError.
 
     An empty address, from a variable that is not set, is an error: it must not lead to another cluster.
 
@@ -39,7 +39,7 @@ def connection(
     address = bootstrap if bootstrap is not None else configs.get(BOOTSTRAP)
     if address is not None and context is not None:
         source_of_address = "--bootstrap-server" if bootstrap is not None else BOOTSTRAP
-        raise Setup(
+        raise ConfigurationError(
             f"--context {context} and {source_of_address} {address} both specify a cluster", "Use only one of them."
         )
     if address is None:
@@ -54,7 +54,7 @@ def connection(
         if _has_credentials(file) and _has_credentials(context_settings):
             if context is None:
                 conflict = f"{source.description} has different credentials"
-                raise Setup(
+                raise ConfigurationError(
                     f"{config} has credentials but no {BOOTSTRAP}, and {conflict}",
                     "Choose the cluster: --bootstrap-server HOST:PORT, or --context NAME.",
                 )

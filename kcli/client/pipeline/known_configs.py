@@ -9,7 +9,7 @@ Source: the configuration reference of Apache Kafka 4.4.
 from collections.abc import Callable, Collection, Container, Iterable, Mapping
 from typing import NamedTuple
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.text.spelling import nearest
 
 _NO_EFFECT = frozenset(
@@ -138,7 +138,8 @@ class UnknownConfig(NamedTuple):
 def unknown_configs(
     texts: Iterable[str], also: Callable[[], Container[str]] = tuple, *, addressed: bool = False
 ) -> list[UnknownConfig]:
-    """Return the configs that no Kafka client has. Raises Setup if there are so many that the file is probably wrong.
+    """Return the configs that no Kafka client has. Raises ConfigurationError if there are so many that the file is
+    probably wrong.
 
     also       returns further known names; only called if needed
     addressed  the cluster's address is given elsewhere, so a misspelled bootstrap.servers cannot affect the connection
@@ -152,7 +153,7 @@ def unknown_configs(
     unknown = sorted(name for name in candidates if name not in others)
     if len(unknown) > MAX_UNKNOWN_CONFIGS:
         message = f"This is not a client properties file: {len(unknown)} of its configs are unknown, e.g. {unknown[0]}"
-        raise Setup(message, "Is this the right file?")
+        raise ConfigurationError(message, "Is this the right file?")
     described = [_unknown_config(name, client_configs) for name in unknown]
     return [
         config._replace(affects_connection=False) if addressed and config.suggestion == BOOTSTRAP else config

@@ -13,7 +13,7 @@ from kcli import __version__
 from kcli.client.connection import Address
 from kcli.client.transport import sockets
 from kcli.client.transport.deadlines import Deadline
-from kcli.errors import BrokerError, Setup, Unreachable
+from kcli.errors import BrokerError, ConfigurationError, Unreachable
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.primitives import Malformed
@@ -37,11 +37,13 @@ class WrongBroker(Unreachable):
 def is_enabled(configs: Mapping[str, str]) -> bool:
     """Return whether to verify brokers; never with metadata.recovery.strategy=none.
 
-    Raises Setup for an invalid value.
+    Raises ConfigurationError for an invalid value.
     """
     text = configs.get(CONFIG, "true")
     if text.lower() not in ("true", "false"):
-        raise Setup(f"Invalid value {text} for configuration {CONFIG}: Expected value to be either true or false")
+        raise ConfigurationError(
+            f"Invalid value {text} for configuration {CONFIG}: Expected value to be either true or false"
+        )
     return text.lower() == "true" and configs.get("metadata.recovery.strategy", "").lower() != "none"
 
 

@@ -16,7 +16,7 @@ from kcli.client.connection import Address
 from kcli.client.connection.properties import advice_on_value
 from kcli.client.transport import request_trace
 from kcli.client.transport.deadlines import Deadline, receive, send
-from kcli.errors import AuthenticationUnavailable, Failure, HungUp, NotAuthenticated, Setup, Unreachable
+from kcli.errors import AuthenticationUnavailable, ConfigurationError, Failure, HungUp, NotAuthenticated, Unreachable
 from kcli_protocol import api, frames
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.buffers import Buffer
@@ -51,7 +51,9 @@ def open_session(address: Address, configs: Mapping[str, str], timeout_s: float)
     """
     protocol = configs.get("security.protocol", "PLAINTEXT").upper()
     if protocol not in PROTOCOLS:
-        raise Setup(f"security.protocol: {protocol} is not one of {', '.join(PROTOCOLS)}", advice_on_value(protocol))
+        raise ConfigurationError(
+            f"security.protocol: {protocol} is not one of {', '.join(PROTOCOLS)}", advice_on_value(protocol)
+        )
     if protocol == "PLAINTEXT":
         session = _session(protocol, address, configs, timeout_s)
     else:
@@ -62,7 +64,7 @@ def open_session(address: Address, configs: Mapping[str, str], timeout_s: float)
         except ProviderUnavailable as error:
             raise AuthenticationUnavailable(error.message, error.advice) from error
         except SecurityError as error:
-            raise Setup(error.message, error.advice) from error
+            raise ConfigurationError(error.message, error.advice) from error
     session.socket.settimeout(timeout_s)
     if request_trace.tracer:
         request_trace.tracer.on_login(configs)
@@ -97,10 +99,10 @@ def _routed(address: Address, configs: Mapping[str, str]) -> Address:
 
 
 def client_id(configs: Mapping[str, str]) -> str:
-    """The name by which brokers know this client. Raises Setup: it is too long for requests."""
+    """The name by which brokers know this client. Raises ConfigurationError: it is too long for requests."""
     name = configs.get("client.id", "kcli")
     if len(name.encode(errors="replace")) > MAX_STRING_BYTES:
-        raise Setup(f"client.id has {len(name)} characters, but the limit is {MAX_STRING_BYTES} bytes")
+        raise ConfigurationError(f"client.id has {len(name)} characters, but the limit is {MAX_STRING_BYTES} bytes")
     return name
 
 
@@ -156,9 +158,9 @@ def _buffer_sizes(configs: Mapping[str, str]) -> dict[int, int]:
         text = configs.get(name, "-1").strip()
         size = int(text) if re.fullmatch(r"[+-]?[0-9]{1,10}", text) else 1 << 31
         if size >= 1 << 31:
-            raise Setup(f"Invalid value {text} for configuration {name}: Not a number of type INT")
+            raise ConfigurationError(f"Invalid value {text} for configuration {name}: Not a number of type INT")
         if size < -1 or size == 0:
-            raise Setup(f"Invalid value {text} for configuration {name}: Value must be above 0, or -1")
+            raise ConfigurationError(f"Invalid value {text} for configuration {name}: Value must be above 0, or -1")
         if size > 0:
             sizes[option] = size
     return sizes
@@ -300,7 +302,7 @@ def _authenticate(
             "If this happens each time, check security.protocol: this listener may not use SASL.",
         ) from error
     except (struct.error, Malformed) as error:
-        raise Setup(
+        raise ConfigurationError(
             f"The server at {broker} does not speak Kafka's SASL handshake", "Check the port and security.protocol."
         ) from error
 

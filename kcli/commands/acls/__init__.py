@@ -11,9 +11,9 @@ import click
 from kcli.access.plan.principals import parse_principal
 from kcli.client.admin import Admin
 from kcli.command_line import options
-from kcli.command_line.options import Given
+from kcli.command_line.options import GivenOptions
 from kcli.commands.acls import change, check_access, plan, render
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.report import Report
 
 _BINDING = {
@@ -47,24 +47,24 @@ class AclsRequest(NamedTuple):
     dry_run: bool
 
 
-def check_options(given: Given) -> None:
+def check_options(given: GivenOptions) -> None:
     """Validate the options in the same order as Kafka's tool. Unlike there, --bootstrap-server has a default."""
     if given.has("bootstrap-server") and given.has("bootstrap-controller"):
-        raise Usage("Only one of --bootstrap-server or --bootstrap-controller must be specified")
+        raise UsageError("Only one of --bootstrap-server or --bootstrap-controller must be specified")
     if sum(map(given.has, ACTIONS)) != 1:
-        raise Usage("Command must include exactly one action: --list, --add, --remove. ")
+        raise UsageError("Command must include exactly one action: --list, --add, --remove. ")
     given.forbid("list", "producer", "consumer", "allow-host", "allow-principal", "deny-host", "deny-principal")
     given.forbid("producer", "operation", "deny-principal", "deny-host")
     given.forbid("consumer", "operation", "deny-principal", "deny-host")
     if given.has("principal") and not given.has("list"):
-        raise Usage("The --principal option is only available if --list is set")
+        raise UsageError("The --principal option is only available if --list is set")
     if given.has("producer") and not given.has("topic"):
-        raise Usage("With --producer you must specify a --topic")
+        raise UsageError("With --producer you must specify a --topic")
     if given.has("idempotent") and not given.has("producer"):
-        raise Usage("The --idempotent option is only available if --producer is set")
+        raise UsageError("The --idempotent option is only available if --producer is set")
     other_resources = not given.has("producer") and (given.has("cluster") or given.has("transactional-id"))
     if given.has("consumer") and (not given.has("topic") or not given.has("group") or other_resources):
-        raise Usage(
+        raise UsageError(
             "With --consumer you must specify a --topic and a --group and no --cluster or --transactional-id option "
             "should be specified."
         )

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from kcli.access import authorizer
 from kcli.changes import change_history, journal
-from kcli.changes.execution import Change, NoPrompt, carry_out, raise_first_error
+from kcli.changes.execution import Change, NoPrompt, execute_change, raise_first_error
 from kcli.changes.journal import UNDO, ChangeEntry, Document
 from kcli.changes.optional_reads import Unknown, if_allowed
 from kcli.changes.undo import carry_out_undo, plan_undo
@@ -39,7 +39,7 @@ def add(admin: Admin, requested: Sequence[Acl], *, dry_run: bool) -> Report:
         return Report(render.existing(old) + render.outlook("added", plan.by_pattern(new)), data)
     text = render.existing(old) + render.adding(plan.by_pattern(new))
     try:
-        errors = carry_out(Change(acls, exists, dict.fromkeys(requested, True), "add"), NoPrompt.NO_LOSS)
+        errors = execute_change(Change(acls, exists, dict.fromkeys(requested, True), "add"), NoPrompt.NO_LOSS)
         # Kafka's tool does not send the ACLs that exist, so it needs no permission to create them.
         raise_first_error({acl: error for acl, error in errors.items() if not (exists[acl] and _is_denied(error))})
     except BrokerError:
@@ -75,7 +75,7 @@ def remove(admin: Admin, requested: plan.Entries, *, force: bool, dry_run: bool)
     previous = {removal: matching[removal] for removal in removals if removal in matching}
     if not dry_run:
         change = Change(filters, previous, dict.fromkeys(removals, frozenset[Acl]()), "remove")
-        raise_first_error(carry_out(change, NoPrompt.UNATTENDED if force else NoPrompt.CONFIRMED))
+        raise_first_error(execute_change(change, NoPrompt.UNATTENDED if force else NoPrompt.CONFIRMED))
     removed = filters.removed(previous)
     if removals and not removed:
         print_message("There is no such ACL: nothing was removed.")

@@ -9,7 +9,7 @@ from kcli.client.admin import Admin
 from kcli.client.model.acls import EVERY, OPERATIONS, AccessQuestion
 from kcli.command_line import options, suggestions
 from kcli.commands.acls import plan, render
-from kcli.errors import Failure, Usage
+from kcli.errors import Failure, UsageError
 from kcli.report import Report
 
 # The exit code if an operation is denied, or if that is unknown.
@@ -42,7 +42,7 @@ def check(
     """
     patterns = plan.patterns(resources)
     if not patterns:
-        raise Usage("Specify a resource, e.g. --topic or --group")
+        raise UsageError("Specify a resource, e.g. --topic or --group")
     parsed_principal = parse_principal(principal)
     verdicts = []
     configs = authorizer.configs(admin)
@@ -65,10 +65,10 @@ def check(
 def _address(host: str) -> str:
     """Return the host address as brokers format it.
 
-    Raises Usage for a host name, since brokers compare only addresses.
+    Raises UsageError for a host name, since brokers compare only addresses.
     """
     if host != EVERY and address(host) is None:
-        raise Usage(f"--host {host}: this is not an IP address", "ACLs match client IP addresses, not host names.")
+        raise UsageError(f"--host {host}: this is not an IP address", "ACLs match client IP addresses, not host names.")
     return address(host) or host
 
 

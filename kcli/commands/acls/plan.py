@@ -18,7 +18,7 @@ from kcli.client.model.acls import (
     AclRemoval,
     ResourcePattern,
 )
-from kcli.errors import Failure, Usage
+from kcli.errors import Failure, UsageError
 from kcli_protocol.address_ranges import is_range
 
 NO_RESOURCE = (
@@ -82,7 +82,10 @@ def patterns(resources: ResourceOptions) -> tuple[ResourcePattern, ...]:
 
 
 def requested(resources: ResourceOptions, access: EntryOptions) -> Entries:
-    """Return the requested ACL entries of each resource; no entries means all of its ACLs. Raises Usage, Failure."""
+    """Return the requested ACL entries of each resource; no entries means all of its ACLs.
+
+    Raises UsageError, Failure.
+    """
     named_patterns = patterns(resources)
     entries_of: Entries = {}
     if access.producer:
@@ -96,11 +99,11 @@ def requested(resources: ResourceOptions, access: EntryOptions) -> Entries:
         acl_entries = entries(access, [operation(word) for word in access.operation])
         entries_of = dict.fromkeys(named_patterns, acl_entries)
     if not entries_of:
-        raise Usage(NO_RESOURCE)
+        raise UsageError(NO_RESOURCE)
     for pattern, acl_entries in entries_of.items():
         supported = ("ALL", *OPERATIONS[pattern.kind])
         if any(entry.operation not in supported for entry in acl_entries):
-            raise Usage(f"ResourceType {pattern.kind} only supports operations [{', '.join(supported)}]")
+            raise UsageError(f"ResourceType {pattern.kind} only supports operations [{', '.join(supported)}]")
     return entries_of
 
 
@@ -163,13 +166,13 @@ def check_add(resources: ResourceOptions) -> None:
     """Reject the pattern types that only filters can have."""
     pattern_type = match(resources.resource_pattern_type)
     if pattern_type in ("ANY", "MATCH"):
-        raise Usage(f"A '--resource-pattern-type' value of '{pattern_type}' is not valid when adding acls.")
+        raise UsageError(f"A '--resource-pattern-type' value of '{pattern_type}' is not valid when adding acls.")
 
 
 def additions(entries_of: Entries) -> tuple[Acl, ...]:
-    """Return the ACLs to add. Raises Usage if no principal is specified."""
+    """Return the ACLs to add. Raises UsageError if no principal is specified."""
     if not all(entries_of.values()):
-        raise Usage(NO_PRINCIPAL)
+        raise UsageError(NO_PRINCIPAL)
     return tuple(Acl(pattern, entry) for pattern, acl_entries in entries_of.items() for entry in acl_entries)
 
 

@@ -11,7 +11,7 @@ from kcli.client.connection import Connection
 from kcli.command_line import options
 from kcli.doctor.model import Snapshot
 from kcli.doctor.stopping import wait_for_stop
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.report import Report
 
 EXAMPLES = """
@@ -46,9 +46,9 @@ def can_stop(connection: Connection, request: StopRequest) -> Report:
     Exits with 0 if it is safe, 2 if it is not, and 1 if that cannot be determined. Changes nothing.
     """
     if not request.ids and not request.racks:
-        raise Usage("Specify broker ids or --rack.")
+        raise UsageError("Specify broker ids or --rack.")
     if request.timeout_s and not request.wait:
-        raise Usage("--timeout requires --wait")
+        raise UsageError("--timeout requires --wait")
     outage, snapshot = wait_for_stop(
         connection,
         request.ids,

@@ -14,9 +14,9 @@ from kcli.client.admin import Admin
 from kcli.client.model import ConfigEntry, ConfigResource
 from kcli.client.model.telemetry import ClientMetric, ClientTelemetry
 from kcli.command_line import options
-from kcli.command_line.options import Given
+from kcli.command_line.options import GivenOptions
 from kcli.commands.client_metrics import otlp_metrics, plan, render
-from kcli.errors import BrokerError, Failure, Setup, Usage
+from kcli.errors import BrokerError, ConfigurationError, Failure, UsageError
 from kcli.report import Report
 
 OPTIONS_BY_ACTION = {
@@ -39,13 +39,13 @@ KIND = "client-metrics"
 SOURCE = "DYNAMIC_CLIENT_METRICS_CONFIG"
 
 
-def check_options(given_options: Given) -> None:
+def check_options(given_options: GivenOptions) -> None:
     """Check the options against the usage rules of Kafka's tool, in the same order."""
     if given_options.has("received"):
         given_options.forbid("received", *ACTIONS, "name", "generate-name", "interval", "match", "dry-run")
         return
     if sum(map(given_options.has, ACTIONS)) != 1:
-        raise Usage("Command must include exactly one action: --alter, --delete, --describe or --list.")
+        raise UsageError("Command must include exactly one action: --alter, --delete, --describe or --list.")
     given_options.forbid("list", "name", "generate-name", "interval", "match", "metrics")
     given_options.forbid("describe", "generate-name", "interval", "match", "metrics")
     given_options.forbid("delete", "generate-name", "interval", "match", "metrics")
@@ -117,7 +117,7 @@ def command(
 def _received(admin: Admin, prefixes: str | None) -> Report:
     responses = [admin.read_telemetry(broker.id) for broker in admin.describe_cluster().brokers]
     if all(pushes is None for pushes in responses):
-        raise Setup(
+        raise ConfigurationError(
             "These brokers do not report the metrics that clients send.",
             "kcli's own brokers do, if there is a subscription:",
             command=("client-metrics", "--alter", "--name", "all", "--metrics", "*"),

@@ -5,19 +5,19 @@ from collections.abc import Iterable, Mapping
 
 from kcli.client.model import ConfigChange
 from kcli.client.model.telemetry import ClientMetric, ClientTelemetry
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 
 CONFIGS = ("interval.ms", "match", "metrics")
 
 
 def check(name: str | None, *, alter: bool, delete: bool, generated: bool, interval: str | None) -> None:
-    """Check that a change has exactly one name, and that the interval is a number. Raises Setup."""
+    """Check that a change has exactly one name, and that the interval is a number. Raises ConfigurationError."""
     if alter and (name is None) != generated:
-        raise Setup("One of --name or --generate-name must be specified with --alter.")
+        raise ConfigurationError("One of --name or --generate-name must be specified with --alter.")
     if delete and name is None:
-        raise Setup("A client metrics resource name must be specified with --delete.")
+        raise ConfigurationError("A client metrics resource name must be specified with --delete.")
     if interval and not re.fullmatch(r"[+-]?[0-9]{1,10}", interval):
-        raise Setup("Invalid interval value. Enter an integer, or leave empty to reset.")
+        raise ConfigurationError("Invalid interval value. Enter an integer, or leave empty to reset.")
 
 
 def configs(interval: str | None, match: str | None, metrics: str | None) -> dict[str, str | None]:

@@ -15,7 +15,7 @@ from kcli.cluster.node_directory import NodeDirectory
 from kcli.cluster.own_client import own_connection
 from kcli.command_line import completed_names, protection
 from kcli.command_line.seconds import Seconds
-from kcli.errors import Failure, Setup
+from kcli.errors import ConfigurationError, Failure
 from kcli.report import Report
 
 Function = Callable[..., Any]
@@ -125,7 +125,7 @@ def other_target_note(bootstrap: str) -> str:
     """
     try:
         source = contexts.cluster_source()
-    except Setup:  # a command that connects reports it
+    except ConfigurationError:  # a command that connects reports it
         return ""
     if source.description == contexts.BY_DEFAULT or source.bootstrap is None:
         return ""

@@ -10,10 +10,10 @@ from kcli.cluster import nodes as local
 from kcli.cluster.fault_text import CountedRule
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.command_line import argparse4j, options
-from kcli.command_line.options import Given
+from kcli.command_line.options import GivenOptions
 from kcli.commands.cluster.cluster_directory import approve_change, cluster_under_test, dir_option
 from kcli.commands.cluster.request_selection import SELECTION_OPTIONS, seconds_of, selection_options, split_requests
-from kcli.errors import Failure, Usage
+from kcli.errors import Failure, UsageError
 from kcli.report import Report
 from kcli.text.units import count_of
 
@@ -35,13 +35,13 @@ RULE_OPTIONS = (
 )  # fmt: skip
 
 
-def check_options(given: Given) -> None:
+def check_options(given: GivenOptions) -> None:
     for action in ("list", "release", "clear"):
         for name in RULE_OPTIONS:
             if given.has(action) and given.has(name):
-                raise Usage(f"--{name} defines a new fault, and cannot be used with --{action}.")
+                raise UsageError(f"--{name} defines a new fault, and cannot be used with --{action}.")
     if given.has("id") and not (given.has("clear") or given.has("release")):
-        raise Usage("--id requires --clear or --release")
+        raise UsageError("--id requires --clear or --release")
 
 
 @click.command(
@@ -130,7 +130,7 @@ def _probability(text: str | None) -> float | None:
     try:
         return float(text.removesuffix("%")) / 100 if text.endswith("%") else float(text)
     except ValueError:
-        raise Usage(f"--probability: '{text}' is not a number.", "For example: 0.1 or 10%.") from None
+        raise UsageError(f"--probability: '{text}' is not a number.", "For example: 0.1 or 10%.") from None
 
 
 def _release(cluster: LocalCluster, ids: Sequence[int]) -> Report:

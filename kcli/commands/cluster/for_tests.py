@@ -20,7 +20,7 @@ from kcli.commands.cluster.cluster_directory import (
     local_topics,
     timeout_option,
 )
-from kcli.errors import Setup, Usage
+from kcli.errors import ConfigurationError, UsageError
 from kcli.manifests.option import manifest_option
 from kcli.report import Report
 from kcli.text.units import count_of
@@ -113,7 +113,7 @@ def reset(
     approve_change(cluster)
     with cluster.locked():
         if not yes and can_prompt() and not prompt_yes_no(f"Delete {RESET_LOSSES}?", where=cluster.path):
-            raise Setup(NOTHING_CHANGED)
+            raise ConfigurationError(NOTHING_CHANGED)
         revived = reset_cluster(cluster, timeout_s)
         if initial_manifest:
             initial_manifest.fill(cluster)
@@ -132,12 +132,12 @@ def _planned_reset(cluster: LocalCluster, *, has_manifest: bool) -> Iterator[str
         yield "apply the manifest"
 
 
-def check_wait_options(given: options.Given) -> None:
+def check_wait_options(given: options.GivenOptions) -> None:
     for name in ("group", "members", "consumed", "topic"):
         if given.has("fault") and given.has(name):
-            raise Usage(f"--{name} applies to a group, and cannot be used with --fault.")
+            raise UsageError(f"--{name} applies to a group, and cannot be used with --fault.")
     if given.has("times") and not given.has("fault"):
-        raise Usage("--times requires --fault")
+        raise UsageError("--times requires --fault")
 
 
 @click.command(cls=argparse4j.Tool, check=check_wait_options, examples=WAIT_EXAMPLES)
@@ -185,11 +185,11 @@ def wait(
     from kcli.groups import waiting
 
     if group is None:
-        raise Usage("argument --group is required", "To wait for a fault instead: --fault ID")
+        raise UsageError("argument --group is required", "To wait for a fault instead: --fault ID")
     if not group:
-        raise Usage("--group is empty.", "Is a shell variable unset?")
+        raise UsageError("--group is empty.", "Is a shell variable unset?")
     if topics and not consumed:
-        raise Usage("--topic requires --consumed")
+        raise UsageError("--topic requires --consumed")
     cluster = cluster_under_test(path)
     text = ""
     member_count = None

@@ -16,7 +16,7 @@ from kcli.commands.cluster.cluster_directory import (
     local_partitions,
     timeout_option,
 )
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.report import Report, printable
 
 LEADER_EXAMPLES = """
@@ -47,7 +47,7 @@ def leader(name: str, to: int | None, timeout_s: float, path: str | None) -> Rep
     """
     topic, _, number = name.rpartition("-")
     if not (topic and number.isascii() and number.isdigit() and len(number) <= MAX_DIGITS):
-        raise Usage(f"'{name}' is not a partition.", "Use the format TOPIC-PARTITION, such as orders-0.")
+        raise UsageError(f"'{name}' is not a partition.", "Use the format TOPIC-PARTITION, such as orders-0.")
     cluster = cluster_under_test(path)
     partition = int(number)
     if to is not None:
@@ -73,7 +73,7 @@ def coordinator(
     The group or id does not have to exist yet. All others in the same partition of the internal topic move with it.
     """
     if group is None and transactional_id is None:
-        raise Usage("one of the arguments --group --transactional-id is required")
+        raise UsageError("one of the arguments --group --transactional-id is required")
     cluster = cluster_under_test(path)
     subject = leaders.Coordinated(group, transactional_id)
     if to is not None:

@@ -7,7 +7,7 @@ import click
 from kcli.cluster.fault_plan import REQUEST_NAMES
 from kcli.command_line import options
 from kcli.commands.cluster.cluster_directory import Function, local_groups, local_topics
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.text.quantities import parse_duration_ms
 
 SELECTION_OPTIONS = ("request", "topic", "partition", "group", "transactional-id", "client-id", "node")
@@ -41,11 +41,11 @@ def split_requests(values: Iterable[str]) -> list[str]:
 
 
 def seconds_of(option: str, text: str | None) -> float | None:
-    """Parse an option's duration into seconds, or return None if the option was not specified. Raises Usage."""
+    """Parse an option's duration into seconds, or return None if the option was not specified. Raises UsageError."""
     try:
         return None if text is None else parse_duration_ms(text) / 1000
     except ValueError:
-        raise Usage(f"{option}: '{text}' is not a duration.", "Include a unit, such as 500ms, 2s or 1m.") from None
+        raise UsageError(f"{option}: '{text}' is not a duration.", "Include a unit, such as 500ms, 2s or 1m.") from None
 
 
 def _complete_request(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:

@@ -15,7 +15,7 @@ from kcli.cluster.recording import Recording
 from kcli.command_line import argparse4j, options
 from kcli.commands.cluster.cluster_directory import cluster_under_test, dir_option
 from kcli.commands.cluster.request_selection import seconds_of, selection_options, split_requests
-from kcli.errors import FAILED, SUCCESS, Failure, Usage
+from kcli.errors import FAILED, SUCCESS, Failure, UsageError
 from kcli.polling import Polling
 from kcli.printing import print_message, print_result
 from kcli.report import printable_json
@@ -58,7 +58,7 @@ def requests(
     prints the remaining requests and exits.
     """
     if max_requests is not None and max_requests < 1:
-        raise Usage("--max-requests must be at least 1.")
+        raise UsageError("--max-requests must be at least 1.")
     duration_s = seconds_of("--duration", duration)
     if duration_s is None:
         duration_s = math.inf if follow or max_requests else DEFAULT_DURATION_S

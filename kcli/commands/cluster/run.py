@@ -24,7 +24,7 @@ from kcli.cluster.security_configs import ADMIN
 from kcli.command_line import argparse4j, options
 from kcli.commands.cluster import clone, cluster_directory
 from kcli.commands.cluster.startup import ClusterOptions, cluster_options, start_cluster
-from kcli.errors import SUCCESS, Failure, Usage
+from kcli.errors import SUCCESS, Failure, UsageError
 from kcli.printing import print_message
 
 # The environment variable that passes each librdkafka config to the command.
@@ -69,7 +69,7 @@ def run(command: Sequence[str], path: str | None, requested: ClusterOptions) -> 
     The nodes, the command and its child processes end with kcli, even if kcli is killed.
     """
     if not command:
-        raise Usage("No command was specified.", "Put it after two dashes: kcli cluster run -- go test ./...")
+        raise UsageError("No command was specified.", "Put it after two dashes: kcli cluster run -- go test ./...")
     if path is not None and cluster_directory.cluster_at(path).directories():
         raise Failure(f"{path} already contains a cluster.", "Choose a new directory, or omit --dir.")
     if shutil.which(command[0]) is None:

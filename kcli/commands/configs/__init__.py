@@ -13,11 +13,11 @@ from kcli import server_files
 from kcli.client.admin import Admin
 from kcli.client.connection import properties
 from kcli.command_line import options
-from kcli.command_line.options import Given
+from kcli.command_line.options import GivenOptions
 from kcli.commands.configs import alter, describe, plan
 from kcli.commands.configs.entities import ConfigEntities
 from kcli.commands.configs.subcommands import SUBCOMMANDS
-from kcli.errors import Failure, Setup, UnreadableFile, Usage
+from kcli.errors import ConfigurationError, Failure, UnreadableFile, UsageError
 from kcli.report import Report
 from kcli.text.quantities import explain_config_units
 
@@ -50,10 +50,10 @@ class _Tool(options.ToolWithSubcommands):
     def invoke(self, ctx: click.Context) -> Any:
         try:
             return super().invoke(ctx)
-        except Usage:
+        except UsageError:
             raise
         except Failure as failure:
-            if isinstance(failure, Setup) and not isinstance(failure, UnreadableFile):
+            if isinstance(failure, ConfigurationError) and not isinstance(failure, UnreadableFile):
                 raise
             failure.message = f"Error while executing config command with args '{ctx.meta[LINE]}'\n{failure.message}"
             raise
@@ -69,14 +69,14 @@ def _entity_names(ctx: click.Context, param: click.Parameter, incomplete: str) -
     return complete(ctx, param, incomplete) if complete else []
 
 
-def check_options(parsed: Given) -> None:
+def check_options(parsed: GivenOptions) -> None:
     """Check Kafka's usage rules in Kafka's order, except that --bootstrap-server has a default here."""
     if parsed.has("describe"):
         parsed.forbid("describe", "alter", "add-config", "delete-config")
     parsed.forbid("only", "alter")
     entities = plan.parse_entities(parsed.typed)
     if parsed.has("bootstrap-server") and parsed.has("bootstrap-controller"):
-        raise Setup("Only one of --bootstrap-server or --bootstrap-controller can be specified")
+        raise ConfigurationError("Only one of --bootstrap-server or --bootstrap-controller can be specified")
     if parsed.has("describe"):
         plan.check_describe(entities, default=parsed.has("entity-default"))
     else:
@@ -179,9 +179,11 @@ def command(
 
 
 def _check_addresses(entities: ConfigEntities) -> None:
-    """Check that the name of each IP entity is an address or a known host. Raises Setup."""
+    """Check that the name of each IP entity is an address or a known host. Raises ConfigurationError."""
     for name in filter(None, entities.names if entities.types == ("ips",) else ()):
         try:
             socket.getaddrinfo(name, None)
         except (OSError, UnicodeError) as error:
-            raise Setup(f"The entity name for ips must be a valid IP or resolvable host, but it is: {name}") from error
+            raise ConfigurationError(
+                f"The entity name for ips must be a valid IP or resolvable host, but it is: {name}"
+            ) from error

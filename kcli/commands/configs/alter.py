@@ -6,7 +6,7 @@ from contextlib import suppress
 
 from kcli.access.scram_credentials import new_credential
 from kcli.brokers import releases
-from kcli.changes.execution import Change, NoPrompt, carry_out, raise_first_error
+from kcli.changes.execution import Change, NoPrompt, execute_change, raise_first_error
 from kcli.changes.journal import ChangeEntry
 from kcli.changes.outcomes import is_rejection
 from kcli.changes.undo import Undo, carry_out_undo, plan_undo
@@ -40,7 +40,7 @@ UNDO_QUESTION = "Restore these values?"
 
 
 def new_values(add_config: str | None, file: str | None) -> dict[str, str]:
-    """The configs of --add-config or --add-config-file. Raises Setup."""
+    """The configs of --add-config or --add-config-file. Raises ConfigurationError."""
     if file is not None:
         return properties.resolve_configs(properties.load(file))
     typed = plan.parse_configs(add_config) if add_config is not None else {}
@@ -138,9 +138,9 @@ def change_configs(
     if undo:
         raise_first_error(carry_out_undo(undo._replace(change=change), prompt))
     elif preview.needs_prompt:
-        raise_first_error(carry_out(change, prompt))
+        raise_first_error(execute_change(change, prompt))
     else:
-        raise_first_error(carry_out(change, NoPrompt.NO_LOSS if prompts.is_typed() else NoPrompt.UNATTENDED))
+        raise_first_error(execute_change(change, NoPrompt.NO_LOSS if prompts.is_typed() else NoPrompt.UNATTENDED))
     # A user at a terminal has seen the lines with the prompt.
     shown = text if undo and not confirmation.is_interactive() else ""
     return Report(render.completed(edit.entities) + shown, data)

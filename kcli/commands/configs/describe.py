@@ -9,7 +9,7 @@ from kcli.client.model.quotas import USER
 from kcli.command_line import options, unknown
 from kcli.commands.configs import plan, render, views
 from kcli.commands.configs.entities import QUOTA_TYPES, ConfigEntities
-from kcli.errors import BrokerError, Setup, Usage, exception_class, few_of
+from kcli.errors import BrokerError, ConfigurationError, UsageError, exception_class, few_of
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text.spelling import did_you_mean, similar_names
@@ -22,7 +22,7 @@ def describe(admin: Admin, entities: ConfigEntities, *, every: bool, only: Seque
     """Describe quotas or configs. `controllers` says whether the command is connected to controllers."""
     if entities.has_quotas:
         if only:
-            raise Usage("--only does not apply to quotas", "Omit --only.")
+            raise UsageError("--only does not apply to quotas", "Omit --only.")
         return _describe_quotas(admin, entities)
     return _describe_configs(admin, entities, every=every, only=only, controllers=controllers)
 
@@ -65,12 +65,12 @@ def _describe_configs(
 
 
 def _only(configs: Sequence[ConfigEntry], names: Sequence[str], *, must_exist: bool) -> tuple[ConfigEntry, ...]:
-    """Return the configs with these names. Raises Setup for an unknown name if `must_exist`."""
+    """Return the configs with these names. Raises ConfigurationError for an unknown name if `must_exist`."""
     known = [config.name for config in configs]
     for name in names:
         if must_exist and name not in known:
             similar = similar_names(name, known)
-            raise Setup(f"There is no config {name}", f"Similar: {few_of(similar)}" if similar else None)
+            raise ConfigurationError(f"There is no config {name}", f"Similar: {few_of(similar)}" if similar else None)
     return tuple(config for config in configs if config.name in names)
 
 

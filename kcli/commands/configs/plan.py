@@ -13,7 +13,7 @@ from kcli.client.connection import properties
 from kcli.client.model import ConfigEntry, Synonym
 from kcli.client.model.quotas import CLIENT, CLIENT_QUOTAS, IP, IP_QUOTAS, USER, Entity
 from kcli.commands.configs.entities import QUOTA_TYPES, ConfigDifference, ConfigEntities
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 
 # The entity types in the order of Kafka's tool, each with the option that specifies one such entity.
 TYPES = {
@@ -56,7 +56,7 @@ class Password(NamedTuple):
 
 
 def parse_entities(typed: Sequence[tuple[str, str]]) -> ConfigEntities:
-    """The entities, from the options in the order in which they were typed. Raises Setup."""
+    """The entities, from the options in the order in which they were typed. Raises ConfigurationError."""
     long = [value for name, value in typed if name == "entity-type"]
     names = [
         value if name == "entity-name" else "" for name, value in typed if name in ("entity-name", "entity-default")
@@ -69,98 +69,105 @@ def parse_entities(typed: Sequence[tuple[str, str]]) -> ConfigEntities:
     type_of = {option: kind for kind, option in TYPES.items()} | DEFAULTS
     types = [*long, *(type_of[option] for option, _ in short)]
     if repeated := [kind for kind in dict.fromkeys(types) if types.count(kind) > 1]:
-        raise Setup(f"Duplicate entity type(s) specified: {','.join(repeated)}")
+        raise ConfigurationError(f"Duplicate entity type(s) specified: {','.join(repeated)}")
     for kind in types:
         if kind not in TYPES:
-            raise Setup(
+            raise ConfigurationError(
                 f"Invalid entity type {kind}, the entity type must be one of {', '.join(TYPES)} with a "
                 "--bootstrap-server or --bootstrap-controller argument"
             )
     if not types:
-        raise Setup("At least one entity type must be specified", "Examples: --topic orders, --broker 0, --user ann.")
+        raise ConfigurationError(
+            "At least one entity type must be specified", "Examples: --topic orders, --broker 0, --user ann."
+        )
     if types[1:] and set(types) != {"users", "clients"}:
-        raise Setup("Only 'users' and 'clients' entity types may be specified together")
+        raise ConfigurationError("Only 'users' and 'clients' entity types may be specified together")
     if short and (long or names):
-        raise Setup("--entity-{type,name,default} should not be used in conjunction with specific entity flags")
+        raise ConfigurationError(
+            "--entity-{type,name,default} should not be used in conjunction with specific entity flags"
+        )
     return ConfigEntities(tuple(types), (*names, *(value for _, value in short)))
 
 
 def check_describe(entities: ConfigEntities, *, default: bool) -> None:
     """Check that these entities can be described.
 
-    Raises Setup if their type has no defaults, or needs a name. `default` is whether --entity-default was given.
+    Raises ConfigurationError if their type has no defaults, or needs a name. `default` is whether --entity-default was
+    given.
     """
     kind = entities.types[0]
     if kind in ("brokers", "broker-loggers"):
         check_broker(kind, entities.names)
     for name in filter(None, entities.names if kind == "topics" else ()):
         if not re.fullmatch(r"[a-zA-Z0-9._-]+", name):
-            raise Setup(
+            raise ConfigurationError(
                 f"Topic name is invalid: '{name}' contains one or more characters other than ASCII alphanumerics, '.', "
                 "'_' and '-'"
             )
     if "" in entities.names and kind == "topics" and not default:
-        raise Setup("Topic name is invalid: the empty string is not allowed")
+        raise ConfigurationError("Topic name is invalid: the empty string is not allowed")
     if "" in entities.names and kind not in WITH_DEFAULT:
-        raise Setup(f"--entity-default must not be specified with --describe of {','.join(entities.types)}")
+        raise ConfigurationError(
+            f"--entity-default must not be specified with --describe of {','.join(entities.types)}"
+        )
     if entities.has_quotas and len(entities.names) > len(entities.types):
-        raise Setup("More entity names specified than entity types")
+        raise ConfigurationError("More entity names specified than entity types")
     if kind == "broker-loggers" and not entities.names:
-        raise Setup(f"An entity name must be specified with --describe of {','.join(entities.types)}")
+        raise ConfigurationError(f"An entity name must be specified with --describe of {','.join(entities.types)}")
 
 
 def check_alter(entities: ConfigEntities, *, add: bool, file: bool, delete: bool) -> None:
-    """Check that --alter specifies an entity and a change. Raises Setup."""
+    """Check that --alter specifies an entity and a change. Raises ConfigurationError."""
     kind = entities.types[0]
     if kind in ("brokers", "broker-loggers"):
         check_broker(kind, entities.names)
     if kind in WITH_DEFAULT:
         if not entities.names:
-            raise Setup(
+            raise ConfigurationError(
                 "An entity-name or default entity must be specified with --alter of users, clients, brokers or ips"
             )
     elif not any(entities.names):
-        raise Setup(f"An entity name must be specified with --alter of {kind}")
+        raise ConfigurationError(f"An entity name must be specified with --alter of {kind}")
     if add and file:
-        raise Setup("Only one of --add-config or --add-config-file must be specified")
+        raise ConfigurationError("Only one of --add-config or --add-config-file must be specified")
     if not (add or file or delete):
-        raise Setup(
+        raise ConfigurationError(
             "At least one of --add-config, --add-config-file, or --delete-config must be specified with --alter"
         )
     if len(entities.types) != len(entities.names):
-        raise Setup("An entity name must be specified for every entity type")
+        raise ConfigurationError("An entity name must be specified for every entity type")
 
 
 def check_broker(kind: str, names: Iterable[str]) -> None:
-    """Check that the ids of brokers are numbers. Raises Setup."""
+    """Check that the ids of brokers are numbers. Raises ConfigurationError."""
     for name in filter(None, names):
         if not re.fullmatch(r"[+-]?[0-9]{1,10}", name):
-            raise Setup(f"The entity name for {kind} must be a valid integer broker id, but it is: {name}")
+            raise ConfigurationError(f"The entity name for {kind} must be a valid integer broker id, but it is: {name}")
 
 
 # -- changes
 
 
 def parse_configs(text: str) -> dict[str, str]:
-    """Read `name=value,name=[value,value]`. Raises Setup."""
+    """Read `name=value,name=[value,value]`. Raises ConfigurationError."""
     if not text.strip():  # from a variable that is not set
-        raise Setup(FORMAT, SAMPLE)
+        raise ConfigurationError(FORMAT, SAMPLE)
     configs = {}
     for pair in re.split(rf",{_OUTSIDE_BRACKETS}", text):
         if not pair.strip():
             continue
         parts = re.split(rf"\s*={_OUTSIDE_BRACKETS}\s*", pair, maxsplit=0)
         if len(parts) != 2 or pair.count("[") != pair.count("]") or not parts[0].strip():
-            raise Setup(FORMAT, SAMPLE)
+            raise ConfigurationError(FORMAT, SAMPLE)
         configs[parts[0].strip()] = parts[1].replace("[", "").replace("]", "").strip()
     return configs
 
 
 def check_names(names: Iterable[str]) -> None:
-    """Check that the names of new configs have only legal characters. Raises Setup."""
+    """Check that the names of new configs have only legal characters. Raises ConfigurationError."""
     for name in names:
         if not re.fullmatch(r"[$a-zA-Z0-9._-]*", name):
-            raise Setup(f"Invalid character found for config key: {name}")
+            raise ConfigurationError(f"Invalid character found for config key: {name}")
 
 
 def parse_names(text: str) -> tuple[str, ...]:
@@ -169,10 +176,10 @@ def parse_names(text: str) -> tuple[str, ...]:
 
 
 def check_loggers(configs: Iterable[ConfigEntry], names: Iterable[str]) -> None:
-    """Check that the broker has all these loggers. Raises Setup."""
+    """Check that the broker has all these loggers. Raises ConfigurationError."""
     loggers = {config.name for config in configs}
     if unknown := [name for name in names if name not in loggers]:
-        raise Setup(f"Invalid broker logger(s): {','.join(unknown)}")
+        raise ConfigurationError(f"Invalid broker logger(s): {','.join(unknown)}")
 
 
 # -- quotas and passwords
@@ -194,13 +201,13 @@ def quota_filter(entities: ConfigEntities) -> dict[str, str | bool | None]:
 def changes_passwords(entities: ConfigEntities, new: Iterable[str], deleted: Iterable[str]) -> bool:
     """Whether the change is to SCRAM credentials rather than quotas.
 
-    Raises Setup for configs invalid for the entity.
+    Raises ConfigurationError for configs invalid for the entity.
     """
     new = list(new)
     deleted = list(dict.fromkeys(deleted))
     if "ips" in entities.types:
         if unknown := [name for name in (*new, *deleted) if name not in IP_QUOTAS]:
-            raise Setup(
+            raise ConfigurationError(
                 "Only connection quota configs can be added for 'ips' using --bootstrap-server. Unexpected config "
                 f"names: {', '.join(unknown)}",
                 f"Valid configs: {', '.join(IP_QUOTAS)}.",
@@ -211,28 +218,31 @@ def changes_passwords(entities: ConfigEntities, new: Iterable[str], deleted: Ite
     allowed = "Only quota and SCRAM credential configs" if only_users else "Only quota configs"
     for action, names in (("added", new), ("deleted", deleted)):
         if unknown := [name for name in names if name not in valid_names]:
-            raise Setup(
+            raise ConfigurationError(
                 f"{allowed} can be {action} for '{'users' if only_users else 'clients'}' using --bootstrap-server. "
                 f"Unexpected config names: {','.join(unknown)}",
                 f"Valid configs: {', '.join(valid_names)}.",
             )
     passwords = [name for name in (*new, *deleted) if name in SCRAM]
     if passwords and "" in entities.names:
-        raise Setup(
+        raise ConfigurationError(
             "The use of --entity-default or --user-defaults is not allowed with User SCRAM Credentials using "
             "--bootstrap-server."
         )
     if passwords and len(passwords) < len(new) + len(deleted):
-        raise Setup(
+        raise ConfigurationError(
             "Cannot alter both quota and SCRAM credential configs simultaneously for 'users' using --bootstrap-server."
         )
     return bool(passwords)
 
 
 def quotas(new: Mapping[str, str], deleted: Sequence[str], current: Mapping[str, float]) -> dict[str, float | None]:
-    """The new quotas, None for those to delete. Raises Setup: a value is not a number, or a quota is not set."""
+    """The new quotas, None for those to delete.
+
+    Raises ConfigurationError: a value is not a number, or a quota is not set.
+    """
     if unset := [name for name in deleted if name not in current]:
-        raise Setup(
+        raise ConfigurationError(
             f"Invalid config(s): {','.join(unset)}",
             "Only configs that are set can be deleted. List them with --describe.",
         )
@@ -240,7 +250,7 @@ def quotas(new: Mapping[str, str], deleted: Sequence[str], current: Mapping[str,
     for name, text in new.items():
         number = _parse_number(text)
         if number is None:
-            raise Setup(f"Cannot parse quota configuration value for {name}: {text}")
+            raise ConfigurationError(f"Cannot parse quota configuration value for {name}: {text}")
         quotas[name] = number
     return quotas
 
@@ -253,19 +263,23 @@ def _parse_number(text: str) -> float | None:
 
 
 def password(mechanism: str, text: str) -> Password:
-    """Read `[iterations=N,]password=P`. Raises Setup."""
+    """Read `[iterations=N,]password=P`. Raises ConfigurationError."""
     match = re.fullmatch(r"(?:iterations=([0-9]{1,9}|-1),)?password=(.*)", text, re.DOTALL)
     if not match:
-        raise Setup(
+        raise ConfigurationError(
             f"Invalid credential property {mechanism.replace('-', '_')}=***",
             f"Use --add-config '{mechanism}=[iterations=8192,password=secret]'.",
         )
     iterations = int(match[1] or -1)
     iterations = MIN_ITERATIONS if iterations == -1 else iterations
     if iterations < MIN_ITERATIONS:
-        raise Setup(f"Iterations {iterations} is less than the minimum {MIN_ITERATIONS} required for {mechanism}")
+        raise ConfigurationError(
+            f"Iterations {iterations} is less than the minimum {MIN_ITERATIONS} required for {mechanism}"
+        )
     if iterations > MAX_ITERATIONS:
-        raise Setup(f"Iterations {iterations} is greater than the maximum {MAX_ITERATIONS} allowed for {mechanism}")
+        raise ConfigurationError(
+            f"Iterations {iterations} is greater than the maximum {MAX_ITERATIONS} allowed for {mechanism}"
+        )
     return Password(mechanism, iterations, match[2])
 
 

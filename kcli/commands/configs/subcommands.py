@@ -6,7 +6,7 @@ import click
 
 from kcli import server_files
 from kcli.changes import change_history
-from kcli.changes.execution import NoPrompt, carry_out, raise_first_error
+from kcli.changes.execution import NoPrompt, execute_change, raise_first_error
 from kcli.changes.journal import ChangeEntry, entry_data
 from kcli.client.admin import Admin
 from kcli.client.connection import contexts, properties, target
@@ -16,7 +16,7 @@ from kcli.commands.configs import alter, plan, render
 from kcli.commands.configs.describe import KINDS
 from kcli.commands.configs.entities import ConfigEntities
 from kcli.commands.configs.resources import ALTER, JOURNAL, Configs, Values, entities_of, unrecorded_configs
-from kcli.errors import BrokerError, Failure, Usage, few_of
+from kcli.errors import BrokerError, Failure, UsageError, few_of
 from kcli.reassignments.plan import throttles
 from kcli.report import Report
 from kcli.text.spelling import did_you_mean
@@ -106,7 +106,7 @@ def diff(
         *(("groups", name) for name in group),
     ]
     if len(entities) != 2 and not (other_context and len(entities) == 1):
-        raise Usage(
+        raise UsageError(
             "Specify two entities to compare, or one entity and --other-context",
             "Example: kcli configs diff --topic a --topic b",
         )
@@ -150,7 +150,7 @@ def copy(admin: Admin, source: str, destination: str, dry_run: bool, yes: bool) 
         equal = [name for name in values if previous[name] == values[name]]
         return alter.change_configs(configs, change, dry_run=dry_run, yes=yes, unlisted=equal)
     if not dry_run:
-        raise_first_error(carry_out(change, NoPrompt.NO_LOSS))
+        raise_first_error(execute_change(change, NoPrompt.NO_LOSS))
     return Report("The topics have the same settings.\n", {"changed": False, "entity": [], "settings": []})
 
 

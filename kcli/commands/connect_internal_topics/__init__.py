@@ -13,7 +13,7 @@ from kcli.client.connection import Connection, properties, target
 from kcli.client.model import NewTopic
 from kcli.command_line import argparse4j, dry_runs, options
 from kcli.commands.connect_internal_topics import plan
-from kcli.errors import BrokerError, Failure, Unreachable, Usage
+from kcli.errors import BrokerError, Failure, Unreachable, UsageError
 from kcli.guard import ChangeNotAllowed
 from kcli.printing import print_message
 from kcli.report import Report
@@ -49,7 +49,7 @@ def create(worker_config: str | None, dry_run: bool) -> Report:
     The exit code is 2 if the file or a topic config is missing or invalid, and 3 if the topics cannot be created.
     """
     if worker_config is None or not worker_config.strip():
-        raise Usage("--worker-config must be specified and non-blank")
+        raise UsageError("--worker-config must be specified and non-blank")
     with _exit_code(BAD_CONFIGS):
         configs = _read_configs(worker_config)
         print_message("Parsed arguments and loaded worker properties\nSubcommand: create", on_stdout=True)

@@ -21,12 +21,12 @@ from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_sig
 from kcli.command_line import options, protection
 from kcli.command_line.confluent_scripts import FORMATTERS
 from kcli.command_line.notices import PendingNotices
-from kcli.command_line.options import INT, LONG, Given
+from kcli.command_line.options import INT, LONG, GivenOptions
 from kcli.commands.console_consumer.direct_reader import DirectReader
 from kcli.commands.console_consumer.printer import STDOUT
 from kcli.commands.console_consumer.read_range import ReadRange
 from kcli.commands.console_consumer.reader import ReadTask
-from kcli.errors import Setup, Usage
+from kcli.errors import ConfigurationError, UsageError
 from kcli.printing import print_message
 from kcli.records.consoles import formatter_options
 from kcli.records.consoles import options as shared
@@ -110,14 +110,14 @@ class ConsumerRequest(NamedTuple):
         return None if self.until is None or plan.position_word(self.until) == plan.LATEST else self.until
 
 
-def check_options(given: Given) -> None:
+def check_options(given: GivenOptions) -> None:
     """Validate the options in the same order as Kafka's tool."""
     if given.has("topic") == given.has("include"):
-        raise Usage("Exactly one of the following arguments is required: [topic], [include]")
+        raise UsageError("Exactly one of the following arguments is required: [topic], [include]")
     if given.has("partition") and not given.has("topic"):
-        raise Usage("The topic is required when partition is specified.")
+        raise UsageError("The topic is required when partition is specified.")
     if given.has("from-beginning") and given.has("offset"):
-        raise Usage("Options from-beginning and offset cannot be specified together.")
+        raise UsageError("Options from-beginning and offset cannot be specified together.")
     given.exclude(("since", "from-beginning", "offset", "from-offset"))
     given.forbid("last", "offset")
     given.forbid("newest", "last", "offset", "include")
@@ -125,13 +125,13 @@ def check_options(given: Given) -> None:
     offset = given.values("offset")
     if offset and not (given.has("partition") or options.is_short_form()) and plan.is_offset_of_kafka(offset[0]):
         everywhere = f"--from-offset {offset[0]}" if offset[0].isdigit() else f"--since {offset[0]}"
-        raise Usage(
+        raise UsageError(
             "The partition is required when offset is specified.", f"Add -p N. For all partitions: {everywhere}"
         )
     shared.check_output(given)
     for old, new in DEPRECATED.items():
         if given.has(new) and given.has(old):
-            raise Usage(f"Options --{old} and --{new} cannot be specified together.")
+            raise UsageError(f"Options --{old} and --{new} cannot be specified together.")
         if given.has(old) and not options.is_short_form_on_terminal():
             notice = f"Option --{old} is deprecated and will be removed in a future version. Use --{new} instead."
             if {*given.values("formatter")} & {*FORMATTERS}:
@@ -142,20 +142,20 @@ def check_options(given: Given) -> None:
 
 
 def _check_offsets(first: int | None, end: int | None) -> None:
-    """Raise Setup unless --from-offset and --until-offset make a range."""
+    """Raise ConfigurationError unless --from-offset and --until-offset make a range."""
     for option, offset in (("--from-offset", first), ("--until-offset", end)):
         if offset is not None and offset < 0:
-            raise Setup(f"{option} {offset} is not an offset", f"For the last records: --offset {offset}")
+            raise ConfigurationError(f"{option} {offset} is not an offset", f"For the last records: --offset {offset}")
     if first is not None and end is not None and first >= end:
-        raise Setup(f"--from-offset {first} is not before --until-offset {end}", "The range is empty.")
+        raise ConfigurationError(f"--from-offset {first} is not before --until-offset {end}", "The range is empty.")
 
 
 def _group(request: ConsumerRequest) -> str | None:
-    """The group to join, if any. Raises Usage: options contradict each other."""
+    """The group to join, if any. Raises UsageError: options contradict each other."""
     pairs = (*request.consumer_property, *request.command_property)
     group = shared.group_id(request.group, request.consumer_config or request.command_config, pairs)
     if group is not None and request.partition is not None:
-        raise Usage("Options group and partition cannot be specified together.")
+        raise UsageError("Options group and partition cannot be specified together.")
     bounds = {
         "offset": request.offset,
         "since": request.since,
@@ -167,7 +167,7 @@ def _group(request: ConsumerRequest) -> str | None:
     }
     for option, bound in bounds.items():
         if group is not None and bound is not None:
-            raise Usage(f"Options group and {option} cannot be specified together.", GROUP_ADVICE)
+            raise UsageError(f"Options group and {option} cannot be specified together.", GROUP_ADVICE)
     return group
 
 
@@ -341,7 +341,7 @@ def _key_bytes(request: ConsumerRequest) -> bytes | None:
     try:
         return encoder.encode_text(typed.encode()) if encoder else None
     except InvalidValue as error:
-        raise Setup(error.describe("--key")) from error
+        raise ConfigurationError(error.describe("--key")) from error
 
 
 def _configs(configs: Mapping[str, str], request: ConsumerRequest) -> dict[str, str]:
@@ -353,7 +353,7 @@ def _configs(configs: Mapping[str, str], request: ConsumerRequest) -> dict[str, 
         merged.setdefault("isolation.level", "read_committed")
     reset = merged.get("auto.offset.reset")
     if request.from_beginning and reset not in (None, "earliest"):
-        raise Setup(
+        raise ConfigurationError(
             f"Can't simultaneously specify --from-beginning and 'auto.offset.reset={reset}', please remove one option"
         )
     if request.from_beginning:
@@ -392,4 +392,4 @@ def _expression(text: str) -> re.Pattern[str]:
     try:
         return re.compile(text)
     except re.error as error:
-        raise Setup(f"--include: '{text}' is not a regular expression: {error}") from error
+        raise ConfigurationError(f"--include: '{text}' is not a regular expression: {error}") from error

@@ -15,7 +15,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.pipeline.api_versions import RESETS
 from kcli.client.pipeline.network import FOREVER_MS
 from kcli.client.producer.partitioner import partition_for_key
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.records.plan import console as plan
 from kcli.records.ranges.last_records import LastRecords
 from kcli.records.ranges.offset_range import Bounds
@@ -28,7 +28,7 @@ KEY_PARTITION_WAIT_MS = 1_000.0  # for the offsets of a key's partition, before 
 
 
 class ReadRange:
-    """Where the consumer starts and stops in each partition. Raises Setup for an invalid time.
+    """Where the consumer starts and stops in each partition. Raises ConfigurationError for an invalid time.
 
     until_end     whether to stop at the end of the log as it was at the start
     until_time    with `until_end`, stop before the first record at or after this time
@@ -58,7 +58,7 @@ class ReadRange:
         self._committed = committed
         self._time_ms = parse_time(start.when, offset_option="--from-offset") if start.when else 0
         if self._end_ms is not None and self._time_ms > self._end_ms:
-            raise Setup(f"The start {start.when} is after --until {until_time}", "The range is empty.")
+            raise ConfigurationError(f"The start {start.when} is after --until {until_time}", "The range is empty.")
         self._key = key if until_end else None
         self.key_partitions: set[TopicPartition] = set()  # the partitions that are read first
         self._others_wait = False

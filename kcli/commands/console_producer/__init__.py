@@ -16,9 +16,9 @@ from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.command_line import confluent_scripts, options
 from kcli.command_line.console_properties import PROPERTIES
 from kcli.command_line.jopt_simple import YES
-from kcli.command_line.options import INT, LONG, Given
+from kcli.command_line.options import INT, LONG, GivenOptions
 from kcli.commands.console_producer.sender import LineSender
-from kcli.errors import Failure, Setup, Usage
+from kcli.errors import ConfigurationError, Failure, UsageError
 from kcli.printing import print_message
 from kcli.records.consoles import format_options
 from kcli.records.consoles.format_options import FormatOptions
@@ -100,18 +100,18 @@ class ProducerRequest(NamedTuple):
     tuning: TuningOptions
 
 
-def check_options(given: Given) -> None:
+def check_options(given: GivenOptions) -> None:
     """Validate the options in the same order as Kafka's tool."""
     given.need("topic")
     for old, new in DEPRECATED.items():
         if given.has(new) and given.has(old) and new != "batch-size":
-            raise Usage(f"Options --{new} and --{old} cannot be specified together.")
+            raise UsageError(f"Options --{new} and --{old} cannot be specified together.")
     if given.has("ignore-partitions") and given.values("input")[-1:] != ["json"]:
-        raise Usage("--ignore-partitions requires --input json")
+        raise UsageError("--ignore-partitions requires --input json")
     given.exclude(("value", "file", "null"))
     given.forbid("partition", "ignore-partitions")
     if given.has("null") and not given.has("key"):
-        raise Usage("--null needs the key that the tombstone deletes", "Add --key KEY.")
+        raise UsageError("--null needs the key that the tombstone deletes", "Add --key KEY.")
     # If the output is data, notices go to standard error.
     for old, new in DEPRECATED.items():
         if given.has(old) and not options.is_short_form_on_terminal():
@@ -233,7 +233,9 @@ def command(request: ProducerRequest) -> Report:
     A dry run only validates the lines, including against their schema. It does not check that brokers accept them.
     """
     if request.line_reader not in (*LINE_READERS, *confluent_scripts.READERS):
-        raise Setup(request.line_reader, f"Choose from {', '.join((LINE_READERS[0], *confluent_scripts.READERS))}.")
+        raise ConfigurationError(
+            request.line_reader, f"Choose from {', '.join((LINE_READERS[0], *confluent_scripts.READERS))}."
+        )
     connection = options.connect_to(
         request.bootstrap_server,
         request.command_config or request.producer_config,
@@ -282,7 +284,10 @@ def _tombstone_partitions(
 
 
 def _single_value(request: ProducerRequest, config: ProducerConfig) -> bytes | None:
-    """Return the value given by --value, --file or --null, or None to read standard input. Raises Setup."""
+    """Return the value given by --value, --file or --null, or None to read standard input.
+
+    Raises ConfigurationError.
+    """
     if request.value is not None:
         return request.value.encode()
     if request.file is None:
@@ -291,9 +296,9 @@ def _single_value(request: ProducerRequest, config: ProducerConfig) -> bytes | N
         with open(request.file, "rb") as file:
             content = file.read(config.max_request + 1)
     except OSError as error:
-        raise Setup(f"Cannot read {request.file}: {error.strerror}") from error
+        raise ConfigurationError(f"Cannot read {request.file}: {error.strerror}") from error
     if len(content) > config.max_request:
-        raise Setup(
+        raise ConfigurationError(
             f"{request.file} is larger than max.request.size, {config.max_request} bytes",
             f"For one record per line, use < {shell_commands.quoted(request.file)}. For one large record, increase it "
             "with --command-property, and increase the topic's max.message.bytes.",
@@ -345,12 +350,12 @@ def _parser(
     text_parser = plan.RecordParser({"parse.key": str("key" in encoders and request.key is None), **texts})
     if request.key is not None and (text_parser.parse_key or request.input == "json"):
         conflicting = "parse.key=true" if text_parser.parse_key else "--input json"
-        raise Usage(
+        raise UsageError(
             f"--key sets the key of all records, but {conflicting} reads a key from each line", "Use only one of them."
         )
     is_single = request.value is not None or request.file is not None or request.null
     if is_single and (not text_parser.plain or request.input == "json"):
-        raise Usage(
+        raise UsageError(
             "--value, --file and --null specify a single value, which is not parsed",
             "Pass lines that have keys, headers or whole records on standard input.",
         )

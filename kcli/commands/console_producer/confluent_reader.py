@@ -8,7 +8,7 @@ import json
 from collections.abc import Mapping
 from functools import partial
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.records.plan.console import is_true
 from kcli.records.registry import AVRO, JSON, PROTOBUF, Schema
 from kcli.records.registry.client import RegistryClient
@@ -41,7 +41,9 @@ class ConfluentReader:
         """Return the encoders that the properties specify, keyed by KEY and VALUE. Raises Failure."""
         for name in UNSUPPORTED:
             if name in self._properties:
-                raise Setup(f"The property {name} is not supported", "kcli does not apply data contract rules.")
+                raise ConfigurationError(
+                    f"The property {name} is not supported", "kcli does not apply data contract rules."
+                )
         encoders = {VALUE: self._encoder(VALUE)}
         if self._flag("parse.key"):
             serializer = self._properties.get("key.serializer")
@@ -62,17 +64,19 @@ class ConfluentReader:
             return encoder
         registered = self._registry.lookup(subject, self._registry.schema_by_id(schema_id, subject))
         if registered is None or registered.guid is None:
-            raise Setup(f"The schema registry reports no GUID for schema {schema_id}, which a header needs")
+            raise ConfigurationError(
+                f"The schema registry reports no GUID for schema {schema_id}, which a header needs"
+            )
         return encoder.with_header(registered.guid)
 
     def _schema(self, part: str) -> Schema:
         schema_id, text, path = (self._properties.get(f"{part}.schema{ending}") for ending in (".id", "", ".file"))
         if schema_id is not None:
             if not (schema_id.isascii() and schema_id.isdigit() and len(schema_id) <= 10):
-                raise Setup(f"Error parsing {part}.schema.id as int")
+                raise ConfigurationError(f"Error parsing {part}.schema.id as int")
             return self._registry.schema_by_id(int(schema_id), f"{self._properties['topic']}-{part}")
         if text is None and path is None:
-            raise Setup(
+            raise ConfigurationError(
                 f"Must provide the {part} schema in either {part}.schema, {part}.schema.id, or {part}.schema.file"
             )
         try:
@@ -80,10 +84,10 @@ class ConfluentReader:
             references = json.loads(self._properties.get(f"{part}.refs", "[]"))
             return Schema.from_json({"schema": text, "schemaType": self._schema_type, "references": references})
         except InvalidSchema as error:
-            raise Setup(f"Error reading schema from {path}: {error}") from error
+            raise ConfigurationError(f"Error reading schema from {path}: {error}") from error
         except (KeyError, TypeError, ValueError) as error:
             example = '[{"name": "shop.Item", "subject": "item", "version": 1}]'
-            raise Setup(f"{part}.refs is not a list of references", f"Write it as {example}.") from error
+            raise ConfigurationError(f"{part}.refs is not a list of references", f"Write it as {example}.") from error
 
     def _schema_id(self, part: str, subject: str, schema: Schema) -> int:
         normalize = self._flag("normalize.schemas")
@@ -93,7 +97,9 @@ class ConfluentReader:
             return self._registry.version(subject).id
         registered = self._registry.lookup(subject, schema, normalize=normalize)
         if registered is None:
-            raise Setup(f"The subject {subject} does not have this {part} schema, and auto.register.schemas is false")
+            raise ConfigurationError(
+                f"The subject {subject} does not have this {part} schema, and auto.register.schemas is false"
+            )
         return registered.id
 
     def _message_type(self, part: str) -> str | None:
@@ -110,15 +116,15 @@ class ConfluentReader:
             case "TopicRecordNameStrategy":
                 return f"{topic}-{self._record_name(part, schema)}"
         advice = "Choose from TopicNameStrategy, RecordNameStrategy, TopicRecordNameStrategy."
-        raise Setup(f"{config}={self._properties[config]} is not supported", advice)
+        raise ConfigurationError(f"{config}={self._properties[config]} is not supported", advice)
 
     def _record_name(self, part: str, schema: Schema) -> str:
         try:
             name = _name_of(schema, self._registry, self._message_type(part))
         except ValueError as error:
-            raise Setup(f"Cannot use the {part} schema: {error}") from error
+            raise ConfigurationError(f"Cannot use the {part} schema: {error}") from error
         if not name:
-            raise Setup(f"{part}.subject.name.strategy needs a schema with a name, and this one has none")
+            raise ConfigurationError(f"{part}.subject.name.strategy needs a schema with a name, and this one has none")
         return name
 
 
@@ -146,5 +152,5 @@ def _plain_key_encoder(class_name: str) -> Encoder:
     encoder = format_encoder(Format(_KEY_FORMATS[name])) if name in _KEY_FORMATS else None
     if encoder is None:
         advice = f"Choose from Kafka's {', '.join(_KEY_FORMATS)}, ShortSerializer."
-        raise Setup(f"key.serializer={class_name} is not supported", advice)
+        raise ConfigurationError(f"key.serializer={class_name} is not supported", advice)
     return encoder

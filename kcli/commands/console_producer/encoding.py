@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from functools import partial
 
 from kcli.client.connection import Connection
-from kcli.errors import Failure, Setup, Usage
+from kcli.errors import ConfigurationError, Failure, UsageError
 from kcli.records.consoles import format_options
 from kcli.records.consoles.format_options import OWN_SUBJECT, FormatOptions
 from kcli.records.plan.console import LineParser, ParsedRecord, PrintedPart
@@ -116,7 +116,7 @@ def encoders_of(named: FormatOptions, schema: str | None, topic: str, connection
     `schema` is the value of --schema. Raises Failure.
     """
     if schema is not None and named.value_schema is not None:
-        raise Usage(
+        raise UsageError(
             "--schema specifies a registry schema, but --value-schema specifies a file", "Use only one of them."
         )
     registered = {KEY: None if _key_schema_is_file(named) else named.key_schema, VALUE: schema}
@@ -124,16 +124,16 @@ def encoders_of(named: FormatOptions, schema: str | None, topic: str, connection
     for part, name in registered.items():
         format_name, _, message_type = named.of(part)
         if name is not None and format_name not in (None, formats.AUTOMATIC, *formats.SCHEMA_TYPES):
-            raise Usage(f"The schema {name} and --{part}-format both specify a format", "Use only one of them.")
+            raise UsageError(f"The schema {name} and --{part}-format both specify a format", "Use only one of them.")
         if name is not None:
             encoders[part] = _registered_encoder(part, name, message_type, topic, connection)
             continue
         part_format = format_options.chosen_format(part, named, topic)
         if part_format.subject is not None:
-            raise Usage(f"There is no file {named.value_schema}", "For a registry subject, use --schema.")
+            raise UsageError(f"There is no file {named.value_schema}", "For a registry subject, use --schema.")
         if part_format.name != formats.AUTOMATIC and part_format.uses_registry:
             options = "--schema SUBJECT, or --value-schema FILE" if part == VALUE else "--key-schema SUBJECT or FILE"
-            raise Usage(f"--{part}-format {part_format.name} needs a schema", f"Add {options}.")
+            raise UsageError(f"--{part}-format {part_format.name} needs a schema", f"Add {options}.")
         if encoder := format_encoder(part_format):
             encoders[part] = encoder
     return encoders
@@ -150,7 +150,7 @@ def _key_schema_is_file(named: FormatOptions) -> bool:
 def _registered_encoder(part: str, name: str, message_type: str | None, topic: str, connection: Connection) -> Encoder:
     if part == VALUE and name.lower().endswith(tuple(formats.BY_FILE_ENDING)) and os.path.isfile(name):
         advice = f"--value-schema {name} produces without a registry; kcli schemas register registers the file."
-        raise Setup(f"--schema takes a registry subject, but {name} is a file", advice)
+        raise ConfigurationError(f"--schema takes a registry subject, but {name} is a file", advice)
     registry = discovery.schema_source(connection) or discovery.require_registry(connection)
     subject, at, version = name.partition("@")
     own_name = f"{topic}-{part}{at}{version}"

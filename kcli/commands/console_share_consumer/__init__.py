@@ -12,9 +12,9 @@ from kcli.client.connection import Connection
 from kcli.client.consumer.shares.acquired_records import ACCEPT, REJECT, RELEASE
 from kcli.client.consumer.shares.share_configs import ShareConfig
 from kcli.command_line import options
-from kcli.command_line.options import Given
+from kcli.command_line.options import GivenOptions
 from kcli.commands.console_share_consumer import reader
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.records.consoles import formatter_options
 from kcli.records.consoles import options as shared
 from kcli.records.consoles.format_options import FormatOptions
@@ -53,16 +53,16 @@ class ShareConsumerRequest(NamedTuple):
     printing: PrintingOptions
 
 
-def check_options(given: Given) -> None:
+def check_options(given: GivenOptions) -> None:
     """Apply Kafka's usage checks, in Kafka's order."""
     if not given.has("topic"):
-        raise Usage("--topic is a required argument")
+        raise UsageError("--topic is a required argument")
     if given.has("reject") and given.has("release"):
-        raise Usage("At most one of --reject and --release may be specified.")
+        raise UsageError("At most one of --reject and --release may be specified.")
     shared.check_output(given)
     for old, new in DEPRECATED.items():
         if given.has(old) and given.has(new):
-            raise Usage(f"Options --{old} and --{new} cannot be specified together.")
+            raise UsageError(f"Options --{old} and --{new} cannot be specified together.")
     for old, new in DEPRECATED.items():
         if given.has(old):
             notice = f"Option --{old} is deprecated and will be removed in a future version. Use --{new} instead."

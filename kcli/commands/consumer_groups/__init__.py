@@ -8,11 +8,11 @@ import click
 
 from kcli.client.admin import Admin
 from kcli.command_line import dry_runs, options
-from kcli.command_line.options import Given
+from kcli.command_line.options import GivenOptions
 from kcli.commands.consumer_groups import delete, list_and_describe
 from kcli.commands.consumer_groups.reset import reset_offsets
 from kcli.commands.consumer_groups.subcommands import SUBCOMMANDS
-from kcli.errors import Failure, Usage
+from kcli.errors import Failure, UsageError
 from kcli.groups import options as shared
 from kcli.groups.connected import group_connection
 from kcli.groups.options import GroupsRequest
@@ -50,24 +50,24 @@ NO_EXECUTE = (
 class _Tool(options.ToolWithSubcommands):
     """The consumer-groups command, with a separate action check because --validate-regex takes a value."""
 
-    def _check_options(self, given_options: Given) -> None:
+    def _check_options(self, given_options: GivenOptions) -> None:
         shared.check_views(given_options)
         actions = [*ACTIONS, REGEX]
         if sum(map(given_options.has, actions)) != 1:
-            raise Usage(f"Command must include exactly one action: {', '.join(f'--{name}' for name in actions)}")
+            raise UsageError(f"Command must include exactly one action: {', '.join(f'--{name}' for name in actions)}")
         check_options(given_options)
 
 
-def check_options(given_options: Given) -> None:
+def check_options(given_options: GivenOptions) -> None:
     """Check the options against the usage rules of Kafka's tool, in the same order; --bootstrap-server is optional."""
     if given_options.has("describe"):
         shared.check_describe(given_options)
     if given_options.has("delete"):
         shared.check_groups(given_options, "delete", "[group], [all-groups]")
         if given_options.has("topic"):
-            raise Usage("The consumer does not support topic-specific offset deletion from a consumer group.")
+            raise UsageError("The consumer does not support topic-specific offset deletion from a consumer group.")
     if given_options.has("delete-offsets") and not (given_options.has("topic") and given_options.has("group")):
-        raise Usage("Option [delete-offsets] takes the following options: [topic], [group]")
+        raise UsageError("Option [delete-offsets] takes the following options: [topic], [group]")
     if given_options.has("delete-offsets") and len(given_options.values("group")) > 1:
         raise Failure("Found multiple arguments for option group, but you asked for only one")
     if given_options.has("reset-offsets"):
@@ -80,13 +80,13 @@ def check_options(given_options: Given) -> None:
     groups_plan.parse_scopes(given_options.values("topic"))
 
 
-def _check_reset(given_options: Given) -> None:
+def _check_reset(given_options: GivenOptions) -> None:
     if not shared.has_execute_or_dry_run(given_options) and not options.is_short_form_on_terminal():
         print_message(NO_EXECUTE)
     shared.check_groups(given_options, "reset-offsets", "[all-groups], [group]")
     given_options.exclude(shared.EXCLUSIVE_SCENARIOS)
     if not (given_options.has("all-topics") or given_options.has("topic") or given_options.has("from-file")):
-        raise Usage("One of the reset scopes should be defined: --all-topics, --topic.")
+        raise UsageError("One of the reset scopes should be defined: --all-topics, --topic.")
     shared.require_scenario(given_options, SCENARIOS)
 
 

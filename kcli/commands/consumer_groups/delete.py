@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from kcli.changes.execution import NoPrompt, carry_out
+from kcli.changes.execution import NoPrompt, execute_change
 from kcli.client.admin import Admin
 from kcli.client.model.groups import DEAD, EMPTY
 from kcli.command_line import dry_runs, unknown
@@ -23,7 +23,7 @@ def delete(admin: Admin, request: GroupsRequest) -> Report:
         return _planned_deletion(admin, names, missing)
     prompt = Prompt([f"  {name}" for name in names], "Delete these groups?", request.yes)
     deletion = GroupDeletion(admin, admin.delete_groups).plan(names)
-    errors = carry_out(deletion, prompt if request.all_groups else NoPrompt.NO_LOSS)
+    errors = execute_change(deletion, prompt if request.all_groups else NoPrompt.NO_LOSS)
     failed = {name: rejected for name, rejected in errors.items() if rejected}
     data = {
         "action": "delete",

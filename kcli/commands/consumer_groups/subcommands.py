@@ -10,7 +10,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.groups import EMPTY, CommittedOffset, OffsetReset
 from kcli.command_line import confirmation, dry_runs, options, unknown
 from kcli.command_line.confirmation import Prompt
-from kcli.errors import BrokerError, Failure, Usage
+from kcli.errors import BrokerError, Failure, UsageError
 from kcli.groups import lookup
 from kcli.groups.changes import JOURNAL, CommittedOffsets, by_group
 from kcli.groups.commit_offsets import Resets, commit_resets, plan_commit
@@ -84,7 +84,7 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
 def copy(admin: Admin, source: str, target: str, topic: tuple[str, ...], dry_run: bool, yes: bool) -> Report:
     """Copy the committed offsets of group FROM to group TO, which must be inactive."""
     if source == target:
-        raise Usage(f"FROM and TO are the same group: {source}")
+        raise UsageError(f"FROM and TO are the same group: {source}")
     lookup.describe_groups(admin, [source], {})
     _require_inactive(admin, target)
     committed = lookup.committed_offsets(admin, [target], {})

@@ -11,11 +11,11 @@ import click
 
 from kcli.client.connection import Connection
 from kcli.command_line import options, second_cluster, suggestions
-from kcli.command_line.options import INT, Given
+from kcli.command_line.options import INT, GivenOptions
 from kcli.command_line.second_cluster import NamedCluster
 from kcli.commands.copy import plan
 from kcli.commands.copy.run import CopyRequest, CopyRun
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.records.plan.record_filter import RecordFilter, record_filter
 from kcli.records.ranges import options as range_options
 from kcli.records.serialization.decoder import RecordDecoder, record_decoder
@@ -77,9 +77,9 @@ class CopyOptions(NamedTuple):
     yes: bool
 
 
-def check_options(given: Given) -> None:
+def check_options(given: GivenOptions) -> None:
     if not any(map(given.has, TARGET_OPTIONS)):
-        raise Usage("Specify the target: --to-topic NAME, --to-prefix PREFIX or --to-context NAME")
+        raise UsageError("Specify the target: --to-topic NAME, --to-prefix PREFIX or --to-context NAME")
     given.forbid("to-topic", "to-prefix")
     given.forbid("follow", "until")
     given.forbid("follow", "until-offset")
@@ -87,7 +87,7 @@ def check_options(given: Given) -> None:
     for name in ("to-topic", "to-prefix", "grep"):
         # An empty value comes from a variable that is not set.
         if "" in given.values(name):
-            raise Usage(f"The value of --{name} is empty")
+            raise UsageError(f"The value of --{name} is empty")
 
 
 @click.command(cls=options.Tool, check=check_options, examples=EXAMPLES)
@@ -138,7 +138,7 @@ def command(connection: Connection, selection: SelectionOptions, typed: CopyOpti
     """
     sources = (*typed.sources, *typed.topic)
     if not sources:
-        raise Usage("Specify the topics to copy: kcli copy TOPIC...")
+        raise UsageError("Specify the topics to copy: kcli copy TOPIC...")
     source = NamedCluster(connection, suggestions.cluster_options(private=True))
     decoder = record_decoder(connection)
     request = CopyRequest(

@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from kcli.client.model import INTERNAL_TOPICS, ConfigEntry, NewTopic, Topic, TopicPartition
 from kcli.client.pipeline.client_configs import JAVA_PARTITIONER
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.records.ranges.offset_range import Bounds, OffsetRange
 
 TIMESTAMP_TYPE = "message.timestamp.type"
@@ -84,22 +84,26 @@ def merge_adjacent(left: Iterable[LeftRecords]) -> list[LeftRecords]:
 
 
 def target_names(sources: Sequence[str], to_topic: str | None, to_prefix: str | None) -> dict[str, str]:
-    """Return the target topic name for each source topic. Raises Setup: a target is an internal topic."""
+    """Return the target topic name for each source topic. Raises ConfigurationError: a target is an internal topic."""
     names = {source: (to_prefix or "") + source if to_topic is None else to_topic for source in sources}
     if internal := sorted(set(names.values()) & set(INTERNAL_TOPICS)):
-        raise Setup(f"Only brokers write to {internal[0]}.", "Specify another target with --to-topic or --to-prefix.")
+        raise ConfigurationError(
+            f"Only brokers write to {internal[0]}.", "Specify another target with --to-topic or --to-prefix."
+        )
     return names
 
 
 def reject_loops(sources: Mapping[str, Topic], targets: Mapping[str, Topic]) -> None:
-    """Raise Setup if a target topic is also a source topic. Call this when both clusters have the same id.
+    """Raise ConfigurationError if a target topic is also a source topic. Call this when both clusters have the same id.
 
     Clusters from one container image share their id, so the ids of the topics decide.
     """
     for name, target in targets.items():
         if name in sources and sources[name].id == target.id:
             advice = "Specify another topic with --to-topic or --to-prefix, or another cluster with --to-context."
-            raise Setup(f"Topic {name} would be copied onto itself: it is both a source and a target.", advice)
+            raise ConfigurationError(
+                f"Topic {name} would be copied onto itself: it is both a source and a target.", advice
+            )
 
 
 def new_topic(name: str, source: Topic, config_values: Sequence[ConfigEntry], brokers: int) -> NewTopic:

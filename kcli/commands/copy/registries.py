@@ -12,7 +12,7 @@ from typing import NamedTuple
 from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.commands.copy import render, schema_ids
 from kcli.commands.copy.schema_ids import Registered, SchemaUse
-from kcli.errors import Failure, Setup
+from kcli.errors import ConfigurationError, Failure
 from kcli.records.record_schemas import records_with_schemas, versions_of
 from kcli.records.registry import NOT_FOUND, Reference, RegistryError, Schema, SchemaSource, subjects
 from kcli.records.registry.client import RegistryClient
@@ -24,7 +24,7 @@ from kcli.records.serialization.schema_cache import MAX_UNKNOWN_SCHEMAS
 from kcli_protocol.records.batch import Record
 
 
-class SchemasDiffer(Setup):
+class SchemasDiffer(ConfigurationError):
     """Copied records would be decoded with different schemas than the originals, or could not be decoded at all."""
 
 

@@ -17,7 +17,7 @@ from kcli.commands.copy.copier import Copier, CopiesDiffer, CopyTask, Sides
 from kcli.commands.copy.journal import CopyState
 from kcli.commands.copy.plan import Route
 from kcli.commands.copy.render import CopyPlan, CopyResult
-from kcli.errors import ClusterChanged, Failure, Setup, Unreachable
+from kcli.errors import ClusterChanged, ConfigurationError, Failure, Unreachable
 from kcli.printing import print_message
 from kcli.records.plan.record_filter import RecordFilter
 from kcli.records.ranges.identity import Replaced
@@ -135,7 +135,7 @@ class CopyRun:
         ranges = source.resolve(self._keys, request.bounds)
         if request.follow and any(part.start < (request.bounds.from_offset or 0) for part in ranges):
             message = f"--follow cannot start at offset {request.bounds.from_offset}: a partition ends before it."
-            raise Setup(message, "Choose the partition with --partition, or an earlier offset.")
+            raise ConfigurationError(message, "Choose the partition with --partition, or an earlier offset.")
         state = CopyState({})
         if earlier:
             # Journals of earlier releases have no leader epochs.
@@ -358,7 +358,11 @@ def _advice_after(failure: Failure | None, *, is_restart: bool) -> str | None:
         return render.NEW_COPY
     if isinstance(failure, CopiesDiffer):
         return render.AFTER_DIFFERENCES
-    return None if isinstance(failure, LogTruncated | Setup) else render.how_to_continue(is_restart=is_restart)
+    return (
+        None
+        if isinstance(failure, LogTruncated | ConfigurationError)
+        else render.how_to_continue(is_restart=is_restart)
+    )
 
 
 def _ranges_of_route(route: Route, ranges: Sequence[OffsetRange]) -> list[OffsetRange]:

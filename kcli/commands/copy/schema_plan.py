@@ -9,7 +9,7 @@ from kcli.command_line.second_cluster import NamedCluster
 from kcli.commands.copy import packing, render, schema_ids
 from kcli.commands.copy.registries import SchemaCheck, SchemasDiffer, SchemaTransfer, SourceSchemas
 from kcli.commands.copy.schema_ids import SchemaUse
-from kcli.errors import Failure, Setup
+from kcli.errors import ConfigurationError, Failure
 from kcli.records.plan.record_filter import RecordFilter
 from kcli.records.ranges.offset_range import OffsetRange
 from kcli.records.ranges.source import RangeSource
@@ -88,14 +88,14 @@ class SchemaPlan:
             message = (
                 f"--schemas: no schema registry is configured for the cluster at {request.source.connection.named}"
             )
-            raise Setup(message, discovery.HOW_TO_NAME_ONE)
+            raise ConfigurationError(message, discovery.HOW_TO_NAME_ONE)
         with request.target.named_in_failures():
             target = discovery.find_registry(request.target.connection)
         if target is None:
             message = (
                 f"--schemas: no schema registry is configured for the cluster at {request.target.connection.named}"
             )
-            raise Setup(message, render.NAME_TARGET_REGISTRY)
+            raise ConfigurationError(message, render.NAME_TARGET_REGISTRY)
         schemas = SourceSchemas(self._registry, self._decoder, self._warn)
         transfer = self._transfer = SchemaTransfer(schemas, target, request.names)
         self._first_uses = self._uses(schemas, self._ranges, SEARCHED_BYTES)
@@ -125,7 +125,7 @@ class SchemaPlan:
             raise
         except Failure as failure:
             if not is_shared:
-                raise Setup(render.not_compared(failure.message), render.WITHOUT_COMPARISON) from failure
+                raise ConfigurationError(render.not_compared(failure.message), render.WITHOUT_COMPARISON) from failure
             self._warn(render.not_compared(failure.message))
         self.translate = None if is_shared else check.translate
 

@@ -11,11 +11,11 @@ import click
 
 from kcli.client.connection import Connection
 from kcli.command_line import options
-from kcli.command_line.options import Given
+from kcli.command_line.options import GivenOptions
 from kcli.commands.dead_letters import plan, render
 from kcli.commands.dead_letters.letters import DeadLetterTopic, Selection
 from kcli.commands.dead_letters.replay import Replay, ReplayRules
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.printing import print_message
 from kcli.records.plan.dead_letter_headers import HeaderReader
 from kcli.records.plan.record_filter import record_filter
@@ -96,11 +96,11 @@ _selecting = options.together(
 )
 
 
-def check_options(given_options: Given) -> None:
+def check_options(given_options: GivenOptions) -> None:
     # An empty value comes from an unset shell variable, and must not select all records.
     for name in ("reason", "origin", "grep", "origin-header", "reason-header"):
         if "" in given_options.values(name):
-            raise Usage(f"The value of --{name} is empty")
+            raise UsageError(f"The value of --{name} is empty")
 
 
 @click.command(cls=options.Tool, check=check_options, examples=REPLAY_EXAMPLES)
@@ -181,7 +181,7 @@ def _selection(typed: SelectionOptions, decoder: RecordDecoder, *, changes: bool
     topics = [*typed.topics, *([] if typed.topic is None else [typed.topic])]
     if len(topics) != 1:
         advice = "replay must come before the topic: kcli dead-letters replay TOPIC" if "replay" in topics else None
-        raise Usage("Specify one dead letter topic", advice)
+        raise UsageError("Specify one dead letter topic", advice)
     records = record_filter(
         typed.key,
         typed.key_regex,

@@ -7,7 +7,7 @@ from typing import NamedTuple, TypeVar
 
 from kcli.client.pipeline.encoding import OpenBatch, max_encoded_size
 from kcli.client.producer.partitioner import partition_for_key
-from kcli.errors import Failure, Usage
+from kcli.errors import Failure, UsageError
 from kcli.records.plan.dead_letter_headers import Cause
 from kcli_protocol.records.batch import GZIP, NONE, ZSTD, Record
 
@@ -36,12 +36,12 @@ class DeadLetter(NamedTuple):
 
 
 def parse_positions(texts: Iterable[str]) -> frozenset[Position]:
-    """Parse the values of --letter as (partition, offset). Raises Usage."""
+    """Parse the values of --letter as (partition, offset). Raises UsageError."""
     positions = set[Position]()
     for text in texts:
         match = re.fullmatch(r"\s*([0-9]{1,9})\s*[/:]\s*([0-9]{1,18})\s*", text)
         if match is None:
-            raise Usage(f"--letter {text} is not a partition and offset", "For example: --letter 0/96")
+            raise UsageError(f"--letter {text} is not a partition and offset", "For example: --letter 0/96")
         positions.add((int(match[1]), int(match[2])))
     return frozenset(positions)
 

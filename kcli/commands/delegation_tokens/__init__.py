@@ -16,7 +16,7 @@ from kcli.access.plan.principals import parse_principal
 from kcli.client.admin import Admin
 from kcli.client.model.tokens import DelegationToken
 from kcli.command_line import options
-from kcli.command_line.options import Given
+from kcli.command_line.options import GivenOptions
 from kcli.commands.delegation_tokens import render
 from kcli.errors import Failure
 from kcli.printing import print_message
@@ -56,7 +56,7 @@ class TokensRequest(NamedTuple):
     dry_run: bool
 
 
-def check_options(given_options: Given) -> None:
+def check_options(given_options: GivenOptions) -> None:
     """Apply the usage rules of Kafka's tool, in order.
 
     --bootstrap-server needs credentials; a context may have some.

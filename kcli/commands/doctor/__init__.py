@@ -13,13 +13,13 @@ import click
 
 from kcli.client.connection import Connection
 from kcli.command_line import options, suggestions
-from kcli.command_line.options import Given
+from kcli.command_line.options import GivenOptions
 from kcli.commands.doctor import fixes
 from kcli.doctor import plan, render
 from kcli.doctor.model import NOTE, EarlierSnapshots, Snapshot
 from kcli.doctor.plan import capacity
 from kcli.doctor.snapshot import take_snapshot
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.printing import terminal_columns
 from kcli.report import Report
 from kcli.text import spelling
@@ -47,12 +47,12 @@ class DoctorRequest(NamedTuple):
     yes: bool
 
 
-def check_options(given_options: Given) -> None:
+def check_options(given_options: GivenOptions) -> None:
     for flag in ("yes", "dry-run"):
         if given_options.has(flag) and not given_options.has("fix"):
-            raise Usage(f"--{flag} requires --fix")
+            raise UsageError(f"--{flag} requires --fix")
     if given_options.has("fix") and (given_options.values("output") or ["text"])[-1] != "text":
-        raise Usage("--fix prints only text and cannot be used with --output")
+        raise UsageError("--fix prints only text and cannot be used with --output")
 
 
 def complete_check(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
@@ -135,4 +135,4 @@ def _check_names(names: Sequence[str]) -> None:
     for name in names:
         if name not in plan.CHECKS:
             advice = spelling.did_you_mean(name, plan.CHECKS) or "See: kcli doctor --list"
-            raise Usage(f"Unknown check '{name}'.", advice)
+            raise UsageError(f"Unknown check '{name}'.", advice)

@@ -9,14 +9,16 @@ from kcli.command_line import suggestions
 from kcli.command_line.confirmation import prompt_yes_no
 from kcli.doctor.model import Finding
 from kcli.doctor.render import finding_lines
-from kcli.errors import SUCCESS, Failure, Usage
+from kcli.errors import SUCCESS, Failure, UsageError
 from kcli.printing import print_message, print_result, terminal_columns
 
 
 def require_terminal() -> None:
-    """Check that there is a terminal to prompt the user on. Raises Usage."""
+    """Check that there is a terminal to prompt the user on. Raises UsageError."""
     if not sys.stdin.isatty():
-        raise Usage("--fix needs confirmation for each command, but there is no terminal.", "Add --yes, or omit --fix.")
+        raise UsageError(
+            "--fix needs confirmation for each command, but there is no terminal.", "Add --yes, or omit --fix."
+        )
 
 
 def run_fixes(findings: Sequence[Finding], cluster_options: Sequence[str], *, yes: bool) -> list[bool]:

@@ -11,7 +11,7 @@ import click
 
 from kcli.brokers.plan import features as plan
 from kcli.changes import change_history
-from kcli.changes.execution import Change, NoPrompt, carry_out
+from kcli.changes.execution import Change, NoPrompt, execute_change
 from kcli.changes.journal import ChangeEntry
 from kcli.changes.resources import Errors
 from kcli.changes.undo import carry_out_undo, plan_undo
@@ -21,7 +21,7 @@ from kcli.command_line import argparse4j, options
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.features import render
 from kcli.commands.features.levels import JOURNAL, FeatureLevels
-from kcli.errors import Failure, Usage
+from kcli.errors import Failure, UsageError
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli.server_files import render as levels_render
@@ -40,7 +40,7 @@ def _on_one_line() -> Iterator[None]:
     """Format usage errors in this block as a single line, as Kafka's tool does."""
     try:
         yield
-    except Usage as usage:
+    except UsageError as usage:
         if usage.message == usage.original_message:  # an inner command may have added the prefix
             usage.message = f"Command line error: {usage.message}. Type --help for help."
         raise
@@ -158,7 +158,7 @@ def _change(admin: Admin, action: str, mode: str, levels: Mapping[str, int], *, 
     """Set the levels. `mode` is "upgrade", "downgrade" or "unsafe"."""
     resources = FeatureLevels(admin, dict.fromkeys(levels, mode))
     change = Change(resources, resources.read(levels), levels, action)
-    errors = resources.update(levels, validate_only=True) if dry_run else carry_out(change, NoPrompt.NO_LOSS)
+    errors = resources.update(levels, validate_only=True) if dry_run else execute_change(change, NoPrompt.NO_LOSS)
     advice = _needed_release(levels, resources.features) if any(errors.values()) else None
     return _report(action, change, errors, dry_run=dry_run)._replace(advice=advice)
 

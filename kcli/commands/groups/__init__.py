@@ -9,8 +9,8 @@ from kcli.client.admin import Admin
 from kcli.client.model.groups import FailedItem
 from kcli.command_line import options, unknown
 from kcli.command_line.lazy_subcommands import LazySubcommands
-from kcli.command_line.options import Given
-from kcli.errors import BrokerError, Setup, Usage
+from kcli.command_line.options import GivenOptions
+from kcli.errors import BrokerError, ConfigurationError, UsageError
 from kcli.groups.plan import groups as plan
 from kcli.groups.render import groups as render
 from kcli.groups.render import overview
@@ -27,10 +27,10 @@ EXAMPLES = """
 KINDS = ("consumer", "share", "streams")
 
 
-def check_options(given_options: Given) -> None:
+def check_options(given_options: GivenOptions) -> None:
     """Check the options against the usage rules of Kafka's tool, in the same order."""
     if not given_options.has("list"):
-        raise Usage("Command must include exactly one action: --list.")
+        raise UsageError("Command must include exactly one action: --list.")
     for index, kind in enumerate(KINDS):
         given_options.forbid(kind, "group-type", "protocol", *KINDS[index + 1 :])
 
@@ -68,7 +68,9 @@ def command(
 ) -> Report:
     """List, describe, reset, delete groups of any type."""
     if group_type is not None and group_type.capitalize() not in plan.TYPES:
-        raise Setup("--group-type must be a valid group type.", f"Choose from {', '.join(map(str.lower, plan.TYPES))}.")
+        raise ConfigurationError(
+            "--group-type must be a valid group type.", f"Choose from {', '.join(map(str.lower, plan.TYPES))}."
+        )
     states = sorted({*plan.STATES, *plan.STREAMS_STATES})
     requested_states = plan.parse_states(state, states) if state else None
     missing: dict[FailedItem, BrokerError] = {}

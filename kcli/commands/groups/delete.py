@@ -4,9 +4,9 @@ import click
 
 from kcli.client.connection import Connection
 from kcli.command_line import options
-from kcli.command_line.options import Given
+from kcli.command_line.options import GivenOptions
 from kcli.commands.groups import tools
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.groups import options as shared
 from kcli.report import Report
 
@@ -16,9 +16,9 @@ EXAMPLES = """
 """
 
 
-def check_options(given_options: Given) -> None:
+def check_options(given_options: GivenOptions) -> None:
     if not given_options.has("group"):
-        raise Usage("Specify the groups to delete", "For example: kcli groups delete billing")
+        raise UsageError("Specify the groups to delete", "For example: kcli groups delete billing")
 
 
 @click.command(cls=options.Tool, check=check_options, examples=EXAMPLES)

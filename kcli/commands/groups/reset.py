@@ -7,9 +7,9 @@ import click
 from kcli.client.connection import Connection
 from kcli.clock import wall_clock_ms
 from kcli.command_line import options
-from kcli.command_line.options import LONG, Given
+from kcli.command_line.options import LONG, GivenOptions
 from kcli.commands.groups import tools
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.groups import options as shared
 from kcli.records.plan.console import EARLIEST, LATEST, position_word
 from kcli.report import Report
@@ -27,11 +27,11 @@ TARGETS = ("to", "to-offset", "shift-by")
 CHOICES = "earliest, latest, or a time such as -1h, 07:00 or 2026-01-31T12:00"
 
 
-def check_options(given_options: Given) -> None:
+def check_options(given_options: GivenOptions) -> None:
     if not given_options.has("group"):
-        raise Usage("Specify the group", "For example: kcli groups reset billing --to -1h")
+        raise UsageError("Specify the group", "For example: kcli groups reset billing --to -1h")
     if sum(map(given_options.has, TARGETS)) != 1:
-        raise Usage("Specify one of --to, --to-offset and --shift-by", f"--to takes {CHOICES}.")
+        raise UsageError("Specify one of --to, --to-offset and --shift-by", f"--to takes {CHOICES}.")
 
 
 @click.command(cls=options.Tool, check=check_options, examples=EXAMPLES)
@@ -67,7 +67,7 @@ def reset(
 
 
 def _target(text: str) -> str:
-    """Translate the value of --to into the option of Kafka's group tools. Raises Usage."""
+    """Translate the value of --to into the option of Kafka's group tools. Raises UsageError."""
     word = position_word(text)
     if word in (EARLIEST, LATEST):
         return f"--to-{word}"
@@ -76,5 +76,5 @@ def _target(text: str) -> str:
         parse_duration_ms(text)
         text = f"-{text}"
     if parse_timestamp(text, wall_clock_ms()) is None:
-        raise Usage(f"{text} is not a time", f"--to takes {CHOICES}.")
+        raise UsageError(f"{text} is not a time", f"--to takes {CHOICES}.")
     return f"--to-datetime={text}"

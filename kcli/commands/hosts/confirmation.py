@@ -27,7 +27,10 @@ def change_options(function: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def confirm(text: str, *, yes: bool) -> None:
-    """Show the planned changes and prompt the user, unless `yes`. Raises Failure or Setup if they are not confirmed."""
+    """Show the planned changes and prompt the user, unless `yes`.
+
+    Raises Failure or ConfigurationError if they are not confirmed.
+    """
     require_confirmation([text.rstrip("\n")], "Do that?", yes=yes)
     if yes:
         print_message(text.rstrip("\n"), on_stdout=True)

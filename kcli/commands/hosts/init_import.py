@@ -68,7 +68,7 @@ def import_(files: Sequence[str], cluster_id: str | None) -> None:
 
 
 def _read_file(argument: str) -> import_properties.File:
-    """Read [HOST=]FILE. Raises Failure, Setup."""
+    """Read [HOST=]FILE. Raises Failure, ConfigurationError."""
     from kcli_protocol.properties import BadProperties, encoding_note, parse
 
     host, equals, path = (None, "", argument) if os.path.exists(argument) else argument.partition("=")

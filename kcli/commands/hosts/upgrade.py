@@ -15,7 +15,7 @@ from kcli.commands.hosts.description_file import DescriptionChange, read_documen
 from kcli.commands.hosts.model import KAFKA, HostsCluster
 from kcli.commands.hosts.plan.description import parse_description
 from kcli.commands.hosts.sessions import Sessions, connect
-from kcli.errors import Failure, Usage
+from kcli.errors import Failure, UsageError
 from kcli.report import Report
 
 EXAMPLES = """
@@ -46,9 +46,9 @@ def upgrade(
     The inventory is updated as well. Until you use --finalize, the same command with the old version rolls back.
     """
     if new_version is None and not finalize:
-        raise Usage("--to VERSION or --finalize is required", f"This kcli is {kcli.__version__}.")
+        raise UsageError("--to VERSION or --finalize is required", f"This kcli is {kcli.__version__}.")
     if new_version is not None and not rolling:
-        raise Usage(
+        raise UsageError(
             "--to requires --rolling",
             "To upgrade all hosts at once: kcli hosts stop, set the version in the inventory, then kcli hosts up.",
         )

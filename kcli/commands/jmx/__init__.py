@@ -14,9 +14,9 @@ from kcli.client.connection import Connection
 from kcli.client.model import ConfigResource
 from kcli.clock import wall_clock_ms
 from kcli.command_line import options
-from kcli.command_line.options import LONG, Given
+from kcli.command_line.options import LONG, GivenOptions
 from kcli.commands.jmx import render
-from kcli.errors import SUCCESS, BrokerError, Failure, Unreachable, Usage
+from kcli.errors import SUCCESS, BrokerError, Failure, Unreachable, UsageError
 from kcli.perf.java_dates import format_local_time
 from kcli.polling import Polling
 from kcli.printing import print_message, print_result
@@ -31,13 +31,13 @@ WAIT_TIMEOUT_S = 10
 RETRY_INTERVAL_S = 0.1
 
 
-def check_options(given: Given) -> None:
+def check_options(given: GivenOptions) -> None:
     """Reject options that a metrics.listener cannot honor, and --jmx-url combined with --node or --bootstrap-server."""
     given.forbid("jmx-url", "node", "bootstrap-server")
     if "true" in given.values("jmx-ssl-enable"):
-        raise Usage("A metrics.listener has no TLS", "Bind it to localhost, behind a TLS proxy.")
+        raise UsageError("A metrics.listener has no TLS", "Bind it to localhost, behind a TLS proxy.")
     if given.has("jmx-auth-prop"):
-        raise Usage("A metrics.listener has no authentication", "Omit --jmx-auth-prop.")
+        raise UsageError("A metrics.listener has no authentication", "Omit --jmx-auth-prop.")
 
 
 @click.command(cls=options.Tool, check=check_options, examples=EXAMPLES)

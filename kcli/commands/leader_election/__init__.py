@@ -15,10 +15,10 @@ from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ElectionPreview
 from kcli.command_line import confirmation, options, prompts
-from kcli.command_line.options import Given
+from kcli.command_line.options import GivenOptions
 from kcli.command_line.suggestions import failure_text
 from kcli.commands.leader_election import plan, render
-from kcli.errors import BrokerError, Failure, Usage
+from kcli.errors import BrokerError, Failure, UsageError
 from kcli.files import documents
 from kcli.printing import print_message
 from kcli.reassignments import queries
@@ -55,31 +55,33 @@ class PartitionOptions(NamedTuple):
     path_to_json_file: str | None
 
 
-def check_options(given: Given) -> None:
+def check_options(given: GivenOptions) -> None:
     """Apply Kafka's usage checks, in Kafka's order. If the election type is positional, fewer options are required."""
     if not given.has("election-type"):
-        raise Usage("Missing required option(s): election-type", MISSING_TYPE)
+        raise UsageError("Missing required option(s): election-type", MISSING_TYPE)
     (election_type,) = (value.lower() for value in given.values("election-type"))
     selectors = sum(map(given.has, SELECTORS))
     if selectors > 1 or not (selectors or given.action_words):
         message = f"One and only one of the following options is required: {', '.join(SELECTORS)}"
-        raise Usage(message, None if selectors else "For all partitions, add --all.")
+        raise UsageError(message, None if selectors else "For all partitions, add --all.")
     if not selectors and election_type == plan.UNCLEAN.lower():
-        raise Usage(
+        raise UsageError(
             "An unclean election can lose data, so it requires a topic or --all",
             "To see the partitions that have no leader:",
             command=("leader-election", "unclean", "--all", "--dry-run"),
         )
     if given.has("topic") and not (given.has("partition") or given.action_words):
         whole_topic = ("leader-election", election_type, *given.values("topic"))
-        raise Usage("Missing required option(s): partition", "For all partitions of the topic:", command=whole_topic)
+        raise UsageError(
+            "Missing required option(s): partition", "For all partitions of the topic:", command=whole_topic
+        )
     if given.has("partition") and not given.has("topic"):
-        raise Usage("Option partition is only allowed if topic is used")
+        raise UsageError("Option partition is only allowed if topic is used")
     if given.has("batch-pause-ms") and not given.has("batch-size"):
-        raise Usage("Option batch-pause-ms is only allowed if batch-size is used")
+        raise UsageError("Option batch-pause-ms is only allowed if batch-size is used")
     if given.has("admin.config"):
         if given.has("command-config"):
-            raise Usage("Options admin.config and command-config cannot be used together")
+            raise UsageError("Options admin.config and command-config cannot be used together")
         given.print_deprecation(options.deprecation_notice("admin.config", "command-config"))
 
 

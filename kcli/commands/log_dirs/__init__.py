@@ -10,7 +10,7 @@ import click
 from kcli.client.admin import Admin
 from kcli.client.model.moves import LogDirectory
 from kcli.command_line import options
-from kcli.command_line.options import Given
+from kcli.command_line.options import GivenOptions
 from kcli.commands.log_dirs import plan, render
 from kcli.errors import Failure, Unreachable
 from kcli.printing import print_message
@@ -25,7 +25,7 @@ EXAMPLES = """
 CLIENT_ID = {"client.id": "log-dirs-tool"}
 
 
-def check_options(given: Given) -> None:
+def check_options(given: GivenOptions) -> None:
     """Require --describe with --topic-list or --broker-list, as Kafka's tool does."""
     if given.has("topic-list") or given.has("broker-list"):
         given.need("describe")

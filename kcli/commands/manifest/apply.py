@@ -5,7 +5,7 @@ import click
 from kcli.client.connection import Connection
 from kcli.command_line import options
 from kcli.commands.manifest.render import contents
-from kcli.errors import SUCCESS, Setup
+from kcli.errors import SUCCESS, ConfigurationError
 from kcli.manifests import applying, files, render
 from kcli.manifests.applying import Mode
 from kcli.manifests.model import Severity
@@ -85,7 +85,7 @@ def apply(
     if mode.prune and not manifest.scope:
         advice = 'Declare the scope of the files, for example: manages: {topics: ["orders.*"], users: [billing]}'
         advice = manifest.gaps[0].message if manifest.gaps else advice
-        raise Setup("--prune requires a manifest with `manages`", advice)
+        raise ConfigurationError("--prune requires a manifest with `manages`", advice)
     with options.open_admin(connection) as admin:
         target = applying.target_of(admin, connection)
-        return applying.carry_out(target, applying.prepare(target, manifest, paths, mode), mode)
+        return applying.apply_manifest(target, applying.prepare(target, manifest, paths, mode), mode)

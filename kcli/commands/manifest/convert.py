@@ -11,7 +11,7 @@ from kcli.commands.manifest.apply import paths_argument
 from kcli.commands.manifest.plan import jikkou, julie, kafka_gitops, strimzi, topicctl
 from kcli.commands.manifest.plan.conversion import Conversion
 from kcli.commands.manifest.plan.document import document_of
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.manifests import yaml_nodes
 from kcli.manifests.configs_catalog import catalog
 from kcli.manifests.model import Node
@@ -46,7 +46,7 @@ def import_(tool: str, paths: tuple[str, ...]) -> Report:
     left_out = conversion.left_out()
     if not conversion.state:
         lines = [f"Found no topics, ACLs, users or quotas in {tool} format", *problems(left_out)]
-        raise Setup("\n".join(lines), "Check that you specified the right tool.")
+        raise ConfigurationError("\n".join(lines), "Check that you specified the right tool.")
     document = document_of(conversion.state, None, catalog().releases)
     comments = [
         f"Converted from {tool}.",

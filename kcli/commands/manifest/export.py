@@ -12,7 +12,7 @@ from kcli.command_line import options
 from kcli.commands.manifest import render
 from kcli.commands.manifest.plan.document import document_of
 from kcli.commands.manifest.plan.update import Update
-from kcli.errors import BrokerError, Failure, Setup, Usage, few_of
+from kcli.errors import BrokerError, ConfigurationError, Failure, UsageError, few_of
 from kcli.files import atomic_writes, yaml_edits, yaml_values
 from kcli.manifests import files, kinds, yaml_nodes
 from kcli.manifests.cluster_state import read_state, read_state_and_omissions
@@ -49,10 +49,10 @@ EVERYTHING = ("*",)
 SCOPE_COMMENT = "What `manages` matches and this file lacks is extra: `kcli manifest apply --prune` deletes it."
 
 
-def check_options(given: options.Given) -> None:
+def check_options(given: options.GivenOptions) -> None:
     for name in ("topic", "user", "group", "with-brokers"):
         if given.has("update") and given.has(name):
-            raise Usage(
+            raise UsageError(
                 f"--{name} cannot be combined with --update", "The file's `manages` section determines its contents."
             )
 
@@ -147,14 +147,14 @@ def _matched_only_as_expression(patterns: Sequence[str], topics: Sequence[str]) 
 
 def _update(admin: Admin, path: str) -> Report:
     if not os.path.isfile(path):
-        raise Setup(f"{path} is not a file", "--update requires a single existing file.")
+        raise ConfigurationError(f"{path} is not a file", "--update requires a single existing file.")
     text, encoding = yaml_nodes.read_text(path)
     manifest = files.load([path], Severity.ERROR)
     diff.check_cluster(manifest, admin.cluster_id())
     try:
         written = yaml_values.read_yaml(text)
     except yaml_values.InvalidYaml as error:
-        raise Setup(f"{path}, line {error.line} cannot be updated: {error}") from error
+        raise ConfigurationError(f"{path}, line {error.line} cannot be updated: {error}") from error
     update = Update(manifest, read_state(admin, manifest.resources, manifest.scope), os.environ, catalog().releases)
     document = update.document(written)
     is_changed = document != written

@@ -80,7 +80,7 @@ def undo(
             return Report(change_history.NOTHING_CHANGED, data)
         print_message(f"To be undone: {_line(run)}", on_stdout=True)
         plan = applying.validated(admin, lambda: _plan(target, run, mode))
-        report = applying.carry_out(target, Job(Task(UNDO, run.id, undoes=run.id), plan, {}, {}), mode)
+        report = applying.apply_manifest(target, Job(Task(UNDO, run.id, undoes=run.id), plan, {}, {}), mode)
         # A run that is still recorded as running was killed, and has left its throttles in place.
         if run.outcome == RUNNING and not (mode.dry_run or report.failures):
             replicas.clear_throttles(admin, moved_topics(run.record))

@@ -7,9 +7,9 @@ import click
 
 from kcli.client.connection import target
 from kcli.command_line import argparse4j, options
-from kcli.command_line.jopt_simple import Given
+from kcli.command_line.jopt_simple import GivenOptions
 from kcli.commands.metadata_shell.session import Session
-from kcli.errors import FAILED, Setup, Usage
+from kcli.errors import FAILED, ConfigurationError, UsageError
 from kcli.printing import print_message, print_result
 from kcli.report import Report
 
@@ -23,9 +23,9 @@ EXAMPLES = """
 REQUIRED = "argument --snapshot/-s is required"
 
 
-def check_options(given_options: Given) -> None:
+def check_options(given_options: GivenOptions) -> None:
     if given_options.has("snapshot") and given_options.has("directory"):
-        raise Usage("argument --directory/-d: not allowed with argument --snapshot/-s")
+        raise UsageError("argument --directory/-d: not allowed with argument --snapshot/-s")
 
 
 @click.command(cls=argparse4j.Tool, check=check_options, examples=EXAMPLES)
@@ -49,7 +49,9 @@ def command(snapshot: str | None, directory: str | None, words: Sequence[str]) -
 
     output = options.output_format()
     if not words and output != "text":
-        raise Usage(f"--output {output} needs a command", "For example: kcli metadata-shell --output json tree /image")
+        raise UsageError(
+            f"--output {output} needs a command", "For example: kcli metadata-shell --output json tree /image"
+        )
     read = metadata_image.load_directory
     path = directory
     if snapshot is not None:
@@ -83,14 +85,17 @@ def _print_source(path: str) -> None:
     from kcli.cluster import default_cluster
 
     print_message(f"This is the metadata log of the local cluster, in {path}.")
-    with suppress(Setup):  # commands that connect report problems with the contexts
+    with suppress(ConfigurationError):  # commands that connect report problems with the contexts
         current = target.connection(None, None)
         if not default_cluster.listens_at(current.bootstrap):
             print_message(f"Other commands currently use the cluster at {current.named}.")
 
 
 def _latest_local() -> str:
-    """Return the log directory of the local node with the newest metadata. Raises Usage if there is no such node."""
+    """Return the log directory of the local node with the newest metadata.
+
+    Raises UsageError if there is no such node.
+    """
     from kcli.cluster import local_cluster
     from kcli.server_files import metadata_image
 
@@ -99,5 +104,7 @@ def _latest_local() -> str:
         log for node in nodes for directory in node.log_dirs if (log := metadata_image.metadata_directory(directory))
     ]
     if not logs:
-        raise Usage(REQUIRED, "Or specify a node's log directory with --directory DIR. The default is a local cluster.")
+        raise UsageError(
+            REQUIRED, "Or specify a node's log directory with --directory DIR. The default is a local cluster."
+        )
     return max(logs, key=metadata_image.last_written)

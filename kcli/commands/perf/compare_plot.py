@@ -10,7 +10,7 @@ from kcli.commands.perf.max_rate.curve import draw_curve
 from kcli.commands.perf.max_rate.render import search_text
 from kcli.commands.perf.plan import compare_runs, compare_searches
 from kcli.commands.perf.stored_results import MAX_TOOL, load_result
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.perf.plot import draw, stored_latencies
 from kcli.printing import print_result, terminal_columns
 from kcli.report import Report
@@ -26,7 +26,7 @@ def compare(first: str, second: str) -> Report:
     """Compare two runs or two searches: show ratios, and whether the differences are larger than the noise."""
     runs = [load_result(path) for path in (first, second)]
     if runs[0]["tool"] != runs[1]["tool"]:
-        raise Setup(
+        raise ConfigurationError(
             f"{first} is a result of {runs[0]['tool']}, {second} of {runs[1]['tool']}",
             "Only runs of the same tool can be compared.",
         )

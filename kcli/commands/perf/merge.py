@@ -6,7 +6,7 @@ import orjson
 from kcli.command_line import options
 from kcli.commands.perf import merging
 from kcli.commands.perf.stored_results import load_result
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.report import Report
 
 EXAMPLES = """
@@ -24,7 +24,7 @@ def merge(files: tuple[str, ...]) -> Report:
     The files are results of producer-perf-test or consumer-perf-test. The machines' clocks must be synchronized.
     """
     if len(files) < 2:
-        raise Usage("Specify at least two result files.")
+        raise UsageError("Specify at least two result files.")
     result = merging.merge_runs([(path, load_result(path)) for path in files])
     text = orjson.dumps(result, option=orjson.OPT_INDENT_2 | orjson.OPT_APPEND_NEWLINE).decode()
     return Report(text, result, advice=merging.summary(result))

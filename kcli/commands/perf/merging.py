@@ -12,7 +12,7 @@ from math import ceil
 from typing import Any, NamedTuple
 
 from kcli.commands.perf import render
-from kcli.errors import Setup, few_of
+from kcli.errors import ConfigurationError, few_of
 from kcli.perf import hdr_histogram, json_results
 from kcli.perf.model import Latencies, StatsWindow
 from kcli.text.quantities import MAX_LONG
@@ -57,7 +57,7 @@ class _SingleRun(NamedTuple):
 
 
 def merge_runs(runs: Sequence[NamedResult]) -> dict[str, Any]:
-    """Merge results, each paired with its file name. Raises Setup if they cannot be merged."""
+    """Merge results, each paired with its file name. Raises ConfigurationError if they cannot be merged."""
     _check_mergeable(runs)
     results = [result for _, result in runs]
     single_runs = _single_runs(runs)
@@ -111,22 +111,27 @@ def _seconds(period: Result) -> str:
 def _check_mergeable(runs: Sequence[NamedResult]) -> None:
     for name, result in runs:
         if result["tool"] not in (PRODUCER, CONSUMER):
-            raise Setup(f"{name} is a result of {result['tool']}", f"Merge runs of {PRODUCER} or {CONSUMER}.")
+            raise ConfigurationError(
+                f"{name} is a result of {result['tool']}", f"Merge runs of {PRODUCER} or {CONSUMER}."
+            )
     for (first_name, first), (second_name, second) in combinations(runs, 2):
         if first["tool"] != second["tool"]:
-            raise Setup(
+            raise ConfigurationError(
                 f"{first_name} is a result of {first['tool']}, {second_name} of {second['tool']}",
                 "Only runs of the same tool can be merged.",
             )
         if first.get("measured", "count") != second.get("measured", "count"):
-            raise Setup(
+            raise ConfigurationError(
                 f"One of {first_name} and {second_name} decoded the records, and the other only counted them",
                 "Repeat the runs with --count-only in all of them, or in none.",
             )
 
 
 def _single_runs(runs: Sequence[NamedResult]) -> list[_SingleRun]:
-    """Return the individual runs in these results, which may already be merged. Raises Setup for a duplicate run."""
+    """Return the individual runs in these results, which may already be merged.
+
+    Raises ConfigurationError for a duplicate run.
+    """
     by_identity: dict[tuple[float, ...], _SingleRun] = {}
     for name, result in runs:
         for entry in result.get("merged", {}).get("runs") or [{**result, "file": name, "start_ms": 0}]:
@@ -140,7 +145,9 @@ def _single_runs(runs: Sequence[NamedResult]) -> list[_SingleRun]:
                 bytes=entry["bytes"],
             )
             if previous := by_identity.get(run.identity):
-                raise Setup(f"{previous.source} and {name} hold the same run", "Specify each run only once.")
+                raise ConfigurationError(
+                    f"{previous.source} and {name} hold the same run", "Specify each run only once."
+                )
             by_identity[run.identity] = run
     return [*by_identity.values()]
 
@@ -152,7 +159,7 @@ def _started_ms(name: str, result: Result) -> int:
     try:
         return max(round(datetime.fromisoformat(result["at"]).timestamp() * 1000) + 500 - int(result["elapsed_ms"]), 0)
     except (ValueError, OverflowError) as error:
-        raise Setup(f"{name} is invalid", f"at: {result['at']!r} is not a time") from error
+        raise ConfigurationError(f"{name} is invalid", f"at: {result['at']!r} is not a time") from error
 
 
 def _total(results: Sequence[Result], field: str) -> int:
@@ -227,7 +234,7 @@ def _joined_latencies(runs: Sequence[NamedResult], summary_field: str, histogram
         try:
             counts = hdr_histogram.decoded(result[histogram_field]["hdr"])
         except ValueError as error:
-            raise Setup(f"The histogram of {name} cannot be read: {error}") from error
+            raise ConfigurationError(f"The histogram of {name} cannot be read: {error}") from error
         # The histogram rounds its values, while the average and the maximum are exact.
         exact = result.get(summary_field) or {}
         records = sum(count for _, count in counts)

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from typing import Any
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.files import documents
 from kcli.perf.client_option import KCLI
 
@@ -17,14 +17,16 @@ OPTION_SECTIONS = ("run", "client")
 
 
 def load_result(path: str) -> dict[str, Any]:
-    """Read the result of a run or of a search. Raises Setup."""
+    """Read the result of a run or of a search. Raises ConfigurationError."""
     result: dict[str, Any] = documents.load(path, "perf-result")
     documents.check(result, "output/perf" if result["tool"] == MAX_TOOL else f"output/{result['tool']}", path)
     for section, content in result.items():
         limit = MAX_OPTION if section in OPTION_SECTIONS else MAX_MEASURED
         for field, number in _numbers(section, content):
             if not abs(number) <= limit:
-                raise Setup(f"{path} is invalid", f"{field}: {number!s:.40} is too large for the result of a run")
+                raise ConfigurationError(
+                    f"{path} is invalid", f"{field}: {number!s:.40} is too large for the result of a run"
+                )
     if result["tool"] in TOOLS_WITH_CLIENT:
         result["run"].setdefault("client", KCLI)  # releases up to 0.5 had no --client
     return result

@@ -16,7 +16,7 @@ from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import options
 from kcli.command_line.options import INT, LONG
 from kcli.commands.perf import render
-from kcli.errors import Failure, Setup, Usage
+from kcli.errors import ConfigurationError, Failure, UsageError
 from kcli.perf import disk_check, json_results, limit_options, payloads, produce_and_consume_run, progress
 from kcli.perf import render as kafka_render
 from kcli.perf.disk_use import Writing
@@ -40,7 +40,7 @@ def _parse_list(text: str, option: str, choices: tuple[str, ...] = ()) -> list[s
     invalid = [item for item in items if choices and item not in choices]
     if not items or invalid:
         allowed = ", ".join(choices) or "a comma-separated list"
-        raise Usage(f"--{option}: '{invalid[0] if invalid else text}' is not valid. It takes {allowed}.")
+        raise UsageError(f"--{option}: '{invalid[0] if invalid else text}' is not valid. It takes {allowed}.")
     return items
 
 
@@ -48,16 +48,16 @@ def _parse_sizes(text: str) -> list[int]:
     items = [plain_config("batch.size", item) for item in _parse_list(text, "batch-sizes")]
     for item in items:
         if not re.fullmatch(r"[0-9]{1,10}", item) or not 0 < int(item) < 1 << 31:
-            raise Usage(f"--batch-sizes: '{item}' is not a number of bytes.")
+            raise UsageError(f"--batch-sizes: '{item}' is not a number of bytes.")
     return [int(item) for item in items]
 
 
 def _check_numbers(numbers: Mapping[str, int]) -> None:
     for name, value in numbers.items():
         if value <= 0:
-            raise Usage(f"--{name} should be greater than zero.")
+            raise UsageError(f"--{name} should be greater than zero.")
     if numbers["record-size"] > payloads.MAX_RECORD_BYTES:
-        raise Usage(f"--record-size is above {payloads.MAX_RECORD_BYTES}.")
+        raise UsageError(f"--record-size is above {payloads.MAX_RECORD_BYTES}.")
 
 
 def _run_data(topic: str, records: int, record_size: int, limits: Limits) -> dict[str, object]:
@@ -107,7 +107,7 @@ def sweep(
         )
     )
     if len(combinations) > MAX_RUNS:
-        raise Usage(f"These are {len(combinations)} runs; the maximum is {MAX_RUNS}.")
+        raise UsageError(f"These are {len(combinations)} runs; the maximum is {MAX_RUNS}.")
     options.warn_of_ignored_configs("producer", consumer_only_configs(connection.configs))
     guard.approve_change(connection)
     runs = len(combinations)
@@ -196,10 +196,12 @@ def mixed(
     records = limits.record_count(num_records, RECORDS)
     _check_numbers({"num-records": records, "record-size": record_size, "reporting-interval": reporting_interval})
     if not throughput or not isfinite(throughput):
-        raise Usage("--throughput is a number of records per second; -1: no limit.")
+        raise UsageError("--throughput is a number of records per second; -1: no limit.")
     min_size = produce_and_consume_run.STAMP.size
     if record_size < min_size:
-        raise Setup(f"--record-size must be at least {min_size}: each value contains the time when it was sent")
+        raise ConfigurationError(
+            f"--record-size must be at least {min_size}: each value contains the time when it was sent"
+        )
     guard.approve_change(connection)
     client_configs = {"client.id": CLIENT_ID} | dict(connection.configs)
     config = ProducerConfig.of(client_configs)

@@ -10,14 +10,14 @@ import click
 
 from kcli.client.admin import Admin
 from kcli.command_line import options
-from kcli.command_line.options import Given
+from kcli.command_line.options import GivenOptions
 from kcli.commands.reassign_partitions import verify
 from kcli.commands.reassign_partitions.cancel import cancel, planned_cancellation
 from kcli.commands.reassign_partitions.execute import ExecuteOptions, execute
 from kcli.commands.reassign_partitions.generate import generate
 from kcli.commands.reassign_partitions.plan_files import read_plan
 from kcli.commands.reassign_partitions.subcommands import SUBCOMMANDS
-from kcli.errors import Failure, Usage
+from kcli.errors import Failure, UsageError
 from kcli.reassignments.apply_options import parse_rate_option
 from kcli.reassignments.output import with_kafka_errors
 from kcli.report import Report
@@ -90,23 +90,25 @@ class ReassignRequest(NamedTuple):
     dry_run: bool
 
 
-def check_options(given: Given) -> None:
+def check_options(given: GivenOptions) -> None:
     """Validate the combination of options in the same order as Kafka's tool.
 
     Unlike there, --generate needs no files.
     """
     if given.has(BROKERS) and given.has(CONTROLLERS):
-        raise Usage("Please don't specify both --bootstrap-server and --bootstrap-controller")
+        raise UsageError("Please don't specify both --bootstrap-server and --bootstrap-controller")
     (action,) = filter(given.has, ACTIONS)
     if action in MISSING_PLAN:
         given.need("reassignment-json-file", advice=MISSING_PLAN[action])
     for name in given.names():
         if name != action and name not in ALWAYS and name not in PERMITTED[action]:
             advice = WAITING_ADVICE if action == "execute" and name in ("wait", "watch") else None
-            raise Usage(f'Option "[{name}]" can\'t be used with action "[{action}]"', advice)
+            raise UsageError(f'Option "[{name}]" can\'t be used with action "[{action}]"', advice)
     given.forbid("topic", "topics-to-move-json-file")
     if action == "verify" and given.has("timeout") and not (given.has("wait") or given.has("watch")):
-        raise Usage('Option "[timeout]" can\'t be used with action "[verify]"', "--timeout requires --verify --wait.")
+        raise UsageError(
+            'Option "[timeout]" can\'t be used with action "[verify]"', "--timeout requires --verify --wait."
+        )
 
 
 @click.command(

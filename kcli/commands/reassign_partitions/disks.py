@@ -10,7 +10,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, LogDirectory, ReassignmentPlan, TargetReplicas
 from kcli.commands.reassign_partitions.plan.balance_scope import BalanceScope
 from kcli.commands.reassign_partitions.planning import PlanOptions, read_cluster, write_and_execute
-from kcli.errors import Failure, Usage
+from kcli.errors import Failure, UsageError
 from kcli.printing import print_result
 from kcli.reassignments.apply_options import ApplyOptions
 from kcli.reassignments.model import ClusterLayout
@@ -94,7 +94,7 @@ def _read_directories(
     admin: Admin | None, plan_options: PlanOptions
 ) -> tuple[ClusterLayout, dict[int, tuple[LogDirectory, ...]]]:
     if plan_options.add_brokers:
-        raise Usage(
+        raise UsageError(
             "--add-brokers cannot be used for moves between log directories", "These moves stay within one broker."
         )
     cluster = read_cluster(admin, plan_options).cluster

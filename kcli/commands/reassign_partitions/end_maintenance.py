@@ -7,7 +7,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ALL_LOG_DIRS, Cordons, RecordedReassignment
 from kcli.command_line import confirmation, dry_runs, suggestions
 from kcli.commands.reassign_partitions.planning import Planner, PlanOptions, show_and_execute
-from kcli.errors import Failure, Usage, few_of
+from kcli.errors import Failure, UsageError, few_of
 from kcli.reassignments import cordons, journal, live_entry, policy
 from kcli.reassignments.model import ReplicaLayout
 from kcli.reassignments.plan import demotion, maintenance
@@ -88,7 +88,7 @@ def end_drains(admin: Admin | None, places: Cordons, plan_options: PlanOptions) 
 
 def _connected(admin: Admin | None, plan_options: PlanOptions) -> Admin:
     if admin is None or plan_options.add_brokers or plan_options.plan_file:
-        raise Usage("--end cannot be used with --snapshot, --add-brokers or --plan-file")
+        raise UsageError("--end cannot be used with --snapshot, --add-brokers or --plan-file")
     return admin
 
 

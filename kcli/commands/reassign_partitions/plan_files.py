@@ -5,7 +5,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from kcli.client.model.moves import ReassignmentPlan
-from kcli.errors import Failure, Setup
+from kcli.errors import ConfigurationError, Failure
 from kcli.files import documents
 from kcli.printing import print_message
 from kcli.reassignments import render
@@ -42,7 +42,7 @@ def read_document(
         document: Mapping[str, Any] = documents.load(
             path, schema, empty=not_json, quick_check=is_valid, quick_item_check=is_valid_row, allows_stdin=True
         )
-    except Setup as error:
+    except ConfigurationError as error:
         raise Failure(error.message, error.advice) from error
     return document
 

@@ -15,7 +15,7 @@ from kcli.commands.reassign_partitions.end_maintenance import end_drains
 from kcli.commands.reassign_partitions.plan import equal_counts
 from kcli.commands.reassign_partitions.plan.balance_scope import BalanceScope
 from kcli.commands.reassign_partitions.planning import Planner, PlanOptions, planner_options, show_and_execute
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.printing import print_message
 from kcli.reassignments.model import TOLERANCE, Moves, ReplicaLayout
 from kcli.reassignments.options import number_callback
@@ -68,9 +68,9 @@ def _parse_places(context: click.Context, parameter: click.Parameter, words: tup
         try:
             broker = options.INT(number)
         except ValueError as error:
-            raise Usage(f"'{word}' is neither a broker nor a directory", DRAIN_ADVICE) from error
+            raise UsageError(f"'{word}' is neither a broker nor a directory", DRAIN_ADVICE) from error
         if colon and path in ("", ALL_LOG_DIRS):
-            raise Usage(f"'{word}' does not specify a directory", DRAIN_ADVICE)
+            raise UsageError(f"'{word}' does not specify a directory", DRAIN_ADVICE)
         paths = (*places.get(broker, ()), (path.rstrip("/") or path) if colon else ALL_LOG_DIRS)
         places[broker] = tuple(dict.fromkeys(paths))
     return places
@@ -90,11 +90,11 @@ def drain(admin: Admin | None, places: Cordons, successor: int | None, end: bool
     """
     if end:
         if successor is not None:
-            raise Usage("--end cannot be used with --to")
+            raise UsageError("--end cannot be used with --to")
         return end_drains(admin, places, plan_options)
     if any(paths != (ALL_LOG_DIRS,) for paths in places.values()):
         if successor is not None or any(ALL_LOG_DIRS in paths for paths in places.values()):
-            raise Usage("Log directories cannot be drained together with whole brokers or with --to")
+            raise UsageError("Log directories cannot be drained together with whole brokers or with --to")
         return disks.drain_disks(admin, places, plan_options)
     brokers = [*places]
     title = f"Drain broker{'s' if len(brokers) > 1 else ''} {', '.join(map(str, brokers))}"
@@ -128,7 +128,9 @@ def set_rf(
 ) -> Report:
     """Increase or decrease the replication factor of topics, copying as little data as possible."""
     if len(words) + (topic is not None) != 1:
-        raise Usage("Specify the topics once, before the number or with --topic", "For several topics: orders,payments")
+        raise UsageError(
+            "Specify the topics once, before the number or with --topic", "For several topics: orders,payments"
+        )
     expression = words[0] if topic is None else topic
 
     def make_moves(layout: ReplicaLayout) -> Moves:
@@ -151,9 +153,9 @@ class BalanceRequest(NamedTuple):
     def check(self) -> None:
         for option, value in (("--max-bytes", self.scope.max_bytes), ("--tolerance", self.scope.tolerance)):
             if self.by == "replicas" and value is not None:
-                raise Usage(f"{option} cannot be used with --by replicas")
+                raise UsageError(f"{option} cannot be used with --by replicas")
         if self.disks and (self.leaders_only or self.by == "replicas"):
-            raise Usage("--disks cannot be used with --leaders-only or --by replicas")
+            raise UsageError("--disks cannot be used with --leaders-only or --by replicas")
 
     def make_moves(self, layout: ReplicaLayout) -> Moves:
         topics = self.scope.topics(layout)
@@ -199,7 +201,7 @@ def _parse_brokers(context: click.Context, parameter: click.Parameter, texts: tu
     try:
         return frozenset(options.INT(word) for text in texts for word in text.replace(",", " ").split())
     except ValueError as error:
-        raise Usage(f"--exclude-brokers {' '.join(texts)} is not a list of broker ids", "Example: 7,8.") from error
+        raise UsageError(f"--exclude-brokers {' '.join(texts)} is not a list of broker ids", "Example: 7,8.") from error
 
 
 @click.command(cls=options.Tool, examples=BALANCE_EXAMPLES)
@@ -276,7 +278,9 @@ def place(admin: Admin | None, plan_options: PlanOptions) -> Report:
     """
     rules_file = plan_options.rules_file
     if rules_file is None:
-        raise Usage("Missing required option(s): rules", "Add --rules FILE, or set --placement-rules on the context.")
+        raise UsageError(
+            "Missing required option(s): rules", "Add --rules FILE, or set --placement-rules on the context."
+        )
 
     def make_moves(layout: ReplicaLayout) -> Moves:
         moves = replica_placement.apply_rules(layout, rules_file.rules)

@@ -18,7 +18,7 @@ from kcli.command_line.progress import ProgressLine
 from kcli.command_line.prompts import can_prompt
 from kcli.commands.reassign_partitions.plan import snapshots
 from kcli.commands.reassign_partitions.plan_files import write_plan
-from kcli.errors import BrokerError, Failure, Usage
+from kcli.errors import BrokerError, Failure, UsageError
 from kcli.files import documents
 from kcli.printing import print_message, print_result
 from kcli.reassignments import cordons, journal, live_entry, policy, render, render_preview, render_runs
@@ -48,7 +48,7 @@ WITHOUT_SNAPSHOT = "run this against the cluster, without --snapshot, to see the
 def _parse_window(context: click.Context, parameter: click.Parameter, text: str | None) -> int | None:
     if text is None:
         return None
-    mistake = Usage(f"--window {text} is not a duration", "Examples: 30s, 10m, 1h, 7d.")
+    mistake = UsageError(f"--window {text} is not a duration", "Examples: 30s, 10m, 1h, 7d.")
     try:
         window_ms = parse_duration_ms(text)
     except ValueError as error:
@@ -111,24 +111,24 @@ class PlanOptions(NamedTuple):
 
     def check(self) -> None:
         if self.snapshot is not None and self.window_ms is not None:
-            raise Usage("--window cannot be used with --snapshot", "Pass it to 'kcli reassign snapshot' instead.")
+            raise UsageError("--window cannot be used with --snapshot", "Pass it to 'kcli reassign snapshot' instead.")
         if not self.is_carried_out:
             return
         flag = "--execute" if self.execute else "--yes"
         if self.dry_run:
-            raise Usage(f"--dry-run cannot be used with {flag}")
+            raise UsageError(f"--dry-run cannot be used with {flag}")
         if self.snapshot is not None:
-            raise Usage(
+            raise UsageError(
                 f"{flag} cannot be used with --snapshot", "Use --plan-file FILE, then 'kcli reassign apply FILE'."
             )
         if self.add_brokers:
-            raise Usage(
+            raise UsageError(
                 f"{flag} cannot be used with --add-brokers",
                 "Start the new brokers, then plan again without --add-brokers.",
             )
         if not self.yes and not can_prompt():
             advice = "Use --yes, or save the plan for review with --plan-file FILE."
-            raise Usage("There is no terminal to ask for confirmation", advice)
+            raise UsageError("There is no terminal to ask for confirmation", advice)
 
 
 class Planner(NamedTuple):

@@ -8,7 +8,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import ZERO_ID
 from kcli.client.model.moves import NO_CORDONS, ReassignmentPlan
 from kcli.command_line import options
-from kcli.command_line.options import Given
+from kcli.command_line.options import GivenOptions
 from kcli.reassignments import journal, render
 from kcli.reassignments.apply_options import ApplyOptions, Task
 from kcli.reassignments.applying import apply_plan
@@ -67,7 +67,7 @@ def plan_rollback(cluster_id: str | None, entry_id: str | None) -> tuple[Reassig
     return entries.rollback_plan(undone), Task(("rollback",), undone, title, previous_cordons=previous_cordons)
 
 
-def _check_unthrottle(given: Given) -> None:
+def _check_unthrottle(given: GivenOptions) -> None:
     given.forbid("leftovers", "force")
 
 

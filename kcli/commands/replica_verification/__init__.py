@@ -18,9 +18,9 @@ from kcli.client.model.replicas import BatchDifference, BatchSummary, ReplicaBat
 from kcli.client.pipeline import decoding
 from kcli.clock import wall_clock_ms
 from kcli.command_line import options
-from kcli.command_line.options import Given
+from kcli.command_line.options import GivenOptions
 from kcli.commands.replica_verification import plan, render
-from kcli.errors import BrokerError, Failure, Usage
+from kcli.errors import BrokerError, Failure, UsageError
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text.java import partition_order
@@ -51,12 +51,12 @@ class VerificationRequest(NamedTuple):
     rounds: int | None
 
 
-def check_options(given_options: Given) -> None:
+def check_options(given_options: GivenOptions) -> None:
     given_options.forbid("once", "rounds")
     if (given_options.values("output") or ["text"])[-1] != "text" and not (
         given_options.has("once") or given_options.has("rounds")
     ):
-        raise Usage("--output cannot be used with an endless run", "Add --once or --rounds N.")
+        raise UsageError("--output cannot be used with an endless run", "Add --once or --rounds N.")
 
 
 @click.command(cls=options.Tool, check=check_options, examples=EXAMPLES, purpose=PURPOSE)

@@ -11,7 +11,7 @@ from kcli.client.connection import Connection
 from kcli.client.connection.registry_configs import URL
 from kcli.command_line import cluster_names, options, suggestions
 from kcli.commands.schemas import plan
-from kcli.errors import Failure, Setup, Usage
+from kcli.errors import ConfigurationError, Failure, UsageError
 from kcli.records.registry import AVRO, LATEST, Reference, RegistryError, Schema, SchemaVersion
 from kcli.records.registry.client import SUBJECT_NOT_FOUND, RegistryClient
 from kcli.records.registry.completed_subjects import subject_names
@@ -55,7 +55,7 @@ def _with_registry(body: Callable[..., object], find: Callable[[Connection], Rea
     @functools.wraps(with_connection)
     def with_address(schema_registry: str | None, command_property: Sequence[str], **arguments: object) -> object:
         if schema_registry is not None and not schema_registry.strip():
-            raise Usage("--schema-registry is empty", "Is a shell variable unset?")
+            raise UsageError("--schema-registry is empty", "Is a shell variable unset?")
         address = [] if schema_registry is None else [f"{URL}={schema_registry}"]
         return with_connection(command_property=[*command_property, *address], **arguments)
 
@@ -71,9 +71,9 @@ def subject(*, required: bool = True) -> options.Decorator:
 
 def _check_subject(ctx: click.Context, param: click.Parameter, name: str | None) -> str | None:
     if name is not None and (not name.strip() or name in (".", "..")):
-        raise Usage(f"'{name}' is not a valid subject name", "Is a shell variable unset?")
+        raise UsageError(f"'{name}' is not a valid subject name", "Is a shell variable unset?")
     if name is not None and not spelling.is_text(name):
-        raise Usage(f"The subject {spelling.escaped(name)} is not UTF-8")
+        raise UsageError(f"The subject {spelling.escaped(name)} is not UTF-8")
     return name
 
 
@@ -93,7 +93,7 @@ def schema_file(*, required: bool = True) -> options.Decorator:
             file: str | None, schema_type: str | None, reference: Sequence[str], **arguments: object
         ) -> object:
             if file is None and (schema_type or reference):
-                raise Usage("--type and --reference require a FILE")
+                raise UsageError("--type and --reference require a FILE")
             return body(file=None if file is None else SchemaFile(file, schema_type, reference), **arguments)
 
         return options.together(
@@ -122,9 +122,9 @@ def load(registry: Readable, subject: str, file: SchemaFile, latest: SchemaVersi
     try:
         text = read_schema_file("/dev/stdin" if file.path == "-" else file.path)
     except InvalidSchema as error:
-        raise Setup(f"{file.path}: {error}") from error
+        raise ConfigurationError(f"{file.path}: {error}") from error
     if not text.strip():
-        raise Setup(f"{file.path} is empty")
+        raise ConfigurationError(f"{file.path} is empty")
     schema_type = file.type or plan.guess_type(file.path, text, latest and latest.schema.type)
     text = without_comments(text) if schema_type == AVRO else text
     context = context_of(subject)
@@ -168,7 +168,9 @@ def explaining(registry: Readable, subject: str) -> Iterator[None]:
     except RegistryError as error:
         if error.code == VERSION_NOT_FOUND:
             numbers = plan.number_ranges(registry.versions(subject, deleted=True))
-            raise Setup(f"{subject}: {error.message}", f"Including deleted versions, it has {numbers}.") from error
+            raise ConfigurationError(
+                f"{subject}: {error.message}", f"Including deleted versions, it has {numbers}."
+            ) from error
         if error.code == SUBJECT_NOT_FOUND:
             raise unknown_subject(registry, subject) from error
         raise
@@ -177,7 +179,9 @@ def explaining(registry: Readable, subject: str) -> Iterator[None]:
 def unknown_subject(registry: Readable, subject: str) -> Failure:
     subjects = registry.subjects(deleted=True)
     if subject in subjects:
-        return Setup(f"The subject {subject} was deleted", "See:", command=("schemas", "list", "--deleted"))
+        return ConfigurationError(
+            f"The subject {subject} was deleted", "See:", command=("schemas", "list", "--deleted")
+        )
     message = f"There is no subject {subject} at {registry.url}"
     suggestion = plan.did_you_mean(subject, subjects)
-    return Setup(message, suggestion or "See:", command=() if suggestion else ("schemas", "list"))
+    return ConfigurationError(message, suggestion or "See:", command=() if suggestion else ("schemas", "list"))

@@ -2,13 +2,13 @@
 
 import click
 
-from kcli.changes.execution import Change, NoEntry, NoPrompt, carry_out
+from kcli.changes.execution import Change, NoEntry, NoPrompt, execute_change
 from kcli.command_line import cluster_names, dry_runs, options
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.schemas import arguments, plan, render
 from kcli.commands.schemas.arguments import SchemaFile, explaining
 from kcli.commands.schemas.resources import DEFAULT, NO_VERSIONS, Compatibility, Registration, VersionDeletion, pinned
-from kcli.errors import Setup, Usage, few_of
+from kcli.errors import ConfigurationError, UsageError, few_of
 from kcli.records.registry import NOT_FOUND, RegistryError
 from kcli.records.registry.client import RegistryClient
 from kcli.records.registry.subjects import DEFAULT_CONTEXT, context_of, qualified
@@ -43,10 +43,10 @@ def register(registry: RegistryClient, subject: str, file: SchemaFile, normalize
     registration = Registration(registry, schema, normalize=normalize)
     change = Change(registration, {subject: False}, {subject: True}, NoEntry.OUTSIDE_THE_CLUSTER)
     try:
-        carry_out(change._replace(precondition=same_cluster), NoPrompt.NO_LOSS)
+        execute_change(change._replace(precondition=same_cluster), NoPrompt.NO_LOSS)
     except RegistryError as error:
         if error.code == INVALID_SCHEMA:
-            raise Setup(f"{file.path}: {error.message}") from error
+            raise ConfigurationError(f"{file.path}: {error.message}") from error
         if error.status != CONFLICT:
             raise
         messages = registry.incompatibilities(subject, schema) or [error.message]
@@ -63,9 +63,9 @@ def register(registry: RegistryClient, subject: str, file: SchemaFile, normalize
     return Report(text, {"subject": subject, "version": version, "id": schema_id, "type": schema.type, "new": is_new})
 
 
-def _incompatible(registry: RegistryClient, subject: str, file: SchemaFile, messages: list[str]) -> Setup:
+def _incompatible(registry: RegistryClient, subject: str, file: SchemaFile, messages: list[str]) -> ConfigurationError:
     message = render.rejection(file.path, subject, registry.compatibility(subject), messages)
-    return Setup(message, "Nothing was registered. See:", command=("schemas", "diff", subject, file.path))
+    return ConfigurationError(message, "Nothing was registered. See:", command=("schemas", "diff", subject, file.path))
 
 
 @click.command(
@@ -88,7 +88,7 @@ def compatibility(
     the new schema. FULL: both. TRANSITIVE: this holds for all versions.
     """
     if reset and (level is not None or subject is None):
-        raise Usage("--reset requires a SUBJECT, and cannot be used with --set")
+        raise UsageError("--reset requires a SUBJECT, and cannot be used with --set")
     same_cluster = pinned(registry) if (level is not None or reset) and not dry_run else None
     advice = None
     if subject is not None and arguments.latest_version(registry, subject) is None:  # a level may be set in advance
@@ -103,7 +103,7 @@ def compatibility(
         update = Change[str, str | None](
             Compatibility(registry), {key: previous}, {key: level}, NoEntry.OUTSIDE_THE_CLUSTER
         )
-        carry_out(update._replace(precondition=same_cluster), NoPrompt.NO_LOSS)
+        execute_change(update._replace(precondition=same_cluster), NoPrompt.NO_LOSS)
         current = level or registry.compatibility(subject)
     text = f"{subject or 'The default'}: {current}, before: {previous}\n" if level or reset else f"{current}\n"
     data = {"subject": subject, "compatibility": current} | ({"former": previous} if level or reset else {})
@@ -144,14 +144,17 @@ def delete(
     consequences = render.consequences(subject, registry.url, deletion, permanent=permanent)
     prompt = Prompt(consequences, "Delete it?", yes, is_required=True, where=cluster_names.current())
     change = Change(resources, previous, {subject: NO_VERSIONS}, NoEntry.OUTSIDE_THE_CLUSTER, precondition=same_cluster)
-    carry_out(change, prompt)
+    execute_change(change, prompt)
     versions = sorted(resources.deleted.union(deletion.versions))
     text = f"Deleted {plan.number_ranges(versions)} of {subject}{' permanently' if permanent else ''}.\n"
     return Report(text, {"subject": subject, "versions": versions, "permanent": permanent})
 
 
 def _reject_if_referenced(registry: RegistryClient, subject: str, deletion: plan.Deletion, *, is_whole: bool) -> None:
-    """Raise Setup if other schemas refer to the versions. The registry would also reject this, but not list them."""
+    """Raise ConfigurationError if other schemas refer to the versions.
+
+    The registry would also reject this, but not list them.
+    """
     context = qualified(context_of(subject), "")
     for number in deletion.active:
         try:
@@ -162,4 +165,6 @@ def _reject_if_referenced(registry: RegistryClient, subject: str, deletion: plan
             raise
         users = [user for schema_id in ids for user in registry.subjects_of_id(schema_id, context)]
         if names := [f"{name} version {version}" for name, version in users if not (is_whole and name == subject)]:
-            raise Setup(f"Version {number} of {subject} is referenced by {few_of(names)}", "Delete those first.")
+            raise ConfigurationError(
+                f"Version {number} of {subject} is referenced by {few_of(names)}", "Delete those first."
+            )

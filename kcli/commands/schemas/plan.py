@@ -7,7 +7,7 @@ from fnmatch import fnmatchcase
 from itertools import groupby
 from typing import NamedTuple
 
-from kcli.errors import Setup, Usage
+from kcli.errors import ConfigurationError, UsageError
 from kcli.records.registry import AVRO, JSON, LATEST, PROTOBUF, Reference, Schema
 from kcli.text import spelling
 
@@ -34,19 +34,19 @@ class Deletion(NamedTuple):
 
 
 def parse_version(option: str, text: str | None) -> int | str | None:
-    """Parse a version, which is a number from 1 on or LATEST. Raises Usage."""
+    """Parse a version, which is a number from 1 on or LATEST. Raises UsageError."""
     if text is None or text.lower() == LATEST:
         return text and LATEST
     if not _VERSION.fullmatch(text):
-        raise Usage(f"{option} {text}: a version must be a positive number or {LATEST}")
+        raise UsageError(f"{option} {text}: a version must be a positive number or {LATEST}")
     return int(text)
 
 
 def parse_reference(text: str) -> tuple[str, str, int | str]:
-    """Name, subject and version of NAME=SUBJECT[@N]. Raises Usage."""
+    """Name, subject and version of NAME=SUBJECT[@N]. Raises UsageError."""
     name, _, target = text.partition("=")
     if not name or not target:
-        raise Usage(f"--reference {text}: not a reference", "Write it as NAME=SUBJECT, or NAME=SUBJECT@VERSION.")
+        raise UsageError(f"--reference {text}: not a reference", "Write it as NAME=SUBJECT, or NAME=SUBJECT@VERSION.")
     subject, _, version = target.rpartition("@")
     if subject and (_VERSION.fullmatch(version) or version == LATEST):
         return name, subject, version if version == LATEST else int(version)
@@ -98,10 +98,12 @@ def did_you_mean(subject: str, subjects: Collection[str]) -> str | None:
 
 
 def version_before(subject: str, versions: Sequence[int], version: int) -> int:
-    """The latest version that is older than `version`. Raises Setup if there is none."""
+    """The latest version that is older than `version`. Raises ConfigurationError if there is none."""
     earlier = [number for number in versions if number < version]
     if not earlier:
-        raise Setup(f"{subject} has no version before {version}", "To compare it with a file, specify the file.")
+        raise ConfigurationError(
+            f"{subject} has no version before {version}", "To compare it with a file, specify the file."
+        )
     return max(earlier)
 
 
@@ -110,19 +112,19 @@ def deletion(
 ) -> Deletion:
     """Plan the deletion of one version, or of all if `version` is None.
 
-    `existing` includes the soft-deleted versions. Raises Setup if there is nothing to delete.
+    `existing` includes the soft-deleted versions. Raises ConfigurationError if there is nothing to delete.
     """
     if version == LATEST and not active:
-        raise Setup(f"{subject} has no latest version: all were deleted", "Specify a version number.")
+        raise ConfigurationError(f"{subject} has no latest version: all were deleted", "Specify a version number.")
     chosen = existing if version is None else [max(active) if version == LATEST else int(version)]
     if chosen[0] not in existing:
-        raise Setup(
+        raise ConfigurationError(
             f"{subject} has no version {version}", f"Including deleted versions, it has {number_ranges(existing)}."
         )
     result = Deletion([n for n in chosen if n in active], [n for n in chosen if n not in active and permanent])
     if not result.versions:
         name = subject if version is None else f"Version {version} of {subject}"
-        raise Setup(f"{name} is already deleted", "To delete it permanently, add --permanent.")
+        raise ConfigurationError(f"{name} is already deleted", "To delete it permanently, add --permanent.")
     return result
 
 

@@ -9,7 +9,7 @@ import click
 from kcli.command_line import options
 from kcli.commands.schemas import arguments, plan, render
 from kcli.commands.schemas.arguments import Readable, SchemaFile, explaining
-from kcli.errors import Setup, Usage
+from kcli.errors import ConfigurationError, UsageError
 from kcli.printing import print_message
 from kcli.records.registry import AVRO, LATEST, PROTOBUF, RegistryError, Schema
 from kcli.records.registry.client import SUBJECT_NOT_FOUND, RegistryClient
@@ -84,7 +84,7 @@ def show(registry: Readable, subject: str | None, version: int | str | None, sch
         users = registry.subjects_of_id(number, context)
         return render.schema_of_id(number, schema, users, with_heading=with_heading)
     if subject is None or schema_id is not None:
-        raise Usage("Specify either a SUBJECT (optionally with --version) or an --id")
+        raise UsageError("Specify either a SUBJECT (optionally with --version) or an --id")
     with explaining(registry, subject):
         shown = registry.version(subject, version or LATEST, deleted=isinstance(version, int))
     versions = arguments.active_versions(registry, subject)
@@ -110,7 +110,7 @@ def diff(
     If you only specify --version and it is the latest, it is compared with the previous version.
     """
     if file is not None and to is not None:
-        raise Usage("FILE and --to both specify the new schema", "Use only one of them.")
+        raise UsageError("FILE and --to both specify the new schema", "Use only one of them.")
     with explaining(registry, subject):
         new = registry.version(subject, to or LATEST, deleted=isinstance(to, int))
         if file is None and (version is None or (to is None and version in (LATEST, new.version))):
@@ -125,7 +125,7 @@ def diff(
         try:
             new_side = render.side(file.path, None, _canonical(registry, arguments.load(registry, subject, file, new)))
         except InvalidSchema as error:
-            raise Setup(f"{file.path}: {error}") from error
+            raise ConfigurationError(f"{file.path}: {error}") from error
     return render.diff(subject, old_side, new_side)
 
 

@@ -12,7 +12,7 @@ from typing import NamedTuple
 from kcli.changes.resources import Errors, Resources, Value
 from kcli.command_line.conventions import NOTHING_CHANGED
 from kcli.commands.schemas import arguments, plan
-from kcli.errors import ClusterChanged, Failure, Setup
+from kcli.errors import ClusterChanged, ConfigurationError, Failure
 from kcli.records.registry import NOT_FOUND, RegistryError, Schema
 from kcli.records.registry.client import INSTANCE_FAILED, RegistryClient
 
@@ -29,7 +29,9 @@ def pinned(registry: RegistryClient) -> Callable[[], None]:
             return
         if current is not None:
             raise ClusterChanged(registry.url, cluster_id, current)
-        raise Setup(f"The schema registry at {registry.url} no longer reports its cluster ID", NOTHING_CHANGED)
+        raise ConfigurationError(
+            f"The schema registry at {registry.url} no longer reports its cluster ID", NOTHING_CHANGED
+        )
 
     return check
 

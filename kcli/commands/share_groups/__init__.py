@@ -9,9 +9,9 @@ import click
 
 from kcli.client.admin import Admin
 from kcli.command_line import options
-from kcli.command_line.options import Given
+from kcli.command_line.options import GivenOptions
 from kcli.commands.share_groups import delete, describe, reset, subcommands
-from kcli.errors import Failure, Usage
+from kcli.errors import Failure, UsageError
 from kcli.groups import lookup
 from kcli.groups import options as shared
 from kcli.groups.connected import group_connection
@@ -44,14 +44,14 @@ SCENARIOS = ("from-file", "to-current", "to-datetime", "to-earliest", "to-latest
 class _Tool(options.ToolWithSubcommands):
     """The share-groups command. Like Kafka, it validates each action's options before requiring exactly one action."""
 
-    def _check_options(self, given: Given) -> None:
+    def _check_options(self, given: GivenOptions) -> None:
         check_options(given)
         if sum(map(given.has, ACTIONS)) != 1:
             actions = ", ".join(f"--{name}" for name in ACTIONS)
-            raise Usage(f"Command must include exactly one action: {actions}.")
+            raise UsageError(f"Command must include exactly one action: {actions}.")
 
 
-def check_options(given: Given) -> None:
+def check_options(given: GivenOptions) -> None:
     """Apply Kafka's usage checks, in Kafka's order. Unlike in Kafka, --bootstrap-server has a default."""
     shared.check_views(given)
     if given.has("describe"):
@@ -59,7 +59,7 @@ def check_options(given: Given) -> None:
     if given.has("delete"):
         _check_delete(given)
     if given.has("delete-offsets") and not (given.has("group") and given.has("topic")):
-        raise Usage("Option [delete-offsets] takes the following options: [group], [topic]")
+        raise UsageError("Option [delete-offsets] takes the following options: [group], [topic]")
     if given.has("reset-offsets"):
         _check_reset(given)
     given.forbid("group", "all-groups", "list")
@@ -68,29 +68,29 @@ def check_options(given: Given) -> None:
         raise Failure("Found multiple arguments for option group, but you asked for only one")
 
 
-def _check_delete(given: Given) -> None:
+def _check_delete(given: GivenOptions) -> None:
     if not (given.has("group") or given.has("all-groups")):
-        raise Usage("Option [delete] takes the options [group] or [all-groups].")
+        raise UsageError("Option [delete] takes the options [group] or [all-groups].")
     if given.has("group") and given.has("all-groups"):
-        raise Usage("Option [delete] takes either [group] or [all-groups], not both.")
+        raise UsageError("Option [delete] takes either [group] or [all-groups], not both.")
     if given.has("topic") or given.has("all-topics"):
-        raise Usage("Option [delete] does not take the options [topic] or [all-topics].")
+        raise UsageError("Option [delete] does not take the options [topic] or [all-topics].")
 
 
-def _check_reset(given: Given) -> None:
+def _check_reset(given: GivenOptions) -> None:
     shared.require_execute_or_dry_run(given)
     if not given.has("group"):
-        raise Usage("Option [reset-offsets] takes the option: [group]")
+        raise UsageError("Option [reset-offsets] takes the option: [group]")
     _require_one_of(given, SCOPES)
     given.exclude(SCOPES)
     _require_one_of(given, SCENARIOS)
     given.exclude(shared.EXCLUSIVE_SCENARIOS)
 
 
-def _require_one_of(given: Given, names: Sequence[str]) -> None:
+def _require_one_of(given: GivenOptions, names: Sequence[str]) -> None:
     if not any(map(given.has, names)):
         choices = ", ".join(f"[{name}]" for name in sorted(names))
-        raise Usage(f"Option [reset-offsets] takes one of these options: {choices}")
+        raise UsageError(f"Option [reset-offsets] takes one of these options: {choices}")
 
 
 @click.command(

@@ -1,6 +1,6 @@
 """kcli share-groups --delete, --delete-offsets."""
 
-from kcli.changes.execution import NoPrompt, carry_out
+from kcli.changes.execution import NoPrompt, execute_change
 from kcli.client.admin import Admin
 from kcli.client.model.groups import EMPTY
 from kcli.command_line import dry_runs, unknown
@@ -27,7 +27,7 @@ def delete(admin: Admin, request: GroupsRequest) -> Report:
         )
     prompt = Prompt([f"  {name}" for name in empty], "Delete these share groups?", request.yes)
     deletion = ShareGroupDeletion(admin).plan("delete", empty)
-    errors = carry_out(deletion, prompt if request.all_groups else NoPrompt.NO_LOSS)
+    errors = execute_change(deletion, prompt if request.all_groups else NoPrompt.NO_LOSS)
     failed = {name: render.undeletable(name, states.get(name)) for name in names if name not in empty}
     failed |= {name: java_exception(rejected) for name, rejected in errors.items() if rejected}
     deleted = [name for name in empty if name not in failed]
@@ -50,7 +50,7 @@ def delete_offsets(admin: Admin, request: GroupsRequest) -> Report:
     group_error = None
     errors_by_topic: dict[str, BrokerError | None] = {}
     try:
-        errors = carry_out(StartOffsetDeletion(admin, name).plan("delete-offsets", topics), NoPrompt.NO_LOSS)
+        errors = execute_change(StartOffsetDeletion(admin, name).plan("delete-offsets", topics), NoPrompt.NO_LOSS)
         errors_by_topic = {topic_name: errors[topic_name] for topic_name in topics}
     except BrokerError as error:
         if error.code == ErrorCode.UNSUPPORTED_VERSION:

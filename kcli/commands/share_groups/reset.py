@@ -6,7 +6,7 @@ previous offsets are saved in the journal, from which `kcli share-groups undo` r
 
 from collections.abc import Mapping, Sequence
 
-from kcli.changes.execution import Change, carry_out, raise_first_error
+from kcli.changes.execution import Change, execute_change, raise_first_error
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import DEAD, EMPTY, CommittedOffset
@@ -14,7 +14,7 @@ from kcli.command_line import unknown
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.share_groups import describe, render
 from kcli.commands.share_groups.resources import StartOffsets
-from kcli.errors import BrokerError, Failure, Setup, few_of
+from kcli.errors import BrokerError, ConfigurationError, Failure, few_of
 from kcli.groups import lookup, reset_scope, results
 from kcli.groups.changes import GroupPartition, by_group, flattened
 from kcli.groups.options import GroupsRequest
@@ -62,7 +62,7 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
             StartOffsets(admin), previous, new, "reset-offsets", pinned.ids, is_derived=request.scenario.is_relative
         )
         prompt = Prompt([*unknown_lines, *preview], "Reset these offsets?", request.yes)
-        errors = by_group(carry_out(change, prompt))[name]
+        errors = by_group(execute_change(change, prompt))[name]
         if all(errors.values()):
             raise_first_error(errors)
     else:
@@ -95,7 +95,10 @@ def _require_start_offsets(name: str, unread: Sequence[TopicPartition]) -> None:
 
 
 def require_inactive(admin: Admin, name: str) -> bool:
-    """Check that a share group has no members, and return whether it exists. Raises Setup with Kafka's message."""
+    """Check that a share group has no members, and return whether it exists.
+
+    Raises ConfigurationError with Kafka's message.
+    """
     description = admin.describe_share_groups([name])[name]
     if isinstance(description, BrokerError):
         if description.code != ErrorCode.GROUP_ID_NOT_FOUND:
@@ -103,5 +106,5 @@ def require_inactive(admin: Admin, name: str) -> bool:
         results.warn_of_new_group(name, "share group", lookup.suggest_group(admin, name))
         return False
     if description.state not in (EMPTY, DEAD):
-        raise Setup(f"Share group '{name}' is not empty.", "Stop its consumers first.")
+        raise ConfigurationError(f"Share group '{name}' is not empty.", "Stop its consumers first.")
     return True

@@ -13,7 +13,7 @@ import click
 from kcli.client.connection import Connection
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import options
-from kcli.errors import FAILED, OUT_OF_MEMORY, SUCCESS, Setup, Usage
+from kcli.errors import FAILED, OUT_OF_MEMORY, SUCCESS, ConfigurationError, UsageError
 from kcli.files import documents
 from kcli.records.ranges import options as range_options
 from kcli.text import libraries, spelling
@@ -107,7 +107,7 @@ def command(connection: Connection, query: str | None, output: str, request: Sql
     is_interactive = query is None and sys.stdin.isatty()
     script = [] if is_interactive else statements.split(_query_text(query))
     if not script and not is_interactive:
-        raise Usage("The query is empty.")
+        raise UsageError("The query is empty.")
     try:
         with (
             stop_on_signals(),
@@ -141,12 +141,12 @@ def _import_libraries() -> None:
 def _query_text(query: str | None) -> str:
     if query not in (None, "-"):
         if not spelling.is_text(query):
-            raise Usage("The query is not valid UTF-8.")
+            raise UsageError("The query is not valid UTF-8.")
         return query
     data = sys.stdin.buffer.read(MAX_QUERY_BYTES + 1)
     if len(data) > MAX_QUERY_BYTES:
-        raise Setup("The query on standard input is longer than 1 MB.")
+        raise ConfigurationError("The query on standard input is longer than 1 MB.")
     try:
         return documents.decode_text(data)[0].removeprefix("\ufeff")
     except ValueError as error:
-        raise Setup(f"The query on standard input cannot be read: {error}.") from error
+        raise ConfigurationError(f"The query on standard input cannot be read: {error}.") from error

@@ -13,7 +13,7 @@ import pyarrow
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.commands.sql.plan import CLUSTER_SCHEMA
 from kcli.commands.sql.statements import literal
-from kcli.errors import Failure, Setup
+from kcli.errors import ConfigurationError, Failure
 from kcli.text.libraries import missing_libraries
 
 MIN_MAJOR_VERSION = 2
@@ -42,7 +42,7 @@ def open_database(memory_bytes: int | None, *, read_only: bool, temp_bytes: int 
     try:
         directory = tempfile.TemporaryDirectory(prefix="kcli-sql-")
     except OSError as error:
-        raise Setup(
+        raise ConfigurationError(
             f"Cannot create a temporary directory: {error.strerror}", "Set TMPDIR to a directory with free space."
         ) from error
     config: dict[str, Any] = {"temp_directory": directory.name}

@@ -12,17 +12,17 @@ from typing import NamedTuple
 
 import click
 
-from kcli.changes.execution import NoPrompt, carry_out, raise_first_error
+from kcli.changes.execution import NoPrompt, execute_change, raise_first_error
 from kcli.changes.resources import TopicIds
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import EMPTY, STREAMS_TYPE, CommittedOffset, Group
 from kcli.command_line import argparse4j, confirmation, options, prompts, unknown
 from kcli.command_line.confirmation import Prompt
-from kcli.command_line.options import Given
+from kcli.command_line.options import GivenOptions
 from kcli.commands.streams_application_reset import new_offsets, plan
 from kcli.commands.streams_application_reset.new_offsets import Offsets
-from kcli.errors import BrokerError, Failure, Usage, few_of
+from kcli.errors import BrokerError, Failure, UsageError, few_of
 from kcli.groups import lookup
 from kcli.groups.changes import CommittedOffsets, by_group
 from kcli.groups.commit_offsets import OffsetChange
@@ -61,10 +61,10 @@ class ResetRequest(NamedTuple):
     yes: bool
 
 
-def check_options(given: Given) -> None:
+def check_options(given: GivenOptions) -> None:
     """Apply Kafka's usage checks, in Kafka's order."""
     if not given.has("application-id"):
-        raise Usage("Missing required option(s) [application-id]")
+        raise UsageError("Missing required option(s) [application-id]")
     given.exclude(SCENARIOS)
     argparse4j.check_config(given, "config-file")
 
@@ -148,7 +148,7 @@ def command(admin: Admin, request: ResetRequest) -> Report:
                 _confirm(change, previewed, streams_topics)
             if members:
                 admin.remove_group_members(application_id, [(member.id, member.instance_id) for member in members])
-            raise_first_error(carry_out(change, NoPrompt.CONFIRMED if is_attended else NoPrompt.UNATTENDED))
+            raise_first_error(execute_change(change, NoPrompt.CONFIRMED if is_attended else NoPrompt.UNATTENDED))
         if topic_ids:
             print_message("Done.", on_stdout=True)
         if uncertain and dry_run and not (force or requested):
@@ -176,7 +176,7 @@ def command(admin: Admin, request: ResetRequest) -> Report:
 def _confirm(change: OffsetChange, topics: Sequence[str], streams_topics: StreamsTopics) -> None:
     """Show the new offsets and the records to be lost, and prompt.
 
-    Raises Setup if the user declines or the preview is stale.
+    Raises ConfigurationError if the user declines or the preview is stale.
     """
     current = by_group({key: change.former.get(key) for key in change.new})
     lines = render.undo_preview(current, by_group(change.new))

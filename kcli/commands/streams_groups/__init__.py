@@ -8,9 +8,9 @@ import click
 
 from kcli.client.admin import Admin
 from kcli.command_line import options
-from kcli.command_line.options import Given
+from kcli.command_line.options import GivenOptions
 from kcli.commands.streams_groups import delete, describe, reset
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.groups import lookup
 from kcli.groups import options as shared
 from kcli.groups.connected import group_connection
@@ -47,14 +47,14 @@ class _Tool(options.Tool):
     Like Kafka, it validates each action's options before requiring exactly one action.
     """
 
-    def _check_options(self, given: Given) -> None:
+    def _check_options(self, given: GivenOptions) -> None:
         check_options(given)
         if sum(map(given.has, ACTIONS)) != 1:
             *first, last = (f"--{name}" for name in ACTIONS)
-            raise Usage(f"Command must include exactly one action: {', '.join(first)}, or {last}.")
+            raise UsageError(f"Command must include exactly one action: {', '.join(first)}, or {last}.")
 
 
-def check_options(given: Given) -> None:
+def check_options(given: GivenOptions) -> None:
     """Apply Kafka's usage checks, in Kafka's order. Unlike in Kafka, --bootstrap-server has a default."""
     shared.check_views(given)
     if given.has("describe"):
@@ -62,7 +62,7 @@ def check_options(given: Given) -> None:
     if given.has("delete"):
         shared.check_groups(given, "delete", "[all-groups], [group]")
         if given.has("input-topic") or given.has("all-input-topics"):
-            raise Usage("Kafka Streams does not support topic-specific offset deletion from a streams group.")
+            raise UsageError("Kafka Streams does not support topic-specific offset deletion from a streams group.")
     if given.has("delete-offsets"):
         _check_delete_offsets(given)
     if given.has("reset-offsets"):
@@ -71,44 +71,46 @@ def check_options(given: Given) -> None:
     # Beyond Kafka, a deletion has a dry run, too.
     is_stray_dry_run = given.has("dry-run") and not (given.has("delete") or given.has("delete-offsets"))
     if (is_stray_dry_run or given.has("execute")) and not given.has("reset-offsets"):
-        raise Usage("Only Option [reset-offsets] accepts [execute] or [dry-run]")
+        raise UsageError("Only Option [reset-offsets] accepts [execute] or [dry-run]")
     given.forbid("group", "all-groups", "list")
     given.forbid("input-topic", "list", "describe", "delete")
     if given.has("reset-offsets"):
         _check_scope(given)
 
 
-def _check_scope(given: Given) -> None:
+def _check_scope(given: GivenOptions) -> None:
     if not (given.has("all-input-topics") or given.has("input-topic") or given.has("from-file")):
-        raise Usage("One of the reset scopes should be defined: --all-input-topics, --input-topic.")
+        raise UsageError("One of the reset scopes should be defined: --all-input-topics, --input-topic.")
     shared.require_scenario(given, SCENARIOS)
 
 
-def _check_delete_offsets(given: Given) -> None:
+def _check_delete_offsets(given: GivenOptions) -> None:
     topics = given.has("input-topic") or given.has("all-input-topics")
     if not (topics and given.has("group")):
-        raise Usage(
+        raise UsageError(
             "Option [delete-offsets] takes the [group] and one of these options: [all-input-topics], [input-topic]"
         )
     groups = given.values("group")
     if len(groups) > 1:
-        raise Usage(f"Option [delete-offsets] supports only one [group] at a time, but found: [{', '.join(groups)}]")
+        raise UsageError(
+            f"Option [delete-offsets] supports only one [group] at a time, but found: [{', '.join(groups)}]"
+        )
 
 
-def _check_reset(given: Given) -> None:
+def _check_reset(given: GivenOptions) -> None:
     shared.require_execute_or_dry_run(given)
     shared.check_groups(given, "reset-offsets", "[all-groups], [group]")
     given.exclude(shared.EXCLUSIVE_SCENARIOS)
 
 
-def _check_internal(given: Given) -> None:
+def _check_internal(given: GivenOptions) -> None:
     if given.has(ALL_INTERNAL):
         if not (given.has("reset-offsets") or given.has("delete")):
-            raise Usage(f"Option [{ALL_INTERNAL}] takes one of these options: [delete], [reset-offsets]")
+            raise UsageError(f"Option [{ALL_INTERNAL}] takes one of these options: [delete], [reset-offsets]")
         if given.has("reset-offsets") and not given.has("execute"):
-            raise Usage(f"Option [{ALL_INTERNAL}] takes [execute] when [reset-offsets] is used.")
+            raise UsageError(f"Option [{ALL_INTERNAL}] takes [execute] when [reset-offsets] is used.")
     elif given.has(INTERNAL) and not (given.has("reset-offsets") and given.has("execute")):
-        raise Usage(f"Option [{INTERNAL}] takes [reset-offsets] when [execute] is used.")
+        raise UsageError(f"Option [{INTERNAL}] takes [reset-offsets] when [execute] is used.")
 
 
 @click.command(

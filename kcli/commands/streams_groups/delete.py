@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from kcli.changes.execution import NoPrompt, carry_out
+from kcli.changes.execution import NoPrompt, execute_change
 from kcli.changes.resources import Resources
 from kcli.client.admin import Admin
 from kcli.client.model.groups import EMPTY
@@ -36,7 +36,7 @@ def delete(admin: Admin, request: GroupsRequest, *, all_internal: bool) -> Repor
     prompt = Prompt([*lines, *streams_topics.preview.lines], "Delete these?", request.yes)
     deletion = GroupDeletion(admin, admin.delete_streams_groups).plan(empty)
     deletion = deletion._replace(precondition=streams_topics.require_still_empty)
-    errors = carry_out(deletion, prompt if request.all_groups or internal else NoPrompt.NO_LOSS)
+    errors = execute_change(deletion, prompt if request.all_groups or internal else NoPrompt.NO_LOSS)
     failed = {name: render.undeletable(name, states.get(name)) for name in names if name not in empty}
     failed |= {name: java_exception(rejected) for name, rejected in errors.items() if rejected}
     deleted = [name for name in empty if name not in failed]

@@ -19,8 +19,8 @@ from kcli.client.model import (
 from kcli.clock import wall_clock_ms
 from kcli.command_line import options
 from kcli.command_line.lazy_subcommands import LazySubcommands
-from kcli.command_line.options import Given
-from kcli.errors import BrokerError, Failure, Usage
+from kcli.command_line.options import GivenOptions
+from kcli.errors import BrokerError, Failure, UsageError
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text import spelling
@@ -112,24 +112,24 @@ class TopicsRequest(NamedTuple):
         return options.shows_terminal_view() and not is_requested
 
 
-def check_options(parsed: Given) -> None:
+def check_options(parsed: GivenOptions) -> None:
     """Check Kafka's usage rules, in Kafka's order."""
     if parsed.has("delete-config"):
         print_message(DELETE_CONFIG)
     if parsed.has("describe") and parsed.has("if-exists") and not (parsed.has("topic") or parsed.has("topic-id")):
-        raise Usage("--topic or --topic-id is required to describe a topic")
+        raise UsageError("--topic or --topic-id is required to describe a topic")
     if not (parsed.has("list") or parsed.has("describe")):
         parsed.need("topic")
     if parsed.has("alter"):
         if parsed.has("config"):
-            raise Usage(
+            raise UsageError(
                 'Option combination "[[bootstrap-server], [config]]" can\'t be used with option "[alter]" '
                 "(To alter topic configurations, the kafka-configs tool can be used.)",
                 "Run:",
                 command=_as_configs(parsed),
             )
         if parsed.has("replication-factor") and not parsed.has("partitions"):
-            raise Usage(
+            raise UsageError(
                 'Missing required argument "[partitions]"', "To change the replicas:", command=_as_set_rf(parsed)
             )
         parsed.need("partitions")
@@ -144,8 +144,8 @@ def check_options(parsed: Given) -> None:
     _check_action(parsed, "if-exists", "if-not-exists", "exclude-internal", "dry-run", "yes")
 
 
-def _check_action(parsed: Given, *names: str) -> None:
-    """Raise Usage for the first of these options that was given with an action that does not take it."""
+def _check_action(parsed: GivenOptions, *names: str) -> None:
+    """Raise UsageError for the first of these options that was given with an action that does not take it."""
     for name in names:
         parsed.forbid(name, *(action for action in ACTIONS if name not in OPTIONS_BY_ACTION[action]))
 
@@ -484,14 +484,14 @@ def _raise_first_rejection(errors: Mapping[str, BrokerError | None]) -> None:
         raise rejections[first]
 
 
-def _as_configs(parsed: Given) -> tuple[str, ...]:
+def _as_configs(parsed: GivenOptions) -> tuple[str, ...]:
     """Return the `kcli configs` command that makes the requested config change."""
     pairs = (text.partition("=") for text in parsed.values("config"))
     new = ",".join(f"{name}=[{value}]" if "," in value else f"{name}={value}" for name, _, value in pairs)
     return ("configs", "--alter", "--topic", (parsed.values("topic") or ["TOPIC"])[-1], "--add-config", new)
 
 
-def _as_set_rf(parsed: Given) -> tuple[str, ...]:
+def _as_set_rf(parsed: GivenOptions) -> tuple[str, ...]:
     """Return the `kcli reassign set-rf` command that plans the requested replication factor."""
     topic, replicas = (
         (parsed.values(name) or [word])[-1] for name, word in (("topic", "TOPIC"), ("replication-factor", "N"))

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from kcli.changes.effects import render as render_effects
 from kcli.changes.effects import usage
 from kcli.changes.effects.deletion import DeletionPreview, preview_deletion
-from kcli.changes.execution import NoPrompt, carry_out
+from kcli.changes.execution import NoPrompt, execute_change
 from kcli.changes.resources import Errors
 from kcli.client.admin import Admin
 from kcli.client.model import CreatedTopic, NewTopic, Topic
@@ -42,7 +42,7 @@ class ChosenTopics(NamedTuple):
 
 def create(admin: Admin, topic: NewTopic) -> CreatedTopic | BrokerError:
     creation = TopicCreation(admin, [topic])
-    return carry_out(creation.plan("create"), NoPrompt.NO_LOSS)[topic.name] or creation.created[topic.name]
+    return execute_change(creation.plan("create"), NoPrompt.NO_LOSS)[topic.name] or creation.created[topic.name]
 
 
 def grow(
@@ -57,7 +57,7 @@ def grow(
     prompt = _prompt(chosen, effects, "Add partitions to", "Nothing was changed.")
     if isinstance(prompt, NoPrompt) or chosen.yes:
         _warn(effects)
-    return carry_out(TopicGrowth(admin, chosen.topics, assignments).plan("alter", partitions), prompt)
+    return execute_change(TopicGrowth(admin, chosen.topics, assignments).plan("alter", partitions), prompt)
 
 
 def delete(admin: Admin, chosen: ChosenTopics) -> Errors[str]:
@@ -68,7 +68,7 @@ def delete(admin: Admin, chosen: ChosenTopics) -> Errors[str]:
         return {}
     change = TopicDeletion(admin, chosen.topics).plan("delete")
     change = change._replace(precondition=partial(preview.require_still_empty, admin))
-    return carry_out(change, _prompt(chosen, preview.lines, "Delete", "Nothing was deleted."))
+    return execute_change(change, _prompt(chosen, preview.lines, "Delete", "Nothing was deleted."))
 
 
 def _is_attended(chosen: ChosenTopics) -> bool:

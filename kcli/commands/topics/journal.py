@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 
 from kcli.changes import change_history
 from kcli.changes.effects.record_counts import count_records
-from kcli.changes.execution import NoPrompt, carry_out, raise_first_error
+from kcli.changes.execution import NoPrompt, execute_change, raise_first_error
 from kcli.changes.journal import UNDO, ChangeEntry
 from kcli.changes.optional_reads import Unknown, if_allowed
 from kcli.changes.undo import (
@@ -82,7 +82,7 @@ def _recreate_topics(admin: Admin, change: ChangeEntry, *, dry_run: bool, yes: b
         return Report(_dry_run_text(lines) if absent else TOPICS_EXIST, {"restored": absent, "dryRun": True})
     restoration = TopicRestoration(admin, map(_new_topic, deleted.values()))
     prompt = Prompt([*difference_lines(WILL_DIFFER, differences), *lines], QUESTION, yes)
-    raise_first_error(carry_out(restoration.plan(UNDO, change.id), prompt if absent else NoPrompt.NO_LOSS))
+    raise_first_error(execute_change(restoration.plan(UNDO, change.id), prompt if absent else NoPrompt.NO_LOSS))
     change_history.settle_undo(JOURNAL, change)
     others = read_layouts(admin, restoration.taken) if restoration.taken else {}
     created = [name for name in deleted if name not in restoration.taken]
@@ -164,7 +164,7 @@ def _delete_created_topics(admin: Admin, change: ChangeEntry, *, dry_run: bool, 
     deletion = TopicDeletion(admin, topics).plan(UNDO, change.id)
     deletion = deletion._replace(is_derived=True, precondition=lambda: _require_empty(admin, names))
     prompt = Prompt([*difference_lines(WILL_DIFFER, differences), *lines], QUESTION, yes)
-    raise_first_error(carry_out(deletion, prompt))
+    raise_first_error(execute_change(deletion, prompt))
     finish_undo(JOURNAL, deletion.resources.entry, differences)
     return Report("".join(f"Deleted topic {name}.\n" for name in names), data)
 

@@ -14,7 +14,7 @@ from kcli.client.model.groups import (
     GroupListing,
     PartitionProgress,
 )
-from kcli.errors import BrokerError, Usage
+from kcli.errors import BrokerError, UsageError
 
 TYPES = ("Classic", "Consumer", "Share", "Streams")
 CONSUMER_TYPES = ("Consumer", "Classic")
@@ -57,12 +57,18 @@ def only_consumer_groups(groups: Iterable[GroupListing]) -> tuple[GroupListing, 
 
 
 def parse_states(text: str, known: Sequence[str] = STATES) -> frozenset[str]:
-    """Parse a case-insensitive list of group states, such as `stable, empty`. Raises Usage with Kafka's message."""
+    """Parse a case-insensitive list of group states, such as `stable, empty`.
+
+    Raises UsageError with Kafka's message.
+    """
     return _parse_list(text, known, f"Invalid state list '{text}'. Valid states are: {', '.join(known)}")
 
 
 def parse_types(text: str) -> frozenset[str]:
-    """Parse a case-insensitive list of group types, such as `classic, consumer`. Raises Usage with Kafka's message."""
+    """Parse a case-insensitive list of group types, such as `classic, consumer`.
+
+    Raises UsageError with Kafka's message.
+    """
     error = f"Invalid types list '{text}'. Valid types are: {', '.join(CONSUMER_TYPES)}"
     return _parse_list(text, CONSUMER_TYPES, error)
 
@@ -75,12 +81,12 @@ def _parse_list(text: str, known: Sequence[str], error: str) -> frozenset[str]:
     while words and not words[-1].strip() and len(words) > 1:
         words.pop()
     if not all(word.strip().lower() in by_lower_case for word in words):
-        raise Usage(error)
+        raise UsageError(error)
     return frozenset(by_lower_case[word.strip().lower()] for word in words)
 
 
 def parse_scopes(texts: Iterable[str]) -> tuple[Scope, ...]:
-    """Parse the values of --topic: `orders` or `orders:0,1`. Raises Usage with Kafka's message."""
+    """Parse the values of --topic: `orders` or `orders:0,1`. Raises UsageError with Kafka's message."""
     scopes: list[Scope] = []
     for text in texts:
         topic, colon, numbers = text.partition(":")
@@ -88,10 +94,10 @@ def parse_scopes(texts: Iterable[str]) -> tuple[Scope, ...]:
             scopes.append((topic, None))
             continue
         if not numbers or ":" in numbers:
-            raise Usage(f"Invalid topic arg '{text}', expected topic name and partitions")
+            raise UsageError(f"Invalid topic arg '{text}', expected topic name and partitions")
         for number in numbers.split(","):
             if not re.fullmatch(r"[+-]?[0-9]{1,10}", number):
-                raise Usage(f"Invalid partition '{number}' specified in topic arg '{text}''")
+                raise UsageError(f"Invalid partition '{number}' specified in topic arg '{text}''")
         scopes.append((topic, tuple(dict.fromkeys(map(int, numbers.split(","))))))
     return tuple(scopes)
 

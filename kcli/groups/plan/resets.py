@@ -9,7 +9,7 @@ from typing import NamedTuple, Self
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset, OffsetReset
 from kcli.client.model.offsets import LogPosition
-from kcli.errors import Failure, Usage
+from kcli.errors import Failure, UsageError
 from kcli.text import parse_timestamps as timestamps
 from kcli.text.durations import duration_in_ms
 from kcli.text.typed_timestamp import TypedTimestamp
@@ -85,12 +85,12 @@ def limit_to_log(plan: Plan, starts: Plan, ends: Plan) -> tuple[Plan, dict[Topic
 def shift_offsets(
     partitions: Iterable[TopicPartition], committed: Mapping[TopicPartition, CommittedOffset], by: int
 ) -> Plan:
-    """Return the committed offsets shifted by `by`. Raises Usage if a partition has no committed offset."""
+    """Return the committed offsets shifted by `by`. Raises UsageError if a partition has no committed offset."""
     plan = {}
     for partition in partitions:
         if partition not in committed:
             name = str(partition)
-            raise Usage(f"Cannot shift offset for partition {name} since there is no current committed offset")
+            raise UsageError(f"Cannot shift offset for partition {name} since there is no current committed offset")
         plan[partition] = committed[partition].offset + by
     return plan
 

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator, Sequence
 
 from kcli.client.model.acls import EVERY
-from kcli.errors import Setup, few_of
+from kcli.errors import ConfigurationError, few_of
 from kcli.manifests import kinds
 from kcli.manifests.kinds import KINDS, shown, title
 from kcli.manifests.model import (
@@ -28,10 +28,10 @@ from kcli.text.units import count_of
 
 
 def check_cluster(manifest: Manifest, cluster_id: str | None) -> None:
-    """Raise Setup if the manifest specifies the ID of another cluster."""
+    """Raise ConfigurationError if the manifest specifies the ID of another cluster."""
     if manifest.cluster_id not in (None, cluster_id):
         message = f"The manifest is for cluster {manifest.cluster_id}, not {cluster_id}"
-        raise Setup(message, "Check --bootstrap-server or --context.")
+        raise ConfigurationError(message, "Check --bootstrap-server or --context.")
 
 
 def make_plan(manifest: Manifest, state: State, *, prune: bool = False, set_passwords: bool = False) -> Plan:

@@ -2,7 +2,7 @@
 
 import re
 
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.monitor.forms.command import (
     Fields,
     FormCommand,
@@ -28,7 +28,7 @@ UNDO_COMMANDS = {
 def _drain(fields: Fields) -> FormCommand:
     brokers = re.split(r"[\s,]+", text(fields, "brokers"))
     if not all(map(str.isdecimal, brokers)):
-        raise Usage("Enter the ids of the brokers: 3, or 3 4")
+        raise UsageError("Enter the ids of the brokers: 3, or 3 4")
     return _reassignment(("drain", *brokers), fields)
 
 
@@ -40,7 +40,7 @@ def _balance(fields: Fields) -> FormCommand:
 def _set_replicas(fields: Fields) -> FormCommand:
     replicas = text(fields, "replicas")
     if not replicas.isdecimal():
-        raise Usage("Enter the new replication factor")
+        raise UsageError("Enter the new replication factor")
     topic = option("--topic", topic_name(fields).replace(".", r"\."))
     return _reassignment(("set-rf", replicas, *topic), fields)
 
@@ -75,7 +75,7 @@ def _undo(fields: Fields) -> FormCommand:
     words = choice(fields, "journal", UNDO_COMMANDS, "Choose the kind of change")
     entry = text(fields, "entry")
     if entry and not ENTRY.fullmatch(entry):
-        raise Usage(f"'{entry}' is not an entry of the journal")
+        raise UsageError(f"'{entry}' is not an entry of the journal")
     return FormCommand((*words, entry) if entry else words)
 
 

@@ -4,7 +4,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple, TypeVar
 
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.text import parse_timestamps as timestamps
 from kcli.text import shell_commands
 from kcli.text.quantities import parse_duration_ms, parse_rate
@@ -96,11 +96,11 @@ def option(name: str, value: str) -> Words:
 def text(fields: Fields, name: str, missing: str | None = None) -> str:
     """Return a form field, stripped of whitespace.
 
-    If it is empty and `missing` is set, raise Usage with that message.
+    If it is empty and `missing` is set, raise UsageError with that message.
     """
     value = fields.get(name, "").strip()
     if not value and missing:
-        raise Usage(missing)
+        raise UsageError(missing)
     return value
 
 
@@ -109,20 +109,20 @@ def exact_name(fields: Fields, name: str, missing: str) -> str:
     name.
     """
     if not fields.get(name):
-        raise Usage(missing)
+        raise UsageError(missing)
     return fields[name]
 
 
 def number(fields: Fields, name: str, missing: str | None = None) -> str:
     value = text(fields, name, missing)
     if value and not NUMBER.fullmatch(value):
-        raise Usage(f"'{value}' is not a whole number")
+        raise UsageError(f"'{value}' is not a whole number")
     return value
 
 
 def choice(fields: Fields, name: str, choices: Mapping[str, Choice], missing: str) -> Choice:
     if fields.get(name, "") not in choices:
-        raise Usage(missing)
+        raise UsageError(missing)
     return choices[fields.get(name, "")]
 
 
@@ -132,7 +132,7 @@ def topic_name(fields: Fields, name: str = "topic") -> str:
     """
     topic = text(fields, name, "Enter the name of a topic")
     if not LEGAL.fullmatch(topic):
-        raise Usage("The name of a topic has only letters, digits, '.', '_' and '-'")
+        raise UsageError("The name of a topic has only letters, digits, '.', '_' and '-'")
     return topic
 
 
@@ -142,7 +142,7 @@ def point_in_time(fields: Fields, name: str, missing: str | None = None) -> str:
     """
     value = text(fields, name, missing)
     if warning := timestamps.doubtful_text(value):
-        raise Usage(f"{warning.message} {warning.advice}")
+        raise UsageError(f"{warning.message} {warning.advice}")
     return value
 
 
@@ -152,22 +152,22 @@ def milliseconds(value: str, min_bare_number: int = MIN_BARE_DURATION_MS) -> int
         return -1
     if NUMBER.fullmatch(value):
         if 0 < int(value) < min_bare_number:
-            raise Usage(f"Add a unit to {value}: {value}d, {value}h, {value}m, {value}s or {value}ms")
+            raise UsageError(f"Add a unit to {value}: {value}d, {value}h, {value}m, {value}s or {value}ms")
         return int(value)
     try:
         return parse_duration_ms(value)
     except ValueError:
-        raise Usage(f"'{value}' is not a duration: enter 7d, 12h, 30m, 10s or 500ms") from None
+        raise UsageError(f"'{value}' is not a duration: enter 7d, 12h, 30m, 10s or 500ms") from None
 
 
 def byte_count(value: str) -> int:
     """Parse a size such as 50MB into bytes."""
     if NUMBER.fullmatch(value) and 0 < int(value) < MIN_BARE_NUMBER:
-        raise Usage(f"Add a unit to {value}: {value}GB, {value}MB, {value}kB or {value}B")
+        raise UsageError(f"Add a unit to {value}: {value}GB, {value}MB, {value}kB or {value}B")
     try:
         return parse_rate(value)
     except ValueError:
-        raise Usage(f"'{value}' is not a size: enter 50MB, 1GiB or 500B") from None
+        raise UsageError(f"'{value}' is not a size: enter 50MB, 1GiB or 500B") from None
 
 
 def duration_text(ms: int) -> str:

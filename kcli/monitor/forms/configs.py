@@ -3,7 +3,7 @@
 import re
 
 from kcli.client.connection.properties import SECRET
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.monitor.forms.command import (
     MIN_BARE_NUMBER,
     SECRET_FILE,
@@ -50,7 +50,7 @@ def config_meaning(name: str, value: str) -> Words:
 def config_name(fields: Fields) -> str:
     name = text(fields, "setting", "Choose a config")
     if not NAME.fullmatch(name):
-        raise Usage(f"'{name}' is not a config name")
+        raise UsageError(f"'{name}' is not a config name")
     return name
 
 
@@ -65,7 +65,7 @@ def alter_config(entity: Words, fields: Fields) -> FormCommand:
         return command._replace(secret=fields.get("value", ""))
     value = config_value(name, text(fields, "value", "Enter a value"))
     if "[" in value or "]" in value:
-        raise Usage("Enter the value without brackets; separate the items of a list by commas")
+        raise UsageError("Enter the value without brackets; separate the items of a list by commas")
     assignment = f"{name}=[{value}]" if "," in value or "=" in value else f"{name}={value}"
     meaning = config_meaning(name, value)
     return previewed((*words, "--add-config", assignment), f"Change {name}?", confirmed=("--yes",), meaning=meaning)
@@ -91,7 +91,7 @@ def _broker(fields: Fields) -> str:
 def _copy_configs(fields: Fields) -> FormCommand:
     topics = topic_name(fields), topic_name(fields, "to")
     if any(topic.startswith("-") for topic in topics):
-        raise Usage("Configs cannot be copied from or to a topic whose name begins with '-'")
+        raise UsageError("Configs cannot be copied from or to a topic whose name begins with '-'")
     return previewed(("configs", "copy", *topics), f"Change the configs of {topics[1]}?", confirmed=("--yes",))
 
 

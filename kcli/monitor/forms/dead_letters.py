@@ -1,6 +1,6 @@
 """The form that replays dead-letter records to the topics that they came from."""
 
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.monitor.forms.command import Fields, FormCommand, Words, number, option, point_in_time, text, topic_name
 
 
@@ -9,7 +9,7 @@ def dead_letter_options(fields: Fields) -> Words:
     partition = number(fields, "partition")
     offset = number(fields, "offset")
     if bool(partition) != bool(offset):
-        raise Usage("Specify both a partition and an offset to select a single record")
+        raise UsageError("Specify both a partition and an offset to select a single record")
     return (
         *option("--topic", topic_name(fields)),
         *option("--letter", offset and f"{partition}/{offset}"),

@@ -2,7 +2,7 @@
 
 import re
 
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.monitor.forms.command import (
     Fields,
     FormCommand,
@@ -33,7 +33,7 @@ def _target(fields: Fields) -> Words:
             return option("--to-offset", number(fields, "offset", "Enter an offset"))
         case "shift":
             return option("--shift-by", number(fields, "shift", "Enter a number of records; -100 rewinds by 100"))
-    raise Usage("Choose where to reset the offsets to. The latest offset skips all unconsumed records")
+    raise UsageError("Choose where to reset the offsets to. The latest offset skips all unconsumed records")
 
 
 def _scope(fields: Fields) -> Words:
@@ -41,7 +41,7 @@ def _scope(fields: Fields) -> Words:
         return ("--all-topics",)
     partitions = re.findall(r"[^\s,]+", fields.get("partitions", ""))
     if not all(map(str.isdecimal, partitions)):
-        raise Usage("Enter the numbers of the partitions: 3, or 0, 1")
+        raise UsageError("Enter the numbers of the partitions: 3, or 0, 1")
     return option("--topic", topic_name(fields) + (f":{','.join(partitions)}" if partitions else ""))
 
 

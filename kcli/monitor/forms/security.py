@@ -16,7 +16,7 @@ from kcli.client.model.acls import (
     ResourcePattern,
 )
 from kcli.client.model.quotas import CLIENT_QUOTAS, IP_QUOTAS
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.monitor import security_rows
 from kcli.monitor.forms.command import (
     SECRET_FILE,
@@ -112,7 +112,7 @@ def _acl_options(fields: Fields, principal: str, name: str) -> Words:
     host = text(fields, "host")
     operations = _operations(fields)
     if kind != "CLUSTER" and not name:
-        raise Usage("Enter a name, or * for all")
+        raise UsageError("Enter a name, or * for all")
     return (
         *option(f"--{permission}-principal", principal),
         *option(f"--{permission}-host", "" if host == EVERY else host),
@@ -135,7 +135,7 @@ def _principal(name: str) -> str:
 
 
 def access_question(fields: Fields) -> AccessQuestion:
-    """Parse the form "May X do Y?" into an AccessQuestion. Raises Usage."""
+    """Parse the form "May X do Y?" into an AccessQuestion. Raises UsageError."""
     principal = _principal(text(fields, "principal", "Enter a user"))
     kind = _kind(fields)
     operation = choice(fields, "operation", {name: name for name in OPERATIONS[kind]}, "Choose an operation")
@@ -143,7 +143,7 @@ def access_question(fields: Fields) -> AccessQuestion:
     host = text(fields, "host")
     address = principals.address(host) if host else EVERY
     if address is None:
-        raise Usage(f"'{host}' is not an IP address: ACLs do not match host names")
+        raise UsageError(f"'{host}' is not an IP address: ACLs do not match host names")
     return AccessQuestion(principal, address, operation, kind, name)
 
 
@@ -156,9 +156,9 @@ def _quota(fields: Fields) -> FormCommand:
         )
     )
     if not entity:
-        raise Usage(f"Enter a user, a client id or an address; {DEFAULT} sets the default quota")
+        raise UsageError(f"Enter a user, a client id or an address; {DEFAULT} sets the default quota")
     if fields.get("setting", "") not in CLIENT_QUOTAS | IP_QUOTAS:
-        raise Usage("Choose a quota")
+        raise UsageError("Choose a quota")
     return alter_config(entity, fields)
 
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.monitor.forms.command import (
     LATEST_SCHEMA,
     Fields,
@@ -83,7 +83,7 @@ def _schema(fields: Fields, part: str) -> tuple[str, str | None]:
     """
     schema_id, _, message_type = text(fields, f"{part}Schema").partition(" ")
     if schema_id and not (schema_id.isascii() and schema_id.isdecimal()):
-        raise Usage(f"'{schema_id}' is not the id of a schema")
+        raise UsageError(f"'{schema_id}' is not the id of a schema")
     return schema_id or LATEST_SCHEMA, message_type or None
 
 
@@ -94,7 +94,7 @@ def _send_again(fields: Fields) -> FormCommand:
     """
     record = _json(fields.get("record", ""), "The record")
     if not isinstance(record, dict):
-        raise Usage("The record is not a JSON object")
+        raise UsageError("The record is not a JSON object")
     topic = topic_name(fields)
     if record.get("topic", topic) != topic:
         record.pop("partition", None)
@@ -136,14 +136,14 @@ def _json(content: str, subject: str) -> JsonValue:
     try:
         return exact_json.loads(content.encode())
     except ValueError as error:
-        raise Usage(f"{subject} is not JSON: {error}") from None
+        raise UsageError(f"{subject} is not JSON: {error}") from None
 
 
 def _pairs(fields: Fields, name: str) -> list[tuple[str, str]]:
     lines = [line.partition("=") for line in fields.get(name, "").splitlines() if line.strip()]
     for key, equals, _ in lines:
         if not equals or not key.strip():
-            raise Usage(f"Write the {name} as NAME=VALUE, each on its own line")
+            raise UsageError(f"Write the {name} as NAME=VALUE, each on its own line")
     return [(key.strip(), value.strip()) for key, _, value in lines]
 
 

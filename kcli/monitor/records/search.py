@@ -11,7 +11,7 @@ from collections.abc import Callable, Collection, Generator, Iterator, Sequence
 
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.decoding import FetchedBatch
-from kcli.errors import Usage, few_of
+from kcli.errors import UsageError, few_of
 from kcli.monitor.json_output import Row
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.records.rows import RecordRows
@@ -168,7 +168,7 @@ def _cursor(total: int, remaining: Sequence[OffsetRange]) -> str:
 
 
 def _parse_cursor(cursor: str, topic: str, partitions: Collection[TopicPartition]) -> tuple[int, list[OffsetRange]]:
-    """Parse a search cursor into the total and the remaining ranges, limited to these partitions. Raises Usage."""
+    """Parse a search cursor into the total and the remaining ranges, limited to these partitions. Raises UsageError."""
     total, *parts = cursor.split(",")
     try:
         numbers = [[int(number[:MAX_DIGITS]) for number in part.split(":")] for part in parts]
@@ -177,4 +177,4 @@ def _parse_cursor(cursor: str, topic: str, partitions: Collection[TopicPartition
         left_out = sum(part.length for part in ranges if part.key not in readable)
         return int(total[:MAX_DIGITS]) - left_out, [part for part in ranges if part.key in readable]
     except ValueError:
-        raise Usage("This is not the cursor of a search") from None
+        raise UsageError("This is not the cursor of a search") from None

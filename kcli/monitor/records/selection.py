@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.monitor.forms.command import Fields, Words, choice, number, option, point_in_time, text, topic_name
 
 NEWEST = "newest"
@@ -66,19 +66,19 @@ def record_command(topic: str, partition: int, offset: int) -> Words:
 
 
 def selection_of(fields: Fields) -> Selection:
-    """The selection of the page's form. From an offset, records are read forwards. Raises Usage."""
+    """The selection of the page's form. From an offset, records are read forwards. Raises UsageError."""
     partition = number(fields, "partition")
     offset = number(fields, "offset")
     if "-" in partition + offset:
-        raise Usage("Partitions and offsets must not be negative")
+        raise UsageError("Partitions and offsets must not be negative")
     if offset and not partition:
-        raise Usage("An offset needs a partition")
+        raise UsageError("An offset needs a partition")
     if offset and text(fields, "since"):
-        raise Usage("Enter either a start offset or a start time")
+        raise UsageError("Enter either a start offset or a start time")
     orders = {"": NEWEST, NEWEST: NEWEST, OLDEST: OLDEST, LIVE: LIVE}
     order = choice(fields, "order", orders, "The order must be newest, oldest or live")
     if order == LIVE and (offset or text(fields, "since") or text(fields, "until")):
-        raise Usage("Live shows the records that arrive from now on", "Leave the times and the offset empty.")
+        raise UsageError("Live shows the records that arrive from now on", "Leave the times and the offset empty.")
     return Selection(
         topic=topic_name(fields, "name"),
         order=OLDEST if offset else order,

@@ -5,7 +5,7 @@ from http import HTTPStatus
 
 from kcli.client.connection import Connection
 from kcli.client.model import Topic
-from kcli.errors import Failure, Usage
+from kcli.errors import Failure, UsageError
 from kcli.monitor.forms.command import LATEST_SCHEMA, OutgoingRecord
 from kcli.monitor.records.examples import AvroExample, json_schema_example
 from kcli.records.plan.json_records import InvalidLine, JsonRecordParser
@@ -51,13 +51,13 @@ def check_record(outgoing: OutgoingRecord, line: str, topic: Topic | None, conne
     try:
         record = JsonRecordParser(encoded=outgoing.schemas).parse(line.encode(), 1)
     except InvalidLine as failure:
-        raise Usage(f"The record {failure.problem}") from failure
+        raise UsageError(f"The record {failure.problem}") from failure
     assert record is not None
     if topic is None:
         yield f"There is no topic {outgoing.topic}. The brokers may create it."
     elif record.partition is not None and record.partition >= len(topic.partitions):
         partitions = count_of(len(topic.partitions), "partition")
-        raise Usage(f"There is no partition {record.partition}: {topic.name} has {partitions}")
+        raise UsageError(f"There is no partition {record.partition}: {topic.name} has {partitions}")
     for part, data in ((KEY, record.key), (VALUE, record.value)):
         subject = f"{outgoing.topic}-{part}"
         if part in outgoing.schemas and data is not None and data.strip() != NULL:
@@ -67,9 +67,9 @@ def check_record(outgoing: OutgoingRecord, line: str, topic: Topic | None, conne
             try:
                 schema_encoder(source, schema, message_type, subject=subject).encode_text(data)
             except UnknownSchema as failure:
-                raise Usage(failure.message, f"Choose another topic, or send the {part} as text.") from failure
+                raise UsageError(failure.message, f"Choose another topic, or send the {part} as text.") from failure
             except InvalidValue as error:
-                raise Usage(f"The {part} does not fit the schema: {error.describe(part)}") from error
+                raise UsageError(f"The {part} does not fit the schema: {error.describe(part)}") from error
             yield f"The {part} fits its schema."
         elif part not in outgoing.schemas and data is not None and not framing.schema_id_of(data, record.headers, part):
             yield from _missing_schema(part, subject, connection)

@@ -15,7 +15,7 @@ from kcli.client.connection import Connection, sasl
 from kcli.client.pipeline import known_configs
 from kcli.client.pipeline.client_configs import LONG, UNSUPPORTED, TypedConfigs
 from kcli.client.transport.sockets import BUFFERS, ROUTES
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli_security import kerberos, oauthbearer, tls, token_sources
 from kcli_security.security_error import SecurityError
 
@@ -36,11 +36,14 @@ CODEC_PACKAGES = {"snappy": "python-snappy", "lz4": "lz4", "zstd": "zstandard"}
 
 
 def producer_arguments(connection: Connection) -> Arguments:
-    """Return the arguments for KafkaProducer. Raises Setup for a config that the installed kafka-python lacks."""
+    """Return the arguments for KafkaProducer.
+
+    Raises ConfigurationError for a config that the installed kafka-python lacks.
+    """
     arguments = _arguments(connection, known_configs.PRODUCERS, kafka.KafkaProducer.DEFAULT_CONFIG)
     compression = arguments.get("compression_type")
     if compression in CODEC_PACKAGES and not getattr(codec, f"has_{compression}")():
-        raise Setup(
+        raise ConfigurationError(
             f"kafka-python needs the package {CODEC_PACKAGES[compression]} for compression.type={compression}",
             "Install it in kcli's environment.",
         )
@@ -48,7 +51,10 @@ def producer_arguments(connection: Connection) -> Arguments:
 
 
 def consumer_arguments(connection: Connection, group: str | None) -> Arguments:
-    """Return the arguments for KafkaConsumer. Raises Setup for a config that the installed kafka-python lacks."""
+    """Return the arguments for KafkaConsumer.
+
+    Raises ConfigurationError for a config that the installed kafka-python lacks.
+    """
     names = known_configs.CONSUMERS - {"group.id"}
     if group is None:
         names -= known_configs.GROUP_MEMBER_CONFIGS - {"max.poll.records"}
@@ -72,12 +78,12 @@ def _arguments(connection: Connection, client_configs: Collection[str], defaults
     try:
         return arguments | _security_arguments(connection) | {"bootstrap_servers": connection.named.split(",")}
     except SecurityError as error:
-        raise Setup(error.message, error.advice) from error
+        raise ConfigurationError(error.message, error.advice) from error
 
 
-def _unsupported(feature: str) -> Setup:
+def _unsupported(feature: str) -> ConfigurationError:
     message = f"--client kafka-python ({kafka.__version__}) does not support {feature}"
-    return Setup(message, "Remove it, or omit --client.")
+    return ConfigurationError(message, "Remove it, or omit --client.")
 
 
 def _value(config: TypedConfigs, name: str, default: object) -> object:

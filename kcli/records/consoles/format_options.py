@@ -7,7 +7,7 @@ import click
 
 from kcli.client.connection import Connection, registry_configs
 from kcli.command_line.options import Decorator, together
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.records.registry.completed_subjects import subjects_or_files
 from kcli.records.serialization import KEY, VALUE, formats
 from kcli.records.serialization.formats import Format
@@ -51,7 +51,7 @@ def declare(*, automatic: str, value_schema: str, key_schema: str) -> Decorator:
 
 
 def chosen_format(part: str, named: FormatOptions, topic: str | None) -> Format:
-    """Return the format that the options specify for keys or values. Raises Usage."""
+    """Return the format that the options specify for keys or values. Raises UsageError."""
     name, file, message_type = named.of(part)
     if file is not None and name in (None, formats.AUTOMATIC, *formats.SCHEMA_TYPES) and _is_subject(file):
         subject, at, version = file.partition("@")
@@ -60,11 +60,11 @@ def chosen_format(part: str, named: FormatOptions, topic: str | None) -> Format:
     if file is not None and name in (None, formats.AUTOMATIC):
         name = formats.BY_FILE_ENDING.get(os.path.splitext(file)[1].lower())
         if name is None:
-            raise Usage(f"Cannot determine the schema format from the file name {file}", f"Add --{part}-format.")
+            raise UsageError(f"Cannot determine the schema format from the file name {file}", f"Add --{part}-format.")
     if file is not None and name not in formats.SCHEMA_TYPES:
-        raise Usage(f"The format {name} has no schema", f"--{part}-schema is for avro, protobuf and json.")
+        raise UsageError(f"The format {name} has no schema", f"--{part}-schema is for avro, protobuf and json.")
     if message_type is not None and (name != "protobuf" or file is None):
-        raise Usage(f"--{part}-type requires a .proto file", f"Add --{part}-schema FILE.proto.")
+        raise UsageError(f"--{part}-type requires a .proto file", f"Add --{part}-schema FILE.proto.")
     return Format(name or formats.AUTOMATIC, file, message_type)
 
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from kcli.client.connection import Connection, properties
 from kcli.command_line import confluent_scripts, options
 from kcli.command_line.console_properties import FORMATTER_PROPERTIES
-from kcli.errors import Failure, Setup
+from kcli.errors import ConfigurationError, Failure
 from kcli.printing import print_message
 from kcli.records.consoles import format_options
 from kcli.records.consoles.decoding_formatter import DecodingFormatter, SchemaIds
@@ -27,7 +27,7 @@ KNOWN_PROPERTIES = (*FORMATTER_PROPERTIES, PRINT_IDS, ID_SEPARATOR, PROTO_NAMES)
 def create_formatter(
     printing: PrintingOptions, connection: Connection, topic: str | None, *, starts_at_time: bool = False
 ) -> DecodingFormatter:
-    """The formatter that the options select. Raises Usage, Setup.
+    """The formatter that the options select. Raises UsageError, ConfigurationError.
 
     topic           the topic that is read, if there is only one; schema subjects may be named after it
     starts_at_time  whether the user specified a time as --offset
@@ -49,7 +49,9 @@ def create_formatter(
     for part, (name, schema_file, *_) in chosen.items():
         if name in ("avro", "protobuf") and schema_file is None and not decoder.has_registry:
             advice = f"Add --{part}-schema FILE, or configure a registry: kcli context set NAME --schema-registry URL."
-            raise Setup(f"--{part}-format {name} needs a schema, but no schema registry is configured", advice)
+            raise ConfigurationError(
+                f"--{part}-format {name} needs a schema, but no schema registry is configured", advice
+            )
     schema_ids = SchemaIds(texts.get(ID_SEPARATOR, "\t").encode(), texts.get("null.literal", "null").encode())
     prints_ids = has_deserializers and plan.is_true(texts.get(PRINT_IDS, ""))
     # A template may have control characters on purpose, such as colors.
@@ -73,7 +75,9 @@ def _format(part: str, named: FormatOptions, topic: str | None, texts: Mapping[s
     if not texts.get(f"{part}.deserializer"):
         return chosen
     if chosen.subject is not None or chosen.name not in (formats.AUTOMATIC, formats.BYTES):
-        raise Setup(f"--{part}-format and {part}.deserializer both specify a format", "Use only one of them.")
+        raise ConfigurationError(
+            f"--{part}-format and {part}.deserializer both specify a format", "Use only one of them."
+        )
     return Format(formats.BYTES)
 
 

@@ -6,8 +6,8 @@ from typing import NamedTuple
 import click
 
 from kcli.client.connection import properties
-from kcli.command_line.options import INT, LONG, Decorator, Given, config_names, together
-from kcli.errors import Usage
+from kcli.command_line.options import INT, LONG, Decorator, GivenOptions, config_names, together
+from kcli.errors import UsageError
 from kcli.records.consoles import format_options
 from kcli.records.consoles.format_options import FormatOptions
 from kcli.records.registry.completed_subjects import subjects_or_files
@@ -101,7 +101,7 @@ def printing_options(formatters: str, more: str = "") -> Decorator:
     )
 
 
-def check_output(given: Given) -> None:
+def check_output(given: GivenOptions) -> None:
     """Reject a template for records that are printed as JSON, and two schemas for the values."""
     given.forbid("schema", "value-schema")
     if given.values("output")[-1:] == ["json"]:
@@ -119,7 +119,7 @@ def limits(max_messages: int | None, timeout_ms: int | None) -> tuple[int, float
 def group_id(
     typed: str | None, config: str | None, pairs: Sequence[str], old_config: str = "consumer.config"
 ) -> str | None:
-    """Return the group id from --group, client properties or a config file. Raises Usage if they disagree.
+    """Return the group id from --group, client properties or a config file. Raises UsageError if they disagree.
 
     old_config  the previous name of --command-config, which Kafka's message uses
     """
@@ -127,7 +127,7 @@ def group_id(
     ids = (typed, properties.parse_pairs(pairs).get("group.id"), file.get("group.id"))
     groups = sorted({group.strip() for group in ids if group is not None})
     if len(groups) > 1:
-        raise Usage(
+        raise UsageError(
             "The group ids provided in different places (directly using '--group', via '--consumer-property', or via "
             f"'--{old_config}') do not match. Detected group ids: {', '.join(map(repr, groups))}"
         )

@@ -8,7 +8,7 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple, Protocol
 
 from kcli.client.pipeline.encoding import RecordChunk
-from kcli.errors import Failure, Setup
+from kcli.errors import ConfigurationError, Failure
 from kcli.records.plan.line_splitter import LineSplitter
 from kcli.text.spelling import did_you_mean
 
@@ -81,7 +81,7 @@ class RecordParser:
         try:
             self._split = re.compile(self._header_list_separator)  # a regular expression, as in Kafka's tool
         except re.error as error:
-            raise Setup(f"headers.separator is not a regular expression: {error}") from error
+            raise ConfigurationError(f"headers.separator is not a regular expression: {error}") from error
 
     @property
     def plain(self) -> bool:
@@ -154,14 +154,14 @@ class RecordParser:
         ]
         for name, text, other_name, other_text in pairs:
             if text == other_text:
-                raise Setup(f"{name} and {other_name} may not be equal")
+                raise ConfigurationError(f"{name} and {other_name} may not be equal")
         for name, text in (
             ("key.separator", self._key_separator),
             ("headers.delimiter", self._delimiter),
             ("headers.key.separator", self._header_separator),
         ):
             if not text:
-                raise Setup(f"{name} may not be empty")
+                raise ConfigurationError(f"{name} may not be empty")
 
 
 def _expected(separator: bytes, where: str, name: str) -> str:
@@ -256,7 +256,7 @@ def _typed_header(text: str) -> tuple[str, bytes]:
     # rpk and kafkactl write NAME:VALUE.
     name, separator, value = text.partition("=" if "=" in text else ":")
     if not name or not separator:
-        raise Setup(f"--header {text} is not NAME=VALUE", "Write it as --header env=prod.")
+        raise ConfigurationError(f"--header {text} is not NAME=VALUE", "Write it as --header env=prod.")
     return name, value.encode()
 
 
@@ -280,7 +280,7 @@ class StartOffset(NamedTuple):
 
 
 def is_offset_of_kafka(text: str) -> bool:
-    """Whether Kafka's tool also supports this value of --offset. Raises Setup."""
+    """Whether Kafka's tool also supports this value of --offset. Raises ConfigurationError."""
     start = parse_start_offset(text)
     return start.last is None and start.when is None and text.strip().lower() not in POSITION_WORDS
 
@@ -292,7 +292,7 @@ def position_word(text: str) -> str:
 
 
 def parse_start_offset(text: str) -> StartOffset:
-    """Parse --offset. Raises Setup."""
+    """Parse --offset. Raises ConfigurationError."""
     word = position_word(text)
     if word in (EARLIEST, LATEST):
         return StartOffset(word=word)
@@ -301,7 +301,7 @@ def parse_start_offset(text: str) -> StartOffset:
     digits = text.removeprefix("-")
     if re.fullmatch(r"[0-9]{1,40}", digits) and int(digits) < 1 << 63:
         return StartOffset(last=int(digits)) if text.startswith("-") else StartOffset(offset=int(digits))
-    raise Setup(
+    raise ConfigurationError(
         f"The provided offset value '{text}' is incorrect. Valid values are 'earliest', 'latest', or a non-negative "
         "long.",
         "Or, with kcli: -N for the last N records, @2026-01-31T12:00 for the first record at or after a time.",

@@ -7,7 +7,7 @@ is not text. With `crlf`, a line ends at a line feed, with or without a carriage
 
 import codecs
 
-from kcli.errors import Failure, Setup
+from kcli.errors import ConfigurationError, Failure
 
 LF = "lf"
 CRLF = "crlf"
@@ -27,7 +27,7 @@ class LineSplitter:
 
     def __init__(self, ending: str | None) -> None:
         if ending not in (None, *ENDINGS):
-            raise Setup(f"Invalid value {ending} for line.ending: expected lf or crlf")
+            raise ConfigurationError(f"Invalid value {ending} for line.ending: expected lf or crlf")
         self._ending = ending
         self.notice: str | None = None
         # The first bytes, while they may be part of a byte order mark.

@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple, Protocol
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 
 # A search string that contains `":` is a JSON fragment, and matches with or without whitespace between its tokens.
 _FIELD_NAME_END = re.compile(r'"\s*:')
@@ -149,13 +149,13 @@ def record_filter(
     ignore_case: bool = False,
     decoder: Decoder | None = None,
 ) -> RecordFilter:
-    """Build a RecordFilter from the user's options. `headers` are NAME=VALUE strings. Raises Setup."""
+    """Build a RecordFilter from the user's options. `headers` are NAME=VALUE strings. Raises ConfigurationError."""
     key_pattern = None
     if key_expression is not None:
         try:
             key_pattern = re.compile(key_expression.encode(), re.DOTALL)
         except re.error as error:
-            raise Setup(f"--key-regex: '{key_expression}' is not a regular expression: {error}") from error
+            raise ConfigurationError(f"--key-regex: '{key_expression}' is not a regular expression: {error}") from error
     return RecordFilter(
         None if key is None else key.encode(),
         key_pattern,
@@ -184,7 +184,7 @@ def _any_case(character: str) -> bytes:
 def _header(text: str) -> tuple[str, bytes]:
     name, separator, value = text.partition("=")
     if not separator or not name:
-        raise Setup(
+        raise ConfigurationError(
             f"--header {text}: expected a name and a value", "Write it as NAME=VALUE, for example --header source=web."
         )
     return name, value.encode()

@@ -4,7 +4,7 @@ import click
 
 from kcli.clock import wall_clock_ms
 from kcli.command_line import cluster_names, confirmation, options
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.records.ranges.offset_range import Bounds, Estimate, describe_size
 from kcli.text import parse_timestamps as timestamps
 from kcli.text.quantities import parse_rate
@@ -51,7 +51,7 @@ def parse_bounds(
     changes: bool = False,
     offsets: tuple[int | None, int | None] | None = None,
 ) -> Bounds:
-    """Parse the range options into Bounds. `changes` is passed on to `parse_time`. Raises Setup.
+    """Parse the range options into Bounds. `changes` is passed on to `parse_time`. Raises ConfigurationError.
 
     offsets  the values of --from-offset and --until-offset; None: the command does not have these options
     """
@@ -65,26 +65,26 @@ def parse_bounds(
     if until is not None and until.strip().lower() != "latest":
         until_ms = parse_time(until, changes=changes, offset_option=until_option, start=since)
     if since_ms is not None and until_ms is not None and since_ms >= until_ms:
-        raise Setup(f"--since {since} is not before --until {until}", "The range is empty.")
+        raise ConfigurationError(f"--since {since} is not before --until {until}", "The range is empty.")
     check_last(last)
     start, end = offsets or (None, None)
     for option, offset in ((from_option, start), (until_option, end)):
         if offset is not None and offset < 0:
-            raise Setup(f"{option} {offset} is not an offset", "Offsets begin at 0.")
+            raise ConfigurationError(f"{option} {offset} is not an offset", "Offsets begin at 0.")
     if start is not None and end is not None and start >= end:
         advice = f"--until-offset is exclusive: for one record, use {start + 1}."
-        raise Setup(f"--from-offset {start} is not before --until-offset {end}", advice)
+        raise ConfigurationError(f"--from-offset {start} is not before --until-offset {end}", advice)
     return Bounds(since_ms, until_ms, last, start, end)
 
 
 def check_last(count: int | None) -> None:
-    """Raise Setup unless the value of --last is a number of records."""
+    """Raise ConfigurationError unless the value of --last is a number of records."""
     if count is not None and count < 0:
-        raise Setup(f"--last {count} is not a number of records", "Write it as --last 100.")
+        raise ConfigurationError(f"--last {count} is not a number of records", "Write it as --last 100.")
 
 
 def parse_time(text: str, *, changes: bool = False, offset_option: str | None = None, start: str | None = None) -> int:
-    """Parse a time, and print notes about it. Raises Setup.
+    """Parse a time, and print notes about it. Raises ConfigurationError.
 
     changes        whether the time decides what is written or deleted, so that a suspicious unit is an error
     offset_option  the option of the command that takes an offset instead
@@ -94,13 +94,13 @@ def parse_time(text: str, *, changes: bool = False, offset_option: str | None = 
     start_time = timestamps.parse_timestamp(start, now_ms) if start else None
     moment = timestamps.parse_end(text, now_ms, start_time.ms if start_time else 0)
     if moment is None:
-        raise Setup(f"{text} is not a time", f"Write it as {timestamps.EXAMPLES}.")
+        raise ConfigurationError(f"{text} is not a time", f"Write it as {timestamps.EXAMPLES}.")
     options.check_timestamp(text, moment, changes=changes, offset_option=offset_option)
     return moment.ms
 
 
 def parse_bytes(option: str, text: str | None) -> int | None:
-    """The value of an option such as --limit-rate 20MB; None if it was not given. Raises Setup."""
+    """The value of an option such as --limit-rate 20MB; None if it was not given. Raises ConfigurationError."""
     if text is None:
         return None
     try:
@@ -108,12 +108,15 @@ def parse_bytes(option: str, text: str | None) -> int | None:
     except ValueError:
         count = 0
     if count <= 0:
-        raise Setup(f"{option} {text} is not a number of bytes", "Write it as 500kB, 20MB or 2GiB.")
+        raise ConfigurationError(f"{option} {text} is not a number of bytes", "Write it as 500kB, 20MB or 2GiB.")
     return count
 
 
 def confirm_size(estimate: Estimate, *, yes: bool) -> None:
-    """Prompt a user at a terminal before more than LARGE_BYTES are read. Raises Setup if the user declines."""
+    """Prompt a user at a terminal before more than LARGE_BYTES are read.
+
+    Raises ConfigurationError if the user declines.
+    """
     if estimate.bytes > LARGE_BYTES:
         # Passing `where` marks this as a prompt that is not about a change.
         confirmation.confirm_plan((), f"Read {describe_size(estimate)}?", yes=yes, where=cluster_names.current())

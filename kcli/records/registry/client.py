@@ -44,7 +44,7 @@ class _UnknownPath(RegistryUnreachable):
 
 
 class RegistryClient:
-    """A client for the registry at schema.registry.url. Raises Setup if a registry config is invalid.
+    """A client for the registry at schema.registry.url. Raises ConfigurationError if a registry config is invalid.
 
     All requests raise RegistryError and RegistryUnreachable. Several threads may use one client.
 

@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import Self
 from urllib.parse import unquote
 
-from kcli.errors import Failure, Setup
+from kcli.errors import ConfigurationError, Failure
 from kcli.files import atomic_writes, documents
 from kcli.records.registry import LATEST, NOT_FOUND, RegistryError, Schema, SchemaSource, SchemaVersion
 from kcli.records.registry.subjects import DEFAULT_CONTEXT, context_of, qualified
@@ -23,7 +23,8 @@ SchemaId = int | str  # a number, or a GUID
 
 
 class SchemaDirectory:
-    """A SchemaSource backed by a directory, which need not exist before `save`. Raises Setup if its file is unreadable.
+    """A SchemaSource backed by a directory, which need not exist before `save`. Raises ConfigurationError if its file
+    is unreadable.
 
     schemas   by context and id, and by context and GUID
     versions  by subject and version
@@ -49,11 +50,11 @@ class SchemaDirectory:
 
     @classmethod
     def existing(cls, path: str) -> Self:
-        """The directory at the path of a URL, with or without escapes. Raises Setup: there is none."""
+        """The directory at the path of a URL, with or without escapes. Raises ConfigurationError: there is none."""
         for candidate in (path, unquote(path)):
             if os.path.exists(os.path.join(candidate, FILE)):
                 return cls(candidate)
-        raise Setup(
+        raise ConfigurationError(
             f"{path} is not a directory that contains {FILE}", "kcli cluster up --from creates one: DIR/clone-schemas."
         )
 

@@ -15,7 +15,7 @@ from kcli.client import admin as admin_client
 from kcli.client.connection import Connection
 from kcli.client.connection.registry_configs import URL
 from kcli.client.model import ConfigResource
-from kcli.errors import BrokerError, Failure, Setup
+from kcli.errors import BrokerError, ConfigurationError, Failure
 from kcli.files.user_directories import CLONE_SCHEMAS
 from kcli.records.registry import SchemaSource
 
@@ -32,7 +32,10 @@ HOW_TO_NAME_ONE = f"Configure one with kcli context set NAME --schema-registry U
 
 
 def schema_source(connection: Connection) -> SchemaSource | None:
-    """Return the registry or directory with this cluster's schemas, or None. Raises Setup if a config is invalid."""
+    """Return the registry or directory with this cluster's schemas, or None.
+
+    Raises ConfigurationError if a config is invalid.
+    """
     url = connection.configs.get(URL)
     if url is None:
         brokers = _local_brokers(connection)
@@ -53,12 +56,14 @@ def schema_source(connection: Connection) -> SchemaSource | None:
 
 
 def find_registry(connection: Connection) -> "RegistryClient | None":
-    """The registry of the cluster, if one is known. Raises Setup for an invalid config."""
+    """The registry of the cluster, if one is known. Raises ConfigurationError for an invalid config."""
     url = connection.configs.get(URL)
     if url is None:
         return _local_registry(connection, _local_brokers(connection))
     if url.startswith(DIRECTORY_URL):
-        raise Setup(f"{url} is a directory, which can only be used to decode and encode records", HOW_TO_NAME_ONE)
+        raise ConfigurationError(
+            f"{url} is a directory, which can only be used to decode and encode records", HOW_TO_NAME_ONE
+        )
     return _client(connection, connection.configs) if url else None  # an empty address turns it off
 
 
@@ -71,7 +76,7 @@ def _client(connection: Connection, configs: Mapping[str, str]) -> "RegistryClie
 def require_registry(connection: Connection) -> "RegistryClient":
     """The client for the cluster's registry.
 
-    Raises Setup if no registry is known, or Unreachable if the cluster is local and down.
+    Raises ConfigurationError if no registry is known, or Unreachable if the cluster is local and down.
     """
     registry = find_registry(connection)
     if registry is None:
@@ -82,7 +87,7 @@ def require_registry(connection: Connection) -> "RegistryClient":
             if directory := _directory_of_clone(_local_brokers(connection)):
                 raise _only_a_directory(connection, directory)
             advice += " To enable it in a local cluster: kcli cluster down; kcli cluster up --schema-registry"
-        raise Setup(f"No schema registry is configured for the cluster at {connection.named}", advice)
+        raise ConfigurationError(f"No schema registry is configured for the cluster at {connection.named}", advice)
     return registry
 
 
@@ -96,9 +101,9 @@ def readable_registry(connection: Connection) -> "RegistryClient | DirectoryRead
     return require_registry(connection)
 
 
-def _only_a_directory(connection: Connection, path: str) -> Setup:
+def _only_a_directory(connection: Connection, path: str) -> ConfigurationError:
     directory = f"--dir {shlex.quote(os.path.dirname(path))}"
-    return Setup(
+    return ConfigurationError(
         f"The clone at {connection.named} has no schema registry, only a read-only schema directory",
         f"To start a registry with these schemas: kcli cluster down {directory}; "
         f"kcli cluster up --schema-registry {directory}",

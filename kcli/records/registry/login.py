@@ -12,7 +12,7 @@ from urllib.parse import unquote, urlsplit
 
 from kcli.client.connection import librdkafka, registry_configs
 from kcli.client.connection.registry_configs import PREFIX, URL
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli_security import jaas, tls, token_sources
 from kcli_security.security_error import SecurityError
 
@@ -39,7 +39,8 @@ _OAUTH_CONFIGS = {
 
 
 class RegistryLogin:
-    """How to reach a schema registry and authenticate to it. Raises Setup if a config is missing or invalid.
+    """How to reach a schema registry and authenticate to it. Raises ConfigurationError if a config is missing or
+    invalid.
 
     urls       the instances of one registry, without user names and passwords
     timeout_s  for one request with its complete response
@@ -61,7 +62,7 @@ class RegistryLogin:
             raise _as_setup(error) from error
 
     def headers(self) -> dict[str, str]:
-        """Return the HTTP authentication headers, requesting a token first if necessary. Raises Setup."""
+        """Return the HTTP authentication headers, requesting a token first if necessary. Raises ConfigurationError."""
         headers = {header: self._configs[name] for name, header in _CLOUD_HEADERS.items() if self._configs.get(name)}
         try:
             return {**headers, "Authorization": self._authorization()} if self._authorization else headers
@@ -69,11 +70,11 @@ class RegistryLogin:
             raise _as_setup(error) from error
 
     def tls_context(self) -> ssl.SSLContext:
-        """The TLS context that the registry's own ssl configs describe. Raises Setup."""
+        """The TLS context that the registry's own ssl configs describe. Raises ConfigurationError."""
         try:
             return tls.client_context(librdkafka.to_kafka_configs(self._tls_configs))
         except SecurityError as error:
-            raise Setup(f"{PREFIX}ssl.*: {error.message}", error.advice) from error
+            raise ConfigurationError(f"{PREFIX}ssl.*: {error.message}", error.advice) from error
 
     def _timeout_s(self) -> float:
         """Return the request timeout: the sum of the connect and read timeouts, which Confluent's clients apply
@@ -82,7 +83,7 @@ class RegistryLogin:
         texts = {name: self._configs[name] for name in TIMEOUTS if name in self._configs}
         for name, text in texts.items():
             if not (text.isascii() and text.isdigit() and len(text) < 10):
-                raise Setup(f"{name}={text} is not a number of milliseconds")
+                raise ConfigurationError(f"{name}={text} is not a number of milliseconds")
         return sum(map(int, texts.values())) / 1000 or DEFAULT_TIMEOUT_S
 
     def _proxy(self) -> str | None:
@@ -91,9 +92,13 @@ class RegistryLogin:
         if not host:
             return None
         if not re.fullmatch(r"[\w.-]+|\[?[0-9a-fA-F.]*:[0-9a-fA-F.]*:[0-9a-fA-F:.]*\]?", host):
-            raise Setup(f"{PREFIX}{PROXY_HOST} is not a valid host name", "Omit the scheme, credentials and port.")
+            raise ConfigurationError(
+                f"{PREFIX}{PROXY_HOST} is not a valid host name", "Omit the scheme, credentials and port."
+            )
         if not (re.fullmatch(r"[0-9]{1,5}", port) and 0 < int(port) < 1 << 16):
-            raise Setup(f"{PREFIX}{PROXY_HOST} needs a port", f"Set {PREFIX}{PROXY_PORT} to a number from 1 to 65535.")
+            raise ConfigurationError(
+                f"{PREFIX}{PROXY_HOST} needs a port", f"Set {PREFIX}{PROXY_PORT} to a number from 1 to 65535."
+            )
         return f"[{host.strip('[]')}]:{port}" if ":" in host else f"{host}:{port}"
 
     def _basic(self, url: str) -> Callable[[], str] | None:
@@ -110,11 +115,13 @@ class RegistryLogin:
                 options = self._jaas_options()
                 user_info = f"{options.get('username', '')}:{options.get('password', '')}"
             case source:
-                raise Setup(f"{BASIC_SOURCE}={source} is not supported", "Choose from URL, USER_INFO, SASL_INHERIT.")
+                raise ConfigurationError(
+                    f"{BASIC_SOURCE}={source} is not supported", "Choose from URL, USER_INFO, SASL_INHERIT."
+                )
         if user_info is None:
             return None
         if ":" not in user_info:
-            raise Setup(f"{USER_INFO} has no password", "Write it as NAME:PASSWORD.")
+            raise ConfigurationError(f"{USER_INFO} has no password", "Write it as NAME:PASSWORD.")
         credentials = base64.b64encode(user_info.encode(errors="surrogateescape")).decode()
         return lambda: f"Basic {credentials}"
 
@@ -126,7 +133,7 @@ class RegistryLogin:
             case "STATIC_TOKEN":
                 token = self._required(TOKEN)
                 if not (token.isascii() and token.isprintable()):
-                    raise Setup(f"{TOKEN} contains invalid characters", "Copy it again, as one line.")
+                    raise ConfigurationError(f"{TOKEN} contains invalid characters", "Copy it again, as one line.")
                 return lambda: f"Bearer {token}"
             case "OAUTHBEARER":
                 for name in (ISSUER, "bearer.auth.client.id", "bearer.auth.client.secret"):
@@ -138,7 +145,7 @@ class RegistryLogin:
                 options = self._jaas_options()
             case source:
                 advice = "Choose from STATIC_TOKEN, OAUTHBEARER, SASL_OAUTHBEARER_INHERIT."
-                raise Setup(f"{BEARER_SOURCE}={source} is not supported", advice)
+                raise ConfigurationError(f"{BEARER_SOURCE}={source} is not supported", advice)
         return lambda: f"Bearer {token_sources.TOKENS.get(configs, options)}"
 
     def _oauth_configs(self) -> dict[str, str]:
@@ -149,9 +156,11 @@ class RegistryLogin:
 
     def _required(self, name: str) -> str:
         if not self._configs.get(name):
-            raise Setup(f"Schema registry authentication requires {name}", "Add it to the client properties.")
+            raise ConfigurationError(
+                f"Schema registry authentication requires {name}", "Add it to the client properties."
+            )
         return self._configs[name]
 
 
-def _as_setup(error: SecurityError) -> Setup:
-    return Setup(f"Cannot authenticate to the schema registry: {error.message}", error.advice)
+def _as_setup(error: SecurityError) -> ConfigurationError:
+    return ConfigurationError(f"Cannot authenticate to the schema registry: {error.message}", error.advice)

@@ -11,7 +11,7 @@ from collections.abc import Callable, Collection, Container, Mapping, Sequence
 from typing import NamedTuple, Protocol
 from uuid import UUID
 
-from kcli.errors import Failure, Usage
+from kcli.errors import Failure, UsageError
 from kcli.report import printable
 from kcli.text import java, utf8
 from kcli.text.format_timestamps import format_utc
@@ -301,7 +301,7 @@ def formatter(
     *,
     dates: bool = False,
 ) -> Formatter:
-    """The formatter with this class name, with or without its package. Raises Usage."""
+    """The formatter with this class name, with or without its package. Raises UsageError."""
     full = PREVIOUS.get(name) or (name if "." in name else f"{PACKAGE}{name}")
     if full in (DEFAULT, LOGGING):  # in Kafka's tool, too, the log of LoggingMessageFormatter is not visible
         return Text(properties, complain, dates=dates)
@@ -310,7 +310,7 @@ def formatter(
     if full in COORDINATORS:
         return Coordinator(*COORDINATORS[full], read)
     known = ", ".join((DEFAULT, LOGGING, NOTHING, *COORDINATORS))
-    raise Usage(name, f"There is no such formatter. Choose from {known}.")
+    raise UsageError(name, f"There is no such formatter. Choose from {known}.")
 
 
 def escape_controls(text: bytes) -> bytes:

@@ -11,7 +11,7 @@ import re
 import struct
 from collections.abc import Callable, Sequence
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.records.render.console import Formatter, Record, original
 from kcli.text import utf8
 from kcli_protocol.records.fast_reader import timestamp_of
@@ -39,7 +39,7 @@ Part = Callable[[str, int, Record], bytes]
 class Template(Formatter):
     """Formats records with a kcat-style template.
 
-    Raises Setup if the template has an unknown placeholder, or a numeric escape above 255.
+    Raises ConfigurationError if the template has an unknown placeholder, or a numeric escape above 255.
     """
 
     def __init__(self, text: str) -> None:
@@ -69,7 +69,7 @@ def _part(match: re.Match[str]) -> bytes | Part:
         return _escaped(escape)
     if placeholder not in _PARTS_BY_PLACEHOLDER:
         known = ", ".join(f"%{name} ({meaning})" for name, meaning in PLACEHOLDERS.items())
-        raise Setup(f"--format: there is no placeholder %{placeholder}", f"Use {known}.")
+        raise ConfigurationError(f"--format: there is no placeholder %{placeholder}", f"Use {known}.")
     return _PARTS_BY_PLACEHOLDER[placeholder]
 
 
@@ -80,7 +80,7 @@ def _escaped(escape: str) -> bytes:
         return _ESCAPES.get(escape) or escape.encode()
     number = int(escape, 8 if escape[0] == "0" else 10)
     if number > 0xFF:
-        raise Setup(f"--format: \\{escape} is not a byte", r"Use \0 to \255, \0377 in octal, or \xFF.")
+        raise ConfigurationError(f"--format: \\{escape} is not a byte", r"Use \0 to \255, \0377 in octal, or \xFF.")
     return bytes([number])
 
 

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 
 from kcli.changes.journal import Document
-from kcli.errors import Failure, Setup
+from kcli.errors import ConfigurationError, Failure
 from kcli.files import atomic_writes, documents, user_directories
 
 NAME_LENGTH = 24  # hexadecimal digits
@@ -48,7 +48,7 @@ class RunJournal:
             return None
         try:
             document: Document = documents.load(self.path, f"journal-{self._tool}")
-        except Setup as error:
+        except ConfigurationError as error:
             advice = f"Without {self.path} the next run starts over, and may produce duplicates."
             raise Failure(error.message, advice) from error
         return document

@@ -9,7 +9,7 @@ from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.client.pipeline.encoding import Batch
 from kcli.client.producer.batch_producer import BatchProducer, Number, RejectedRecords
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.records.ranges.offset_range import OffsetRange
 from kcli.records.ranges.source import RangeSource
 from kcli_protocol.records.batch import MAX_SEQUENCE
@@ -63,7 +63,7 @@ def producer_configs(configs: Mapping[str, str]) -> ProducerConfig:
     """
     result = ProducerConfig.of(configs)
     if not result.idempotence:
-        raise Setup(
+        raise ConfigurationError(
             "The client configs disable idempotence, so records could be lost or duplicated.",
             "Remove enable.idempotence, acks, retries and max.in.flight.requests.per.connection.",
         )

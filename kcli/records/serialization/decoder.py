@@ -47,7 +47,8 @@ class Decoded(NamedTuple):
 
 
 class RecordDecoder:
-    """A thread-safe decoder of record keys and values. Raises Setup if a format's schema file cannot be used.
+    """A thread-safe decoder of record keys and values. Raises ConfigurationError if a format's schema file cannot be
+    used.
 
     find_source  called once, when a record first refers to a schema; returns None if there is no registry
     on_outage    receives the first failure to use the registry; by default it is reported in `problems`
@@ -160,7 +161,10 @@ def record_decoder(
     notation: Notation = Notation.READABLE,
     on_outage: Callable[[Failure], None] | None = None,
 ) -> RecordDecoder:
-    """A decoder with the registry of this cluster. Raises Setup: its configs, or a schema file, cannot be used."""
+    """A decoder with the registry of this cluster.
+
+    Raises ConfigurationError: its configs, or a schema file, cannot be used.
+    """
 
     @functools.cache
     def find_source() -> SchemaSource | None:

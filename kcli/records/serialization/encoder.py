@@ -5,7 +5,7 @@ import re
 from collections.abc import Callable
 from typing import TYPE_CHECKING, NamedTuple
 
-from kcli.errors import Setup, few_of
+from kcli.errors import ConfigurationError, few_of
 from kcli.records.registry import LATEST, NOT_FOUND, PROTOBUF, RegistryError, Schema, SchemaSource
 from kcli.records.serialization import (
     INVALID_TEXT,
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 MAX_SCHEMA_ID = (1 << 31) - 1
 
 
-class UnknownSchema(Setup):
+class UnknownSchema(ConfigurationError):
     """The registry has no schema of the name that the user gave."""
 
 
@@ -113,7 +113,10 @@ class Encoder(NamedTuple):
 
 
 def format_encoder(chosen: Format) -> Encoder | None:
-    """Return the encoder of a format that needs no registry; None for other formats and for bytes. Raises Setup."""
+    """Return the encoder of a format that needs no registry; None for other formats and for bytes.
+
+    Raises ConfigurationError.
+    """
     if chosen.name == "protobuf" and chosen.schema_file is not None:
         with formats.using_schema(chosen.schema_file):
             messages = formats.protobuf_file(chosen.schema_file, chosen.message_type, Notation.READABLE)
@@ -167,7 +170,8 @@ def _protobuf_encoder(messages: "ProtobufSchema", message_type: str | None, sche
 
 
 def find_schema(source: SchemaSource, name: str, message_type: str | None, subject: str = "") -> FoundSchema:
-    """Fetch the schema with which records are to be written. Raises Setup, RegistryError, RegistryUnreachable.
+    """Fetch the schema with which records are to be written. Raises ConfigurationError, RegistryError,
+    RegistryUnreachable.
 
     name          SUBJECT, SUBJECT@VERSION, or an id
     message_type  the name of a Protobuf message; None: the first of its file
@@ -175,7 +179,9 @@ def find_schema(source: SchemaSource, name: str, message_type: str | None, subje
     """
     result = _fetch(source, name, subject)
     if message_type is not None and (schema_type := result.schema.type) != PROTOBUF:
-        raise Setup(f"The schema {name} has no message {message_type}: its type is {schema_type}, not {PROTOBUF}")
+        raise ConfigurationError(
+            f"The schema {name} has no message {message_type}: its type is {schema_type}, not {PROTOBUF}"
+        )
     return result
 
 

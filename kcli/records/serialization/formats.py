@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.records.registry import AVRO, JSON, PROTOBUF, Schema, SchemaSource
 from kcli.records.registry.references import referenced_schemas
 from kcli.records.serialization import Codec, Notation
@@ -49,11 +49,12 @@ def using_schema(name: str) -> Iterator[None]:
     try:
         yield
     except InvalidSchema as error:
-        raise Setup(f"Cannot use the schema {name}: {error}") from error
+        raise ConfigurationError(f"Cannot use the schema {name}: {error}") from error
 
 
 def local_codec(chosen: Format, notation: Notation) -> Codec | None:
-    """Return the codec of a format that needs no registry; None for other formats and for BYTES. Raises Setup.
+    """Return the codec of a format that needs no registry; None for other formats and for BYTES. Raises
+    ConfigurationError.
 
     A .proto file has a codec for each message: use `protobuf_file` for it.
     """

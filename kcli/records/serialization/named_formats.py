@@ -7,7 +7,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.records.registry import PROTOBUF, SchemaSource
 from kcli.records.serialization import (
     Codec,
@@ -54,7 +54,7 @@ def _subject_reader(
 
     if source is None:
         advice = "If it is a subject, configure its registry: kcli context set NAME --schema-registry URL"
-        raise Setup(f"There is no file {name}, and no schema registry is configured", advice)
+        raise ConfigurationError(f"There is no file {name}, and no schema registry is configured", advice)
     schema = find_schema(source, name, message_type).schema
     with formats.using_schema(name):
         if schema.type == PROTOBUF:

@@ -24,12 +24,13 @@ log = logging.getLogger(__name__)
 class CommandChannel:
     """Runs `kcli cluster` commands from a directory, concurrently, so that a long command does not block others.
 
-    carry_out  takes a command's name and arguments, and returns a JSON-serializable result. It raises Rejected with a
+    execute_change  takes a command's name and arguments, and returns a JSON-serializable result. It raises Rejected
+                    with a
                message for the user
     """
 
-    def __init__(self, directory: str, carry_out: Callable[[str, Mapping[str, Any]], Awaitable[object]]) -> None:
-        self._directory, self._carry_out = directory, carry_out
+    def __init__(self, directory: str, execute_change: Callable[[str, Mapping[str, Any]], Awaitable[object]]) -> None:
+        self._directory, self._carry_out = directory, execute_change
         self._running: set[asyncio.Task[None]] = set()
         self._timer: asyncio.TimerHandle | None = None
 

@@ -14,7 +14,7 @@ from cryptography.hazmat.primitives.asymmetric.rsa import RSAPrivateKey, generat
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
 from kcli.client.connection import sasl
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli_security import oauthbearer, token_sources
 from kcli_security.scram import AuthenticationFailed
 from kcli_security.security_error import ProviderUnavailable, SecurityError
@@ -219,7 +219,7 @@ def test_aws_msk_iam_token_is_signed_for_the_brokers_region(monkeypatch: pytest.
     ],
 )
 def test_unsupported_sasl_classes_are_rejected(given: dict[str, str], said: str) -> None:
-    with pytest.raises((Setup, SecurityError), match=said):
+    with pytest.raises((ConfigurationError, SecurityError), match=said):
         next(sasl.start_authentication(given, "broker").talk)
 
 

@@ -14,7 +14,7 @@ from kcli.command_line.jopt_simple import EXPLAIN_HELP
 from kcli.commands.cluster import cluster_directory
 from kcli.commands.cluster.clone import render
 from kcli.commands.cluster.clone.plan import READ_COMMITTED, READ_UNCOMMITTED, Origin, Outcome, Request
-from kcli.errors import Failure, Setup, Usage
+from kcli.errors import ConfigurationError, Failure, UsageError
 from kcli.files.user_directories import CLONE_SCHEMAS
 from kcli.records.ranges import options as range_options
 from kcli.report import Report
@@ -107,7 +107,7 @@ def _with_request(body: Body) -> Body:
     ) -> object:
         origin = _origin(from_context, from_bootstrap_server, from_config)
         if origin is None and click.get_current_context().info_name == "clone":
-            raise Usage("kcli clone needs a source cluster", "Specify its context or address: kcli clone prod")
+            raise UsageError("kcli clone needs a source cluster", "Specify its context or address: kcli clone prod")
         request = Request(
             origin=origin,
             topics=_names("--topic", [name for names in topic for name in names.split(",")]),
@@ -126,7 +126,9 @@ def _with_request(body: Body) -> Body:
 
 def _origin(context: str | None, bootstrap: str | None, config: str | None) -> Origin | None:
     if context is not None and bootstrap is not None:
-        raise Setup(f"--from {context} and --from-bootstrap-server both specify a cluster", "Use only one of them.")
+        raise ConfigurationError(
+            f"--from {context} and --from-bootstrap-server both specify a cluster", "Use only one of them."
+        )
     if context is not None and ":" in context:  # an address: no context has such a name
         return Origin(None, context, config)
     return None if (context, bootstrap, config) == (None, None, None) else Origin(context, bootstrap, config)
@@ -135,7 +137,7 @@ def _origin(context: str | None, bootstrap: str | None, config: str | None) -> O
 def _names(option: str, values: Sequence[str]) -> tuple[str, ...]:
     names = tuple(dict.fromkeys(value.strip() if option == "--topic" else value for value in values))
     if "" in names:
-        raise Setup(f"{option} is empty", "Is a shell variable unset?")
+        raise ConfigurationError(f"{option} is empty", "Is a shell variable unset?")
     return names
 
 

@@ -29,7 +29,7 @@ from kcli.commands.cluster.clone.comparison import Comparison
 from kcli.commands.cluster.clone.plan import Clone, ClonedPartition, CopiedPartition, Origin, Outcome, Request
 from kcli.commands.cluster.clone.schema_copier import SchemaCopier, schema_copier
 from kcli.commands.cluster.clone.source_cluster import GroupOffsets
-from kcli.errors import NO_BROKER, ClusterChanged, Failure, Setup, Unreachable, few_of
+from kcli.errors import NO_BROKER, ClusterChanged, ConfigurationError, Failure, Unreachable, few_of
 from kcli.printing import print_message
 from kcli.records.ranges import options as range_options
 from kcli.records.ranges.identity import Replaced
@@ -84,7 +84,9 @@ def _clone_and_connection(cluster: LocalCluster, request: Request) -> tuple[Clon
         raise Failure(f"The cluster in {cluster.path} is not a clone.", advice)
     if origin.context is None and origin.bootstrap is None and not _has_address(origin.config):
         if clone is None:
-            raise Setup(f"{origin.config} has no {target.BOOTSTRAP}", "Add --from-bootstrap-server HOST:PORT.")
+            raise ConfigurationError(
+                f"{origin.config} has no {target.BOOTSTRAP}", "Add --from-bootstrap-server HOST:PORT."
+            )
         origin = clone.origin._replace(config=origin.config)  # only the credentials are new
     if clone is None and not request.topics and not request.groups:
         raise Failure("No topic or group was selected.", "Add --topic NAME, or --group NAME for the topics of a group.")

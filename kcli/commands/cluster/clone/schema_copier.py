@@ -16,7 +16,7 @@ from kcli.client.pipeline.decoding import Corrupt, FetchedBatch
 from kcli.cluster import nodes
 from kcli.cluster.local_cluster import CLONE_STATE, LocalCluster
 from kcli.commands.cluster.clone import render
-from kcli.errors import Failure, Setup
+from kcli.errors import ConfigurationError, Failure
 from kcli.files.user_directories import CLONE_SCHEMAS
 from kcli.records.record_schemas import records_with_schemas, versions_of
 from kcli.records.registry import NOT_FOUND, RegistryError, Schema, SchemaSource, SchemaVersion, discovery, subjects
@@ -35,17 +35,17 @@ def schema_copier(
 ) -> "SchemaCopier | None":
     """Return a SchemaCopier for the source's registry, or None if no schemas are to be copied.
 
-    With `is_required` (--schemas), a source without a registry raises Setup.
+    With `is_required` (--schemas), a source without a registry raises ConfigurationError.
     """
     try:
         registry = discovery.schema_source(source)
-    except Setup as failure:
+    except ConfigurationError as failure:
         if is_required:
             raise
         notice(render.schemas_not_copied(failure.message, nodes.dir_option(cluster)))
         return None
     if registry is None and is_required:
-        raise Setup(
+        raise ConfigurationError(
             f"--schemas: no schema registry is configured for the cluster at {source.named}",
             f"Configure one: kcli context set NAME --schema-registry URL, or {URL}=URL in the --from-config file.",
         )

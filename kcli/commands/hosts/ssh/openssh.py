@@ -12,7 +12,7 @@ from contextlib import contextmanager
 from types import TracebackType
 from typing import IO, Self
 
-from kcli.errors import Failure, Setup
+from kcli.errors import ConfigurationError, Failure
 
 CONNECT_S = 10
 SSH_FAILED = 255
@@ -42,9 +42,11 @@ class Process:
     """A running ssh command. Its standard error is collected in a file."""
 
     def __init__(self, host: str, command: str) -> None:
-        """Start ssh with a command for the host. Raises Setup if ssh is not installed."""
+        """Start ssh with a command for the host. Raises ConfigurationError if ssh is not installed."""
         if (ssh := shutil.which("ssh")) is None:
-            raise Setup("ssh is not installed on this machine.", "Install the OpenSSH client (openssh-client).")
+            raise ConfigurationError(
+                "ssh is not installed on this machine.", "Install the OpenSSH client (openssh-client)."
+            )
         self.host = host
         self._errors = tempfile.TemporaryFile()  # noqa: SIM115  # closed by close()
         self._popen = subprocess.Popen(

@@ -22,7 +22,7 @@ from typing import IO, NamedTuple
 import kcli
 from kcli.commands.hosts.ssh import host_packages
 from kcli.commands.hosts.ssh.remote.host_state import own_platform
-from kcli.errors import Failure, Setup
+from kcli.errors import ConfigurationError, Failure
 
 DISTRIBUTION = "kcli-kafka"
 OWN_PACKAGES = ("kcli", "kcli_protocol", "kcli_schemas", "kcli_security", "kcli_server")
@@ -93,7 +93,7 @@ def open_archive(path: str) -> Archive:
 
 
 def programs_for(platforms: Iterator[str] | Sequence[str]) -> dict[str, Program]:
-    """The program for each of these platforms. Raises Setup: this kcli is not installed as a package."""
+    """The program for each of these platforms. Raises ConfigurationError: this kcli is not installed as a package."""
     own_files = [file for package in OWN_PACKAGES for file in sorted(_source_files(package))]
     digest = hashlib.sha256()
     for name, path in own_files:
@@ -163,7 +163,7 @@ def _needed_packages() -> list[metadata.Distribution]:
             packages[name] = metadata.distribution(name)
         except metadata.PackageNotFoundError:
             if name == DISTRIBUTION:
-                raise Setup(
+                raise ConfigurationError(
                     f"{DISTRIBUTION} is not installed here as a package.", "Install it: pip install ."
                 ) from None
             continue

@@ -13,7 +13,7 @@ from kcli.client.pipeline.client_configs import FetchConfig, ProducerConfig
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import confirmation, options
 from kcli.command_line.jopt_simple import YES
-from kcli.command_line.options import INT, Given
+from kcli.command_line.options import INT, GivenOptions
 from kcli.commands.perf.max_rate import render
 from kcli.commands.perf.max_rate.clients import Workload
 from kcli.commands.perf.max_rate.curve import draw_curve
@@ -23,7 +23,7 @@ from kcli.commands.perf.max_rate.probes import cpu_count
 from kcli.commands.perf.max_rate.steps import StepRunner
 from kcli.commands.perf.max_rate.topic import PARTITIONS_PER_BROKER, SearchTopic
 from kcli.commands.perf.stored_results import MAX_TOOL
-from kcli.errors import Failure, Setup, Usage
+from kcli.errors import ConfigurationError, Failure, UsageError
 from kcli.perf import disk_check, json_results, limit_options, payloads, plot, record_options
 from kcli.perf.limit_options import DURATION, LATENCY, RATE, RATE_HELP
 from kcli.perf.limits import MISSED, Limits, Rate, format_amount, with_checks
@@ -85,7 +85,7 @@ class MaxRequest(NamedTuple):
     png: str | None
 
 
-def check_options(given: Given) -> None:
+def check_options(given: GivenOptions) -> None:
     given.forbid("topic", "partitions", "replication-factor")
     given.forbid("payload-file", "record-size")
 
@@ -132,7 +132,7 @@ def command(connection: Connection, request: MaxRequest) -> Report:
     values = _values(connection, request)
     request = request._replace(record_size=max(round(values.mean or values.largest), 1))
     if request.max_rate and request.max_rate.records_per_s(request.record_size) < 1:
-        raise Usage("--max-rate is less than one record per second.")
+        raise UsageError("--max-rate is less than one record per second.")
     workload = _workload(connection, request, values)
     if request.png is not None:
         plot.check_can_plot(request.png)
@@ -174,17 +174,17 @@ def _check_values(request: MaxRequest) -> None:
         ("producers", 1, request.producers, MAX_PRODUCERS),
     ):
         if number is not None and not low <= number <= high:
-            raise Usage(f"--{name} must be a number from {low} to {high}.")
+            raise UsageError(f"--{name} must be a number from {low} to {high}.")
     if not request.p99:
-        raise Usage("--p99 should be greater than zero.")
+        raise UsageError("--p99 should be greater than zero.")
     if request.topic == "":
-        raise Usage("--topic must not be empty.")
+        raise UsageError("--topic must not be empty.")
     if request.transaction_duration_ms is not None and request.transaction_duration_ms <= 0:
-        raise Usage("--transaction-duration-ms should be greater than zero.")
+        raise UsageError("--transaction-duration-ms should be greater than zero.")
     if request.end_to_end_p99 == 0:
-        raise Usage("--end-to-end-p99 should be greater than zero.")
+        raise UsageError("--end-to-end-p99 should be greater than zero.")
     if request.end_to_end_p99 and not request.groups:
-        raise Usage("--end-to-end-p99 needs consumers: add --groups 1.")
+        raise UsageError("--end-to-end-p99 needs consumers: add --groups 1.")
     record_options.check_key_range(request)
     record_options.check_keys_and_headers(request)
 
@@ -207,7 +207,9 @@ def _workload(connection: Connection, request: MaxRequest, values: Payloads) -> 
         configs.setdefault("transactional.id", f"performance-producer-{secrets.token_hex(4)}")
     producer = ProducerConfig.of(configs, transactions=True)
     if not producer.acks:
-        raise Setup("With acks=0 no record is acknowledged, so there is no latency to measure", "Use acks=1 or all.")
+        raise ConfigurationError(
+            "With acks=0 no record is acknowledged, so there is no latency to measure", "Use acks=1 or all."
+        )
     values = record_options.with_keys(values, request)
     headers = record_options.make_headers(request)
     key_bytes = record_options.MAX_KEY_BYTES if values.keys else 0

@@ -19,7 +19,10 @@ MARKERS = {
 
 
 def draw_curve(result: render.Row, path: str) -> None:
-    """Plot latency over rate as a PNG. The lines join only the rates that were met, up to the highest. Raises Setup."""
+    """Plot latency over rate as a PNG.
+
+    The lines join only the rates that were met, up to the highest. Raises ConfigurationError.
+    """
     figure = plot.new_figure(SIZE_INCHES)
     axes = figure.subplots()
     steps = [step for step in render.curve_steps(result) if step["latency_ms"]["p99"]]

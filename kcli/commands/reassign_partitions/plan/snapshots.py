@@ -9,7 +9,7 @@ from typing import Any
 
 from kcli.client.model import Broker, TopicPartition
 from kcli.client.model.moves import LogDirectory, ReplicaKey, StoredReplica
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.reassignments.model import BrokerProblem, ClusterLayout, Disk, Policy, ReplicaLayout
 from kcli.reassignments.plan.broker_health import unhealthy_brokers
 from kcli.reassignments.plan.directories import broker_disks, cordoned_brokers
@@ -145,7 +145,10 @@ def _are_broker_ids(value: Any) -> bool:
 
 
 def parse_snapshot(document: Mapping[str, Any], name: str) -> ClusterLayout:
-    """Parse a schema-valid snapshot document into a ClusterLayout. Raises Setup if the document contradicts itself."""
+    """Parse a schema-valid snapshot document into a ClusterLayout.
+
+    Raises ConfigurationError if the document contradicts itself.
+    """
     _check_brokers(document["brokers"], name)
     _check_partitions(document, name)
     partitions = {TopicPartition(entry["topic"], entry["partition"]): entry for entry in document["partitions"]}
@@ -301,8 +304,8 @@ def _filled(
     return tuple(filled)
 
 
-def _invalid(name: str, place: str, problem: str) -> Setup:
-    return Setup(f"{name} is invalid\n{place}: {problem}")
+def _invalid(name: str, place: str, problem: str) -> ConfigurationError:
+    return ConfigurationError(f"{name} is invalid\n{place}: {problem}")
 
 
 def _check_brokers(brokers: Sequence[Row], name: str) -> None:

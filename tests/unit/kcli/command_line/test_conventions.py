@@ -9,9 +9,9 @@ import pytest
 from kcli.changes.change_history import HistoryCommand
 from kcli.cli import COMMANDS, cli
 from kcli.command_line import conventions, short_forms
-from kcli.command_line.jopt_simple import Given, long_name
+from kcli.command_line.jopt_simple import GivenOptions, long_name
 from kcli.command_line.options import is_short_form
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from tests.support.parsing import parse
 from tests.support.reference import command_contexts
 
@@ -33,11 +33,11 @@ NAMED_LIKE_A_QUANTITY = re.compile(
 
 def typed(name, *words):
     """Return the long option names and values that these words stand for in a command, or None if they are rejected."""
-    seen, context = Given(), CONTEXTS[name]
+    seen, context = GivenOptions(), CONTEXTS[name]
     with context.scope(cleanup=False):
         try:
             context.command._normalize(context, words, seen)
-        except Usage:
+        except UsageError:
             return None
     return seen.typed
 

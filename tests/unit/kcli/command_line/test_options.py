@@ -9,12 +9,12 @@ import pytest
 
 from kcli.client.connection import Connection
 from kcli.command_line import options
-from kcli.command_line.options import Given
-from kcli.errors import Failure, Setup, Usage
+from kcli.command_line.options import GivenOptions
+from kcli.errors import ConfigurationError, Failure, UsageError
 from kcli.report import Report
 
 
-def check_options(seen: Given) -> None:
+def check_options(seen: GivenOptions) -> None:
     seen.forbid("flag", "number")
 
 
@@ -108,7 +108,7 @@ def test_options_are_parsed_like_jopt_simple(line: list[str], name: str, expecte
     ],
 )
 def test_usage_errors_mention_the_help(line: list[str], message: str) -> None:
-    with pytest.raises(Usage) as usage:
+    with pytest.raises(UsageError) as usage:
         parsed(tool, ["--go", *line])
     assert usage.value.message == message
     assert "--help" in (usage.value.advice or "") or "Did you mean" in (usage.value.advice or "")
@@ -133,7 +133,7 @@ def test_errors_in_values_have_the_tools_prefix(line: list[str], message: str) -
 
 
 def test_usage_is_checked_before_values() -> None:
-    with pytest.raises(Usage, match="can't be used"):
+    with pytest.raises(UsageError, match="can't be used"):
         parsed(tool, ["--go", "--number", "x", "--flag"])
 
 
@@ -144,7 +144,7 @@ def test_the_error_prefix_is_on_stderr_with_json() -> None:
 
 
 def test_a_wrong_output_format_has_no_error_prefix() -> None:
-    with pytest.raises(Setup, match=r"^Cannot parse argument 'xml' of option output$"):
+    with pytest.raises(ConfigurationError, match=r"^Cannot parse argument 'xml' of option output$"):
         parsed(tool, ["--go", "--output", "xml"])
 
 
@@ -175,7 +175,7 @@ def test_arguments_keep_their_order() -> None:
 def test_unambiguous_abbreviations_work_if_the_tool_allows_them() -> None:
     assert parsed(words, ["--verb"])["verbose"]
     assert parsed(words, ["--version-m", "x"])["version_mapping"] == "x"
-    with pytest.raises(Usage, match="ambiguous option: --ver could match --verbose, --version, --version-mapping"):
+    with pytest.raises(UsageError, match="ambiguous option: --ver could match --verbose, --version, --version-mapping"):
         parsed(words, ["--ver"])
 
 
@@ -186,7 +186,7 @@ def test_options_after_a_sub_command_belong_to_it() -> None:
 
 
 def test_zookeeper_options_get_advice() -> None:
-    with pytest.raises(Usage, match="zookeeper is not a recognized option") as usage:
+    with pytest.raises(UsageError, match="zookeeper is not a recognized option") as usage:
         parsed(tool, ["--go", "--zookeeper", "x:2181"])
     assert "--bootstrap-server HOST:PORT" in (usage.value.advice or "")
 

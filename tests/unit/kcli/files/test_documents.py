@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.files import documents
 
 SCHEMA = "output/topics"  # any will do
@@ -31,7 +31,7 @@ def test_document_that_matches_its_schema_is_loaded(tmp_path: Path) -> None:
     ],
 )
 def test_invalid_json_document_is_rejected(text: bytes, complaint: str) -> None:
-    with pytest.raises(Setup) as rejected:
+    with pytest.raises(ConfigurationError) as rejected:
         documents.parse(text, SCHEMA, "x")
     assert rejected.value.message.startswith(complaint)
 
@@ -65,13 +65,13 @@ def test_ambiguous_yaml_such_as_a_duplicate_key_is_rejected(
 ) -> None:
     monkeypatch.chdir(tmp_path)
     Path("x.yaml").write_text(text)
-    with pytest.raises(Setup) as rejected:
+    with pytest.raises(ConfigurationError) as rejected:
         documents.load_yaml("x.yaml", SCHEMA)
     assert rejected.value.message.startswith(complaint)
 
 
 def test_a_file_that_is_not_there_is_reported() -> None:
-    with pytest.raises(Setup, match=r"Unable to read file no\.json"):
+    with pytest.raises(ConfigurationError, match=r"Unable to read file no\.json"):
         documents.load("no.json", SCHEMA)
 
 
@@ -109,7 +109,7 @@ def test_document_encoding_is_detected(encoding: str) -> None:
     ],
 )
 def test_common_json_mistakes_get_advice(text: str, advice: str | None) -> None:
-    with pytest.raises(Setup, match="x is not JSON") as rejected:
+    with pytest.raises(ConfigurationError, match="x is not JSON") as rejected:
         documents.parse(text.encode(), SCHEMA, "x")
     assert rejected.value.advice == advice
 
@@ -120,7 +120,7 @@ def test_saved_generate_output_gets_advice_to_keep_the_proposed_plan() -> None:
         'Current partition replica assignment\n{"version":1}\n\n'
         'Proposed partition reassignment configuration\n{"version":1}\n'
     )
-    with pytest.raises(Setup) as rejected:
+    with pytest.raises(ConfigurationError) as rejected:
         documents.parse(text.encode(), "reassignment", "my plan.json")
     assert (rejected.value.advice or "").endswith(
         "Keep line 5, below 'Proposed partition reassignment configuration': sed -n 5p 'my plan.json' > plan.json"
@@ -128,7 +128,7 @@ def test_saved_generate_output_gets_advice_to_keep_the_proposed_plan() -> None:
 
 
 def test_document_larger_than_128_mb_is_rejected() -> None:
-    with pytest.raises(Setup, match="/dev/zero is larger than 128 MB"):
+    with pytest.raises(ConfigurationError, match="/dev/zero is larger than 128 MB"):
         documents.load("/dev/zero", SCHEMA)
 
 
@@ -142,15 +142,15 @@ def test_yaml_keeps_dates_as_strings_and_accepts_utf_16(tmp_path: Path) -> None:
 
 
 def test_a_missing_field_is_reported() -> None:
-    with pytest.raises(Setup, match="the document: it needs one of webhook, command, mail"):
+    with pytest.raises(ConfigurationError, match="the document: it needs one of webhook, command, mail"):
         documents.check({"rules": [{"when": "lag"}]}, "monitor-alerts", "alerts.yaml")
-    with pytest.raises(Setup, match=r"rules\[0\].topic: 5 is not of type 'string': put it in quotes"):
+    with pytest.raises(ConfigurationError, match=r"rules\[0\].topic: 5 is not of type 'string': put it in quotes"):
         documents.check({"rules": [{"when": "lag", "topic": 5}], "command": ["x"]}, "monitor-alerts", "alerts.yaml")
 
 
 def test_validation_of_a_large_document_stops_after_100_errors() -> None:
     partitions = [{"topic": index} for index in range(100_000)]
-    with pytest.raises(Setup, match="and 90 more, at least"):
+    with pytest.raises(ConfigurationError, match="and 90 more, at least"):
         documents.check({"version": 1, "partitions": partitions}, "reassignment", "x")
 
 

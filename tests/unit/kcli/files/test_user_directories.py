@@ -3,7 +3,7 @@ from pathlib import Path
 
 import pytest
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.files import user_directories
 
 
@@ -42,6 +42,6 @@ def test_unusable_home_falls_back_to_a_fixed_private_temp_directory(
 def test_fallback_home_that_is_a_symlink_is_rejected(alone: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("HOME", "")
     (alone / f"kcli-{os.getuid()}").symlink_to(alone / "ann")
-    with pytest.raises(Setup, match="belongs to another user") as caught:
+    with pytest.raises(ConfigurationError, match="belongs to another user") as caught:
         user_directories.state_directory()
     assert caught.value.advice == "Specify a writable directory: export XDG_STATE_HOME=/path/to/directory"

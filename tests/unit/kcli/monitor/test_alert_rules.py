@@ -13,7 +13,7 @@ from socketserver import StreamRequestHandler, TCPServer
 import pytest
 
 from kcli.client.model.groups import GroupLag, PartitionLag
-from kcli.errors import Setup, Unreachable
+from kcli.errors import ConfigurationError, Unreachable
 from kcli.monitor import alert_delivery, alerting
 from kcli.monitor.alert_rules import BEGUN, OVER, Alert, AlertRule, find_conditions, is_quiet_time, update_alerts
 from tests.unit.kcli.monitor.polls import state_after
@@ -177,13 +177,13 @@ def test_alert_command_may_leave_a_background_process(tmp_path: Path) -> None:
 )
 def test_invalid_alert_rules_are_rejected(tmp_path: Path, text: str) -> None:
     (tmp_path / "alerts.yaml").write_text(text)
-    with pytest.raises(Setup):
+    with pytest.raises(ConfigurationError):
         alerting.load_configs(str(tmp_path / "alerts.yaml"))
 
 
 def test_alert_rules_without_a_receiver_are_rejected(tmp_path: Path) -> None:
     (tmp_path / "alerts.yaml").write_text("rules: [{when: lag}]")
-    with pytest.raises(Setup, match="the document: it needs one of webhook, command, mail"):
+    with pytest.raises(ConfigurationError, match="the document: it needs one of webhook, command, mail"):
         alerting.load_configs(str(tmp_path / "alerts.yaml"))
 
 

@@ -5,7 +5,7 @@ import shlex
 import pytest
 
 from kcli.doctor.model import WARNING, Finding
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.monitor.forms import FORMS, fix_command, form_command
 from kcli.monitor.forms.command import milliseconds
 
@@ -87,13 +87,13 @@ def test_every_form_has_an_example() -> None:
     ],
 )
 def test_incomplete_or_invalid_form_is_rejected(example: str) -> None:
-    with pytest.raises(Usage):
+    with pytest.raises(UsageError):
         form_command(fields_of(example))
 
 
 def test_a_capital_m_is_not_taken_for_minutes() -> None:
     assert (milliseconds("6m"), milliseconds("7D")) == (360_000, 604_800_000)
-    with pytest.raises(Usage, match="'6M' is not a duration"):
+    with pytest.raises(UsageError, match="'6M' is not a duration"):
         milliseconds("6M")
 
 
@@ -117,7 +117,7 @@ def test_only_commands_that_fix_a_finding_are_accepted() -> None:
     ]
     assert fix_command(findings, f"kcli {' '.join(ELECT)} --context x", CLUSTER_OPTIONS).words == ELECT
     for line in (f"kcli {' '.join(MORE)} --context x", "kcli topics --delete --topic orders"):
-        with pytest.raises(Usage):
+        with pytest.raises(UsageError):
             fix_command(findings, line, CLUSTER_OPTIONS)
 
 
@@ -131,7 +131,7 @@ def test_only_commands_that_fix_a_finding_are_accepted() -> None:
     ],
 )
 def test_form_number_with_an_ambiguous_unit_is_rejected(example: str) -> None:
-    with pytest.raises(Usage, match="Add a unit to"):
+    with pytest.raises(UsageError, match="Add a unit to"):
         form_command(fields_of(example))
 
 

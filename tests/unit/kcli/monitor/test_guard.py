@@ -4,7 +4,7 @@ import base64
 import pytest
 from starlette.responses import PlainTextResponse
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.monitor.guard import LOOPBACK, Guard, is_loopback
 from kcli.monitor.passwords import MAX_WAITING, Passwords, TooManyPasswordChecks, User, hash_password
 from tests.unit.kcli.monitor.asgi import get
@@ -120,7 +120,7 @@ def test_the_password_decides_the_role_and_an_editor_needs_a_name() -> None:
     ],
 )
 def test_password_file_with_invalid_roles_is_rejected(text: str, message: str) -> None:
-    with pytest.raises(Setup, match=message):
+    with pytest.raises(ConfigurationError, match=message):
         Passwords(text)
 
 
@@ -132,7 +132,7 @@ def test_the_password_file_contains_only_a_hash() -> None:
 
 @pytest.mark.parametrize("text", ["", "sesame", "scrypt-15-8-1:00:", "scrypt-15-8-1:00:xyz", "scrypt-1-1-1:00:00"])
 def test_an_invalid_hash_accepts_no_password(text: str) -> None:
-    with pytest.raises(Setup, match="no valid password hash"):
+    with pytest.raises(ConfigurationError, match="no valid password hash"):
         Passwords(text)
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.perf.disk_use import Room, TopicStorage, Writing, find_room
 from kcli.perf.limits import ENDLESS
 from tests.support.broker import kcli
@@ -28,7 +28,7 @@ def test_small_run_gets_no_disk_use_notice() -> None:
 
 
 def test_run_whose_replicas_do_not_fit_on_the_disk_is_rejected() -> None:
-    with pytest.raises(Setup) as rejection:
+    with pytest.raises(ConfigurationError) as rejection:
         room(FIVE_MILLION, 10 * GB)
     assert rejection.value.lines == (
         "The disk of this local cluster has 10.0 GB free, and this run needs 15.1 GB with 3 replicas",
@@ -48,7 +48,7 @@ def test_retention_counts_only_if_the_run_fits_between_retention_checks(retentio
         .notices[1]
         .endswith("has 1.0 GB free: the run relies on retention, which the brokers apply every 5m 0s.")
     )
-    with pytest.raises(Setup, match=r"needs 9\.1 GB"):
+    with pytest.raises(ConfigurationError, match=r"needs 9\.1 GB"):
         room(FIVE_MILLION._replace(throughput=10_000), GB, topic)
 
 

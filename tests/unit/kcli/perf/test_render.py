@@ -5,7 +5,7 @@ from datetime import datetime, timedelta, timezone
 
 import pytest
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.perf import render as perf
 from kcli.perf.java_dates import format_date
 from kcli.perf.model import Latencies, StatsWindow
@@ -86,7 +86,7 @@ def test_dates_as_javas_simple_date_format(pattern: str, text: str) -> None:
 
 @pytest.mark.parametrize("pattern", ["bbb", "yyyy 'open"])
 def test_invalid_date_pattern_is_rejected(pattern: str) -> None:
-    with pytest.raises(Setup):
+    with pytest.raises(ConfigurationError):
         format_date(TIME, pattern)
 
 

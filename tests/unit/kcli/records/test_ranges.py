@@ -5,7 +5,7 @@ from uuid import UUID
 
 import pytest
 
-from kcli.errors import Failure, Setup
+from kcli.errors import ConfigurationError, Failure
 from kcli.records.ranges.offset_range import Bounds, Estimate, OffsetRange, ReadProgress
 from kcli.records.ranges.options import parse_bounds, parse_bytes, parse_time
 from kcli.records.ranges.progress import progress_line
@@ -125,9 +125,9 @@ def test_missing_topics_and_partitions_are_reported_with_hints() -> None:
 def test_invalid_time_bounds_and_rate_limit_are_rejected() -> None:
     assert parse_bounds("earliest", "latest") == Bounds()
     assert parse_bytes("--limit-rate", "20MB") == 20_000_000
-    with pytest.raises(Setup, match="--since -1h is not before --until -2h"):
+    with pytest.raises(ConfigurationError, match="--since -1h is not before --until -2h"):
         parse_bounds("-1h", "-2h")
-    with pytest.raises(Setup, match="--limit-rate fast is not a number of bytes"):
+    with pytest.raises(ConfigurationError, match="--limit-rate fast is not a number of bytes"):
         parse_bytes("--limit-rate", "fast")
 
 
@@ -138,5 +138,5 @@ def test_progress_bar_shows_the_rate_and_the_time_left() -> None:
 
 @pytest.mark.parametrize("number", ["1798275395", "1798275395000000"])
 def test_timestamp_not_in_milliseconds_is_rejected_for_changes(number: str) -> None:
-    with pytest.raises(Setup, match="a number is a time in milliseconds"):
+    with pytest.raises(ConfigurationError, match="a number is a time in milliseconds"):
         parse_time(number, changes=True)

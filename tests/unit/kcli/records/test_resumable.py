@@ -10,7 +10,7 @@ import pytest
 from kcli.client.consumer.truncation import LogTruncated
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.encoding import encode_values
-from kcli.errors import ClusterChanged, Failure, Setup
+from kcli.errors import ClusterChanged, ConfigurationError, Failure
 from kcli.records.ranges.identity import Replaced
 from kcli.records.resumable.run_journal import RunJournal
 from kcli.records.resumable.target_writer import TargetWriter, WriteStart, producer_configs
@@ -122,7 +122,7 @@ def test_rejected_batch_that_cannot_be_split_fails_as_a_whole() -> None:
 
 
 def test_producer_configs_that_disable_idempotence_are_rejected() -> None:
-    with pytest.raises(Setup, match="disable idempotence"):
+    with pytest.raises(ConfigurationError, match="disable idempotence"):
         producer_configs({"acks": "1"})
 
 

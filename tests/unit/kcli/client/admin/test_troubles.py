@@ -7,7 +7,7 @@ from kcli.client.admin.blocking_connection import IDLE_S
 from kcli.client.connection import Connection
 from kcli.client.model import CreatedTopic, NewTopic
 from kcli.client.transport import parallel
-from kcli.errors import BrokerError, Setup, Unreachable
+from kcli.errors import BrokerError, ConfigurationError, Unreachable
 from kcli_protocol.messages import create_topics as creating
 from kcli_protocol.messages import delete_topics as deleting
 from kcli_protocol.messages import metadata
@@ -246,7 +246,7 @@ def test_malformed_response_is_reported_as_unreadable(body: bytes) -> None:
 
 def test_a_time_out_must_be_a_number() -> None:
     with pytest.raises(
-        Setup, match=r"Invalid value soon for configuration request\.timeout\.ms: Not a number of type INT"
+        ConfigurationError, match=r"Invalid value soon for configuration request\.timeout\.ms: Not a number of type INT"
     ):
         admin_client.connect(Connection((("localhost", 1),), {"request.timeout.ms": "soon"}))
 
@@ -266,7 +266,7 @@ def test_disconnect_after_api_versions_suggests_that_sasl_is_required() -> None:
     ],
 )
 def test_a_value_in_the_syntax_of_another_format_is_explained(name: str, value: str, advice: str) -> None:
-    with ScriptedBroker({}) as broker, pytest.raises(Setup) as raised:
+    with ScriptedBroker({}) as broker, pytest.raises(ConfigurationError) as raised:
         admin_client.connect(Connection((broker.address,), {name: value})).list_topics()
     assert raised.value.advice == advice
 

@@ -4,7 +4,7 @@ import socket
 import pytest
 
 from kcli.client.connection.broker_wait import BrokerWait
-from kcli.errors import Setup, Unreachable
+from kcli.errors import ConfigurationError, Unreachable
 
 
 class StartingBroker:
@@ -60,9 +60,9 @@ def test_an_unknown_host_is_waited_for_only_on_request() -> None:
 
 def test_wrong_credentials_end_the_wait() -> None:
     def reject(limit_s: float) -> None:
-        raise Setup("Authentication failed")
+        raise ConfigurationError("Authentication failed")
 
     broker = StartingBroker(0)
-    with pytest.raises(Setup):
+    with pytest.raises(ConfigurationError):
         broker.wait(60_000).until_connected(reject)
     assert broker.now_s == 0

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from kcli.client.connection import contexts
 from kcli.client.connection.contexts import Contexts
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 
 
 @pytest.fixture
@@ -52,16 +52,16 @@ def test_saving_contexts_keeps_a_symlinked_config_file_a_symlink(config: Path, t
 )
 def test_invalid_contexts_file_is_reported(text: str, complaint: str, config: Path) -> None:
     config.write_text(text)
-    with pytest.raises(Setup) as rejection:
+    with pytest.raises(ConfigurationError) as rejection:
         contexts.load()
     assert complaint in rejection.value.message
 
 
 def test_contexts_path_that_is_a_directory_is_reported(config: Path) -> None:
     config.mkdir()
-    with pytest.raises(Setup, match=r"Cannot read .*: Is a directory"):
+    with pytest.raises(ConfigurationError, match=r"Cannot read .*: Is a directory"):
         contexts.load()
-    with pytest.raises(Setup, match=r"Cannot write .*: Is a directory"):
+    with pytest.raises(ConfigurationError, match=r"Cannot write .*: Is a directory"):
         contexts.save(Contexts(None, {}))
 
 

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from kcli.client.connection import sasl, target
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli_security import jaas
 
 CONFLUENT = """
@@ -42,7 +42,7 @@ def test_librdkafka_certificate_locations_become_kafka_ssl_configs(tmp_path: Pat
 
 
 def test_sasl_password_without_sasl_username_is_reported() -> None:
-    with pytest.raises(Setup, match=r"sasl\.username is not set"):
+    with pytest.raises(ConfigurationError, match=r"sasl\.username is not set"):
         target.connection("h:1", None, ["sasl.password=x"])
 
 

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from kcli.client.connection import Connection, properties
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 
 
 def test_last_value_of_a_repeated_property_wins(tmp_path: Path) -> None:
@@ -16,22 +16,22 @@ def test_last_value_of_a_repeated_property_wins(tmp_path: Path) -> None:
 
 
 def test_a_file_that_cannot_be_read_is_reported(tmp_path: Path) -> None:
-    with pytest.raises(Setup, match=r"Cannot read .*absent: No such file or directory"):
+    with pytest.raises(ConfigurationError, match=r"Cannot read .*absent: No such file or directory"):
         properties.load(str(tmp_path / "absent"))
-    with pytest.raises(Setup, match="Cannot read the properties file: its name is empty"):
+    with pytest.raises(ConfigurationError, match="Cannot read the properties file: its name is empty"):
         properties.load("")
 
 
 def test_a_line_that_cannot_be_read_is_reported(tmp_path: Path) -> None:
     path = tmp_path / "x"
     path.write_text("a=1\nssl.truststore.location=C:\\users\\me.pem\n")
-    with pytest.raises(Setup, match=r"x:2: Malformed \\uxxxx encoding") as caught:
+    with pytest.raises(ConfigurationError, match=r"x:2: Malformed \\uxxxx encoding") as caught:
         properties.load(str(path))
     assert caught.value.advice == properties.BACKSLASHES
 
 
 def test_endless_properties_file_is_rejected_at_the_size_limit() -> None:
-    with pytest.raises(Setup, match="/dev/zero is larger than 4 MB"):
+    with pytest.raises(ConfigurationError, match="/dev/zero is larger than 4 MB"):
         properties.load("/dev/zero")
 
 
@@ -80,24 +80,24 @@ def test_bootstrap_servers_are_parsed_into_hosts_and_ports(text: str, expected: 
 
 @pytest.mark.parametrize("text", ["a", "a:", ":1", "a:b", "::1:9092", "a:1:2", "a b:1"])
 def test_an_invalid_address_is_reported(text: str) -> None:
-    with pytest.raises(Setup, match=r"Invalid url in bootstrap\.servers: "):
+    with pytest.raises(ConfigurationError, match=r"Invalid url in bootstrap\.servers: "):
         properties.parse_addresses(text)
 
 
 @pytest.mark.parametrize("text", ["", " , "])
 def test_empty_bootstrap_servers_is_reported(text: str) -> None:
-    with pytest.raises(Setup, match="No resolvable bootstrap urls"):
+    with pytest.raises(ConfigurationError, match="No resolvable bootstrap urls"):
         properties.parse_addresses(text)
 
 
 @pytest.mark.parametrize("port", [0, 65536])
 def test_an_invalid_port_is_reported(port: int) -> None:
-    with pytest.raises(Setup, match=rf"Invalid port in bootstrap\.servers: a:{port}"):
+    with pytest.raises(ConfigurationError, match=rf"Invalid port in bootstrap\.servers: a:{port}"):
         properties.parse_addresses(f"a:{port}")
 
 
 def test_port_with_thousands_of_digits_is_rejected_with_a_short_message() -> None:
-    with pytest.raises(Setup, match=r"Invalid port in bootstrap\.servers: a:999") as rejected:
+    with pytest.raises(ConfigurationError, match=r"Invalid port in bootstrap\.servers: a:999") as rejected:
         properties.parse_addresses("a:" + 5_000 * "9")
     assert len(rejected.value.message) < 300
     assert properties.parse_addresses("a:" + 5_000 * "0" + "9092") == (("a", 9092),)
@@ -112,7 +112,7 @@ def test_secret_property_with_an_at_prefix_is_read_from_a_file(tmp_path: Path) -
     path.write_text("se=cret\n")
     pairs = properties.parse_pairs([f"ssl.key.password=@{path}", f"client.id=@{path}", "ssl.keystore.password=@home"])
     assert pairs == {"ssl.key.password": "se=cret", "client.id": f"@{path}", "ssl.keystore.password": "@home"}
-    with pytest.raises(Setup, match="none"):
+    with pytest.raises(ConfigurationError, match="none"):
         properties.parse_pairs([f"ssl.key.password=@{tmp_path}/none"])
 
 

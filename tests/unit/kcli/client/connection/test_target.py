@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from kcli.client.connection import contexts, properties, target
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 
 CREDENTIALS = "security.protocol=SASL_SSL\nsasl.jaas.config="
 
@@ -68,7 +68,9 @@ def test_kcli_context_env_var_overrides_the_current_context(home: Home) -> None:
     home.variables(KCLI_CONTEXT="dev")
     assert home.where() == ("dev:1", "nobody")
     home.variables(KCLI_BOOTSTRAP_SERVER="variable:1")
-    with pytest.raises(Setup, match="KCLI_BOOTSTRAP_SERVER=variable:1 and KCLI_CONTEXT=dev both specify a cluster"):
+    with pytest.raises(
+        ConfigurationError, match="KCLI_BOOTSTRAP_SERVER=variable:1 and KCLI_CONTEXT=dev both specify a cluster"
+    ):
         home.where()
 
 
@@ -81,7 +83,8 @@ def test_leads_to_checks_whether_an_address_is_the_default_cluster(home: Home) -
 def test_credentials_file_needs_an_explicit_context_to_override_its_own(home: Home) -> None:
     other = home.file("other", f"{CREDENTIALS}other")
     with pytest.raises(
-        Setup, match=r"has credentials but no bootstrap.servers, and context 'prod' has different credentials"
+        ConfigurationError,
+        match=r"has credentials but no bootstrap.servers, and context 'prod' has different credentials",
     ):
         home.where(None, other)
     assert home.where(None, other, context="prod") == ("prod:1", "other")
@@ -106,22 +109,22 @@ def test_config_file_without_credentials_keeps_the_contexts_credentials(home: Ho
 
 def test_context_together_with_a_bootstrap_address_is_rejected(home: Home) -> None:
     for arguments in (("typed:1", None), (None, home.file("a", "bootstrap.servers=typed:1"))):
-        with pytest.raises(Setup, match=r"--context prod and .* typed:1 both specify a cluster"):
+        with pytest.raises(ConfigurationError, match=r"--context prod and .* typed:1 both specify a cluster"):
             home.where(*arguments, context="prod")
 
 
 def test_unknown_context_is_an_error_instead_of_using_the_default(home: Home) -> None:
-    with pytest.raises(Setup, match="There is no context 'prd'") as caught:
+    with pytest.raises(ConfigurationError, match="There is no context 'prd'") as caught:
         home.where(context="prd")
     assert caught.value.advice == "Did you mean prod?"
     home.variables(KCLI_CONTEXT="tset")
-    with pytest.raises(Setup, match="There is no context 'tset' \\(from KCLI_CONTEXT\\)"):
+    with pytest.raises(ConfigurationError, match="There is no context 'tset' \\(from KCLI_CONTEXT\\)"):
         home.where()
 
 
 def test_empty_bootstrap_address_is_an_error_instead_of_using_the_default(home: Home) -> None:
     for arguments in (("", None), (None, None, "bootstrap.servers="), (None, home.file("a", "bootstrap.servers = \n"))):
-        with pytest.raises(Setup, match="No resolvable bootstrap urls"):
+        with pytest.raises(ConfigurationError, match="No resolvable bootstrap urls"):
             home.where(*arguments)
 
 
@@ -147,7 +150,7 @@ def test_env_config_provider_resolves_passwords_and_addresses(home: Home) -> Non
     home.variables(HOST="a")
     file = home.file("a", f'{provider}\nbootstrap.servers=${{env:HOST}}:1\nsasl.jaas.config=x password="${{env:PW}}";')
     assert home.where(None, file) == ("a:1", 'x password="secret";')
-    with pytest.raises(Setup, match=r"sasl.jaas.config: there is no value for \$\{env:NO\}"):
+    with pytest.raises(ConfigurationError, match=r"sasl.jaas.config: there is no value for \$\{env:NO\}"):
         target.connection("a:1", file, ["sasl.jaas.config=${env:NO}"])
 
 

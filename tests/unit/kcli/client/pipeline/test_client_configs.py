@@ -8,7 +8,7 @@ import kcli
 import kcli_security
 from kcli.client.pipeline import known_configs
 from kcli.client.pipeline.client_configs import FetchConfig, NetworkConfig, ProducerConfig
-from kcli.errors import Failure, Setup
+from kcli.errors import ConfigurationError, Failure
 from kcli_protocol.records.batch import CODECS
 
 
@@ -73,7 +73,7 @@ def test_typo_in_a_connection_config_name_is_always_detected() -> None:
 
 
 def test_file_with_very_many_unknown_configs_is_rejected() -> None:
-    with pytest.raises(Setup, match=r"100000 of its configs are unknown, e.g. word.0"):
+    with pytest.raises(ConfigurationError, match=r"100000 of its configs are unknown, e.g. word.0"):
         known_configs.unknown_configs(f"word.{number}" for number in range(100_000))
 
 

@@ -3,7 +3,7 @@
 import pytest
 
 from kcli.client.transport import cluster_check
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from tests.support.log_broker import LogCluster
 from tests.support.scripted import ScriptedBroker
 from tests.support.scripted_admin import admin
@@ -66,5 +66,5 @@ def test_cluster_check_is_skipped_without_api_versions_v5() -> None:
 
 
 def test_non_boolean_cluster_check_config_is_rejected() -> None:
-    with pytest.raises(Setup, match="Expected value to be either true or false"):
+    with pytest.raises(ConfigurationError, match="Expected value to be either true or false"):
         cluster_check.is_enabled({cluster_check.CONFIG: "no"})

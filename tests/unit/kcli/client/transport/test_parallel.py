@@ -6,7 +6,7 @@ from collections.abc import Callable
 import pytest
 
 from kcli.client.transport import parallel
-from kcli.errors import Setup, Unreachable
+from kcli.errors import ConfigurationError, Unreachable
 
 
 class Closeable:
@@ -49,8 +49,8 @@ def test_first_success_collects_unreachable_errors_and_raises_others() -> None:
     failures = parallel.first_success([failing(Unreachable("a")), failing(Unreachable("b"))], pytest.fail)
     assert isinstance(failures, list)
     assert [failure.message for failure in failures] == ["a", "b"]
-    with pytest.raises(Setup):
-        parallel.first_success([failing(Setup("wrong password")), Closeable], pytest.fail)
+    with pytest.raises(ConfigurationError):
+        parallel.first_success([failing(ConfigurationError("wrong password")), Closeable], pytest.fail)
 
 
 def test_run_all_runs_its_calls_concurrently() -> None:

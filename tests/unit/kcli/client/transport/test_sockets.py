@@ -19,7 +19,7 @@ from kcli.client.admin.blocking_connection import BlockingConnection, Ports
 from kcli.client.pipeline.broker_connection import open_connection
 from kcli.client.transport import sockets
 from kcli.client.transport.deadlines import Deadline, receive
-from kcli.errors import HungUp, Setup, Unreachable
+from kcli.errors import ConfigurationError, HungUp, Unreachable
 from tests.support.login_frames import DONE, VERSIONS, WELCOME, broker, plain
 
 
@@ -54,7 +54,7 @@ from tests.support.login_frames import DONE, VERSIONS, WELCOME, broker, plain
     ],
 )
 def test_invalid_security_configs_are_rejected_before_connecting(configs: dict[str, str], complaint: str) -> None:
-    with pytest.raises(Setup) as rejected:
+    with pytest.raises(ConfigurationError) as rejected:
         connect(("localhost", 1), configs, 5)
     assert complaint in rejected.value.message
 
@@ -64,7 +64,7 @@ def test_invalid_security_configs_are_rejected_before_connecting(configs: dict[s
 )
 def test_client_id_too_long_for_a_request_header_is_rejected(connect: Callable[..., object]) -> None:
     configs = plain() | {"client.id": 40_000 * "x"}
-    with broker(VERSIONS) as (port, _), pytest.raises(Setup, match=r"client\.id has 40000 characters"):
+    with broker(VERSIONS) as (port, _), pytest.raises(ConfigurationError, match=r"client\.id has 40000 characters"):
         connect(("127.0.0.1", port), configs, 5)
 
 
@@ -116,7 +116,7 @@ def test_wrong_password_is_reported_with_the_broker_message() -> None:
     rejection = struct.pack(">hh5siq", 58, 5, b"wrong", 0, 0)
     with (
         broker(VERSIONS, WELCOME, rejection) as (port, _),
-        pytest.raises(Setup, match=r"Authentication at localhost:\d+ failed: wrong"),
+        pytest.raises(ConfigurationError, match=r"Authentication at localhost:\d+ failed: wrong"),
     ):
         connect(("localhost", port), plain(), 5)
 
@@ -125,7 +125,7 @@ def test_unsupported_sasl_mechanism_error_lists_the_supported_ones() -> None:
     rejection = struct.pack(">hih5sh4s", 33, 2, 5, b"SCRAM", 4, b"NULL")
     with (
         broker(VERSIONS, rejection) as (port, _),
-        pytest.raises(Setup, match="does not support PLAIN, only SCRAM, NULL"),
+        pytest.raises(ConfigurationError, match="does not support PLAIN, only SCRAM, NULL"),
     ):
         connect(("localhost", port), plain(), 5)
 
@@ -242,7 +242,7 @@ def test_broker_certificate_must_be_trusted_and_match_the_hostname(
     configs = {"security.protocol": "SSL", **check} | ({"ssl.truststore.location": str(certificate)} if trust else {})
     with broker(b"", key=key, certificate=certificate) as (port, _):
         if fails:
-            with pytest.raises(Setup, match=rf"TLS with {host}:\d+ failed: "):
+            with pytest.raises(ConfigurationError, match=rf"TLS with {host}:\d+ failed: "):
                 connect((host, port), configs, 5)
         else:
             connect((host, port), configs, 5).close()
@@ -299,7 +299,7 @@ def test_missing_client_certificate_is_reported_as_certificate_required(identity
     ):
         opened.recv(1)
     failure = sockets.early_end(("localhost", port), rejected.value, "ApiVersions")
-    assert isinstance(failure, Setup)
+    assert isinstance(failure, ConfigurationError)
     assert failure.message.endswith("rejects this client: certificate required")
 
 

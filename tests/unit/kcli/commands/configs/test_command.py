@@ -7,7 +7,7 @@ import pytest
 
 from kcli.commands.configs import plan
 from kcli.commands.configs.entities import ConfigEntities
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from tests.support.schemas import validate
 from tests.support.world import Script, run
 
@@ -87,7 +87,7 @@ def test_add_config_values_are_parsed_as_by_kafkas_tool(text: str, expected: dic
 
 @pytest.mark.parametrize("text", ["a", "a,=b", "a==", "a=[b,c,d=e", "k=[[1, 2], [3, 4]]"])
 def test_malformed_add_config_value_is_an_error(text: str) -> None:
-    with pytest.raises(Setup, match="Invalid entity config"):
+    with pytest.raises(ConfigurationError, match="Invalid entity config"):
         plan.parse_configs(text)
 
 

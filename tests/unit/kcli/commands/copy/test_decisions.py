@@ -13,7 +13,7 @@ from kcli.commands.copy.comparison import compare
 from kcli.commands.copy.packing import pack, without_first
 from kcli.commands.copy.plan import LeftRecords, Route
 from kcli.commands.copy.schema_ids import Registered
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.records.plan.record_filter import RecordFilter, record_filter
 from kcli.records.ranges.offset_range import Bounds, OffsetRange
 from kcli.records.serialization import KEY, VALUE, framing
@@ -134,13 +134,13 @@ def test_resume_after_source_deletions_loses_nothing_and_bounds_duplicates() -> 
 
 def test_copy_to_an_internal_topic_is_rejected() -> None:
     """--create would give the internal topic the wrong number of partitions."""
-    with pytest.raises(Setup, match="Only brokers write to __consumer_offsets"):
+    with pytest.raises(ConfigurationError, match="Only brokers write to __consumer_offsets"):
         plan.target_names(["consumer_offsets"], None, "__")
 
 
 def test_copy_onto_itself_is_detected_by_topic_id() -> None:
     plan.reject_loops({"a": Topic("a", "1", ())}, {"a": Topic("a", "2", ())})
-    with pytest.raises(Setup, match="Topic a would be copied onto itself"):
+    with pytest.raises(ConfigurationError, match="Topic a would be copied onto itself"):
         plan.reject_loops({"a": Topic("a", "1", ())}, {"a": Topic("a", "1", ())})
 
 

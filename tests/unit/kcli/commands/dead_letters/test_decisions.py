@@ -8,7 +8,7 @@ import pytest
 from kcli.commands.dead_letters import plan, render
 from kcli.commands.dead_letters.key_history import KeyHistory, is_superseded_in_topic
 from kcli.commands.dead_letters.plan import DeadLetter, DeadLetterFilter, OffsetSet
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.records.plan.dead_letter_headers import Cause, HeaderReader
 from kcli_protocol.records.batch import GZIP, NONE, Record
 from tests.support.thorough import seeds
@@ -148,7 +148,7 @@ def test_an_offset_set_behaves_like_a_set(seed: int) -> None:
 
 def test_dead_letter_position_is_parsed_as_partition_and_offset() -> None:
     assert plan.parse_positions(["0/96", " 2:7 "]) == {(0, 96), (2, 7)}
-    with pytest.raises(Usage, match="--letter 96 is not a partition and offset"):
+    with pytest.raises(UsageError, match="--letter 96 is not a partition and offset"):
         plan.parse_positions(["96"])
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.manifests import files, kinds, yaml_nodes
 from kcli.manifests.cluster_state import read_state
 from kcli.manifests.plan import diff, pruning
@@ -46,7 +46,7 @@ def pruned(place, *names):
     """List the resources that a prune with these manifest files would delete."""
     try:
         manifest = files.load([str(place.home / name) for name in names])
-    except Setup:
+    except ConfigurationError:
         return []
     if not manifest.scope:
         return []

@@ -5,7 +5,7 @@ import re
 import pytest
 import yaml
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.manifests import kinds, render
 from kcli.manifests.model import Resource
 from kcli.manifests.notation import acl_sentences
@@ -135,7 +135,7 @@ def test_manifest_error_messages_never_contain_a_password(user):
     ids=range(12),
 )
 def test_invalid_yaml_file_is_rejected(text, message):
-    with pytest.raises(Setup, match=message):
+    with pytest.raises(ConfigurationError, match=message):
         read(text)
 
 

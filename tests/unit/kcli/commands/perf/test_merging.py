@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from kcli.commands.perf.merging import merge_runs, summary
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.perf import json_results
 from kcli.perf.model import Latencies, StatsWindow
 from tests.support.consoles import SCHEMAS, Kcli, fill, numbers
@@ -101,7 +101,7 @@ def test_merged_results_can_be_merged() -> None:
 
 def test_merge_rejects_a_run_that_a_merged_result_already_contains() -> None:
     runs = result(0, 3, 100), result(100, 3, 50)
-    with pytest.raises(Setup, match="hold the same run"):
+    with pytest.raises(ConfigurationError, match="hold the same run"):
         merged(merged(*runs), runs[1])
 
 
@@ -130,7 +130,7 @@ def test_merge_adds_a_caution_for_a_run_with_failed_records() -> None:
     ],
 )
 def test_merge_rejects_duplicate_or_incompatible_results(changes: dict[str, Any], message: str) -> None:
-    with pytest.raises(Setup, match=message):
+    with pytest.raises(ConfigurationError, match=message):
         merged(result(0, 1, 1), result(0, 1, 1) | changes)
 
 

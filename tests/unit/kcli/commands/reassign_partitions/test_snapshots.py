@@ -9,7 +9,7 @@ from kcli.client.model import Broker, TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
 from kcli.commands.reassign_partitions.plan import snapshots
 from kcli.commands.reassign_partitions.planning import read_snapshot
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.files import documents
 from kcli.reassignments.model import BrokerProblem, ClusterLayout, Disk, Policy, ReplicaLayout
 
@@ -116,7 +116,7 @@ def test_log_dir_that_is_a_url_does_not_count_as_a_disk():
     ],
 )
 def test_invalid_snapshot_is_reported_with_the_location_of_the_error(text, complaint):
-    with pytest.raises(Setup) as rejection:
+    with pytest.raises(ConfigurationError) as rejection:
         read(text)
     assert rejection.value.message == f"s.json is invalid\n{complaint}"
 

@@ -4,7 +4,7 @@ import pytest
 
 from kcli.client.model import Broker, Partition, Topic, TopicPartition
 from kcli.client.model.groups import CommittedOffset, Group, GroupMember, PartitionProgress
-from kcli.errors import Usage
+from kcli.errors import UsageError
 from kcli.groups.plan import groups
 
 
@@ -18,7 +18,7 @@ def test_group_states_are_parsed_case_insensitively(text: str, expected: set[str
 
 @pytest.mark.parametrize("text", ["bogus", " ", "stable,,empty", "stable bogus"])
 def test_unknown_group_state_is_rejected(text: str) -> None:
-    with pytest.raises(Usage, match="Invalid state list"):
+    with pytest.raises(UsageError, match="Invalid state list"):
         groups.parse_states(text)
 
 
@@ -44,7 +44,7 @@ def test_topic_argument_selects_all_or_the_listed_partitions() -> None:
     ],
 )
 def test_invalid_partition_in_topic_argument_is_rejected(text: str, complaint: str) -> None:
-    with pytest.raises(Usage) as rejected:
+    with pytest.raises(UsageError) as rejected:
         groups.parse_scopes([text])
     assert rejected.value.message == complaint
 

@@ -5,7 +5,7 @@ import pytest
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset, OffsetReset
 from kcli.client.model.offsets import LogPosition
-from kcli.errors import Failure, Usage
+from kcli.errors import Failure, UsageError
 from kcli.groups.plan import resets
 
 ONE, TWO = TopicPartition("t", 0), TopicPartition("t", 1)
@@ -54,7 +54,7 @@ def test_reset_offset_is_clamped_to_the_log_start_and_end() -> None:
 
 def test_only_committed_offsets_can_be_shifted() -> None:
     assert resets.shift_offsets([ONE], {ONE: CommittedOffset(7)}, -9) == {ONE: -2}
-    with pytest.raises(Usage, match="Cannot shift offset for partition t-1"):
+    with pytest.raises(UsageError, match="Cannot shift offset for partition t-1"):
         resets.shift_offsets([ONE, TWO], {ONE: CommittedOffset(7)}, 1)
 
 

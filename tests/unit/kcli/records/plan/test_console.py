@@ -5,7 +5,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kcli.command_line.console_properties import PROPERTIES
-from kcli.errors import Failure, Setup
+from kcli.errors import ConfigurationError, Failure
 from kcli.records.plan.console import (
     ParsedRecord,
     RecordParser,
@@ -144,7 +144,7 @@ def test_a_value_without_a_key_may_be_null() -> None:
     ],
 )
 def test_contradictory_reader_properties_are_rejected(properties: dict[str, str], words: str) -> None:
-    with pytest.raises(Setup) as setup:
+    with pytest.raises(ConfigurationError) as setup:
         RecordParser(properties)
     assert setup.value.message == words
 
@@ -184,7 +184,7 @@ def test_offset_option_values_are_parsed(text: str, expected: StartOffset) -> No
 
 @pytest.mark.parametrize("text", ["abc", "", "1.5", "--1", "@", "9223372036854775808", "+1", "1 2", "²"])
 def test_invalid_offset_option_values_are_rejected(text: str) -> None:
-    with pytest.raises(Setup) as setup:
+    with pytest.raises(ConfigurationError) as setup:
         parse_start_offset(text)
     assert setup.value.message == (
         f"The provided offset value '{text}' is incorrect. Valid values are 'earliest', 'latest', or a non-negative "

@@ -5,7 +5,7 @@ import random
 
 import pytest
 
-from kcli.errors import Failure, Setup
+from kcli.errors import ConfigurationError, Failure
 from kcli.records.plan.line_splitter import CRLF, LF, LineSplitter
 from tests.support.thorough import seeds
 
@@ -73,5 +73,5 @@ def test_invalid_utf_16_after_a_byte_order_mark_is_reported() -> None:
 
 
 def test_unknown_line_ending_is_rejected() -> None:
-    with pytest.raises(Setup, match="Invalid value cr for line"):
+    with pytest.raises(ConfigurationError, match="Invalid value cr for line"):
         LineSplitter("cr")

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.records.plan.record_filter import RecordFilter, record_filter
 from kcli_protocol.records.batch import Record
 from kcli_protocol.records.body import record as encoded
@@ -59,9 +59,9 @@ def test_a_batch_is_searched_before_its_records_are_decoded() -> None:
 
 
 def test_invalid_key_regex_and_header_filters_are_rejected() -> None:
-    with pytest.raises(Setup, match=re.escape("--key-regex: '[' is not a regular expression")):
+    with pytest.raises(ConfigurationError, match=re.escape("--key-regex: '[' is not a regular expression")):
         record_filter(None, "[")
-    with pytest.raises(Setup, match="--header web: expected a name and a value"):
+    with pytest.raises(ConfigurationError, match="--header web: expected a name and a value"):
         record_filter(headers=["web"])
 
 

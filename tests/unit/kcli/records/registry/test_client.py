@@ -9,7 +9,7 @@ from threading import Thread
 
 import pytest
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.records.registry import RegistryError, RegistryUnreachable, Schema
 from kcli.records.registry.client import RegistryClient
 from kcli.records.registry.login import RegistryLogin
@@ -87,7 +87,7 @@ def test_authorization_header_is_built_from_confluent_client_configs(configs, au
     ],
 )
 def test_invalid_registry_client_configs_are_rejected(configs, message):
-    with pytest.raises(Setup) as error:
+    with pytest.raises(ConfigurationError) as error:
         RegistryLogin({URL: "http://registry"} | configs)
     assert error.value.message == message
 

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from kcli.client.connection import Connection
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.records.registry import AVRO, PROTOBUF, Reference, RegistryError, Schema, SchemaVersion, discovery
 from kcli.records.registry.directory import SchemaDirectory
 
@@ -47,7 +47,7 @@ def test_schema_id_is_resolved_in_the_context_of_the_subject(tmp_path: Path) -> 
 
 
 def test_schema_directory_must_contain_schemas_and_is_read_only(tmp_path: Path) -> None:
-    with pytest.raises(Setup, match=r"is not a directory that contains schemas\.json"):
+    with pytest.raises(ConfigurationError, match=r"is not a directory that contains schemas\.json"):
         discovery.schema_source(connection(tmp_path.as_uri()))
-    with pytest.raises(Setup, match="is a directory, which can only be used to decode and encode records"):
+    with pytest.raises(ConfigurationError, match="is a directory, which can only be used to decode and encode records"):
         discovery.require_registry(connection(tmp_path.as_uri()))

@@ -8,7 +8,7 @@ import jsonschema
 import pytest
 
 from kcli.client.consumer.shares.share_reader import DeliveredRecord
-from kcli.errors import Failure, Usage
+from kcli.errors import Failure, UsageError
 from kcli.logs.internal_records import coordinator_records
 from kcli.records.render import console
 from kcli.records.render.console import Json, Nothing, Text, formatter
@@ -180,7 +180,7 @@ def test_no_op_message_formatter_prints_nothing() -> None:
 
 def test_unknown_formatter_is_rejected() -> None:
     """This is what a shell leaves of an unquoted GroupMetadataManager$OffsetsMessageFormatter."""
-    with pytest.raises(Usage) as usage:
+    with pytest.raises(UsageError) as usage:
         formatter(
             "kafka.coordinator.group.GroupMetadataManager", {}, print, coordinator_records.read_coordinator_record
         )

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.records.render.record_template import Template
 from kcli_protocol.records.batch import Record
 
@@ -50,7 +50,7 @@ def test_null_key_and_value_print_as_empty_with_size_minus_one() -> None:
     [("%q", "there is no placeholder %q"), ("50%", "there is no placeholder %"), (r"\300", r"\300 is not a byte")],
 )
 def test_invalid_format_placeholder_is_rejected_with_advice(template: str, problem: str) -> None:
-    with pytest.raises(Setup) as rejected:
+    with pytest.raises(ConfigurationError) as rejected:
         Template(template)
     assert rejected.value.message == f"--format: {problem}"
     assert str(rejected.value.advice).startswith("Use ")

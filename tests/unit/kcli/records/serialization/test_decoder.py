@@ -11,7 +11,7 @@ from google.protobuf.descriptor_pb2 import FileDescriptorSet
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kcli.errors import Setup
+from kcli.errors import ConfigurationError
 from kcli.records.registry import AVRO, JSON, PROTOBUF, Reference, RegistryUnreachable, Schema, SchemaVersion
 from kcli.records.registry.directory import SchemaDirectory
 from kcli.records.serialization import VALUE, InvalidValue, Notation, Undecodable, framing, schema_cache
@@ -172,7 +172,9 @@ def test_a_schema_file_reads_records_with_and_without_a_prefix(tmp_path):
     )
     assert [decoder.key(data).value for data in (ANN, b"\0\0\0\0\x63" + ANN)] == [{"name": "ann"}] * 2
     assert [decoder.value(data).value for data in (b"\x08\7", b"\0\0\0\0\x63\4\2\0\x08\7")] == [{"n": 7}] * 2
-    with pytest.raises(Setup, match=r"Cannot use the schema missing\.avsc: it cannot be read: No such file"):
+    with pytest.raises(
+        ConfigurationError, match=r"Cannot use the schema missing\.avsc: it cannot be read: No such file"
+    ):
         RecordDecoder(lambda: None, Format("avro", "missing.avsc"))
 
 
@@ -217,7 +219,7 @@ def test_missing_proto_import_is_allowed_if_it_only_defines_options(tmp_path):
     (tmp_path / "tx.proto").write_text(f'{header} import "sum.proto"; message Tx {{ Sum sum = 1; }}')
     assert format_encoder(Format("protobuf", str(tmp_path / "tx.proto"))).encode({"sum": {"n": 7}}) == b"\x0a\x02\x08\7"
     (tmp_path / "sum.proto").unlink()
-    with pytest.raises(Setup, match=r"the import \S+ was not found"):
+    with pytest.raises(ConfigurationError, match=r"the import \S+ was not found"):
         format_encoder(Format("protobuf", str(tmp_path / "tx.proto")))
 
 
@@ -234,5 +236,5 @@ def test_a_descriptor_set_has_the_messages_of_several_files(tmp_path):
     assert RecordDecoder(lambda: None, value_format=Format("protobuf", str(path), "C")).value(b"\x08\7").value == {
         "n": 7
     }
-    with pytest.raises(Setup, match="it has several files, so specify a message type with --value-type"):
+    with pytest.raises(ConfigurationError, match="it has several files, so specify a message type with --value-type"):
         format_encoder(Format("protobuf", str(path)))
