@@ -41,8 +41,7 @@ def _on_one_line() -> Iterator[None]:
     try:
         yield
     except UsageError as usage:
-        if usage.message == usage.original_message:  # an inner command may have added the prefix
-            usage.message = f"Command line error: {usage.message}. Type --help for help."
+        usage.message = f"Command line error: {usage.message}. Type --help for help."
         raise
 
 
