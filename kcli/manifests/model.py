@@ -148,6 +148,11 @@ class Step(IntEnum):
     REMOVE_QUOTAS = 16
     DELETE_TOPICS = 17
 
+    @property
+    def json_name(self) -> str:
+        """The name in the JSON output, which was released with "settings" for the steps that change configs."""
+        return self.name.lower().replace("_configs", "_settings").replace("_", "-")
+
 
 # The requests of these steps are harmless if the cluster has their values already.
 IDEMPOTENT_STEPS = frozenset({

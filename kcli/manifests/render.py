@@ -220,7 +220,7 @@ def plan_data(command: str, cluster_id: str | None, plan: Plan) -> dict[str, obj
 
 def _change_data(change: Change) -> dict[str, object]:
     return {
-        "step": change.step.name.lower().replace("_", "-"),
+        "step": change.step.json_name,
         "action": action(change),
         "section": change.resource.section,
         "name": change.resource.name,

@@ -157,7 +157,8 @@ def below_min_isr(partitions: Sequence[TopicPartition]) -> str:
 
 
 def waiting(wait: Wait, partitions: Sequence[TopicPartition]) -> str:
-    return f"Waiting for {wait.subject}: {names(sorted(partitions))}. The timeout is {format_duration(wait.limit_ms // 1000)}."
+    timeout = format_duration(wait.limit_ms // 1000)
+    return f"Waiting for {wait.subject}: {names(sorted(partitions))}. The timeout is {timeout}."
 
 
 def retrying(message: str, limit_ms: int) -> str:

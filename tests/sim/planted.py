@@ -194,8 +194,8 @@ MUTANTS = (
         "stale-answers-are-obeyed",
         "replica",
         FOLLOWER,
-        '        """The leader answered the fetch from `position`."""\n        if position != self.position:',
-        '        """The leader answered a fetch from `asked`."""\n        if False:',
+        'effects on the log."""\n        if position != self.position:',
+        'effects on the log."""\n        if False:',
         "a late diverging epoch cuts off what came since",
     ),
     Mutant(

@@ -71,8 +71,9 @@ class Witness:
                 if self.known_epochs.get((topic.name, index), -1) < partition.partition_epoch:
                     self.known_epochs[topic.name, index] = partition.partition_epoch
                     self.tell(
-                        f"{topic.name}-{index}: leader {partition.leader}, epoch {partition.leader_epoch}, isr {list(partition.isr)}, "
-                        f"elr {list(partition.elr)}, partition epoch {partition.partition_epoch}"
+                        f"{topic.name}-{index}: leader {partition.leader}, epoch {partition.leader_epoch}, "
+                        f"isr {list(partition.isr)}, elr {list(partition.elr)}, "
+                        f"partition epoch {partition.partition_epoch}"
                     )
 
     def same(self, known: dict[int, Any], at: int, value: Any, what: str) -> None:

@@ -272,7 +272,8 @@ class Dialogue:
         groups = self._anybody.ask(ListGroupsRequest()).groups
         mine = [group for group in groups if group.group_id.startswith(self._prefix)]
         descriptions = (
-            f"{group.group_id.removeprefix(self._prefix)}: {group.group_type} {group.group_state}, {group.protocol_type!r}"
+            f"{group.group_id.removeprefix(self._prefix)}: {group.group_type} {group.group_state}, "
+            f"{group.protocol_type!r}"
             for group in mine
         )
         return "\n".join(sorted(descriptions))

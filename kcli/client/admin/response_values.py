@@ -83,8 +83,8 @@ make_tuple: Callable[[type, tuple[object, ...]], Any] = tuple.__new__
 def _partitions(entries: Iterable[Any]) -> list[Partition]:
     return [
         make_tuple(Partition, (
-            entry.partition_index, entry.leader_id if entry.leader_id >= 0 else None, entry.replica_nodes, entry.isr_nodes,
-            None, None, entry.leader_epoch, entry.offline_replicas,
+            entry.partition_index, entry.leader_id if entry.leader_id >= 0 else None, entry.replica_nodes,
+            entry.isr_nodes, None, None, entry.leader_epoch, entry.offline_replicas,
         ))
         for entry in entries
     ]
@@ -93,8 +93,9 @@ def _partitions(entries: Iterable[Any]) -> list[Partition]:
 def _described_partitions(entries: Iterable[Any]) -> list[Partition]:
     return [
         make_tuple(Partition, (
-            entry.partition_index, entry.leader_id if entry.leader_id >= 0 else None, entry.replica_nodes, entry.isr_nodes,
-            entry.eligible_leader_replicas or (), entry.last_known_elr or (), entry.leader_epoch, entry.offline_replicas,
+            entry.partition_index, entry.leader_id if entry.leader_id >= 0 else None, entry.replica_nodes,
+            entry.isr_nodes, entry.eligible_leader_replicas or (), entry.last_known_elr or (), entry.leader_epoch,
+            entry.offline_replicas,
         ))
         for entry in entries
     ]

@@ -62,7 +62,8 @@ def question(pattern: ResourcePattern, acl_entries: Sequence[AclEntry]) -> str:
     """Return the confirmation prompt for removing the ACLs of a resource."""
     if not acl_entries:
         return f"Are you sure you want to delete all ACLs for resource filter `{_pattern(pattern)}`? (y/n)"
-    return f"Are you sure you want to remove ACLs: \n {_entries(acl_entries)}\n from resource filter `{_pattern(pattern)}`? (y/n)"
+    listed = _entries(acl_entries)
+    return f"Are you sure you want to remove ACLs: \n {listed}\n from resource filter `{_pattern(pattern)}`? (y/n)"
 
 
 def removing(entries: Entries) -> str:

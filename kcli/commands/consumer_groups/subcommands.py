@@ -131,7 +131,8 @@ def _require_inactive(admin: Admin, group: str) -> None:
             raise description
     elif description.state != EMPTY:
         raise Failure(
-            f"Offsets can only be changed if the group '{group}' is inactive, but the current state is {description.state}.",
+            f"Offsets can only be changed if the group '{group}' is inactive, "
+            f"but the current state is {description.state}.",
             "Stop its consumers first.",
         )
 

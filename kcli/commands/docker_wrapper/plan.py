@@ -41,12 +41,12 @@ TRUST = (
 )
 
 
-def server_properties(environment: Mapping[str, str], mounted: str, default: str) -> str:
+def server_properties(variables: Mapping[str, str], mounted: str, default: str) -> str:
     """Return a node's server.properties: the mounted file plus the variables, or the default if both are empty.
 
     The variable of the schema registry, which apache/kafka does not have, adds to the default.
     """
-    lines = {name: f"\n{_config(name)}={value}" for name, value in sorted(environment.items()) if _is_config(name)}
+    lines = {name: f"\n{_config(name)}={value}" for name, value in sorted(variables.items()) if _is_config(name)}
     is_configured = mounted.strip() or lines.keys() - {REGISTRY}
     return (mounted if is_configured else default) + "".join(lines.values())
 
@@ -61,49 +61,49 @@ def _config(name: str) -> str:
     return dotted.replace("...", "-").replace("..", "_")
 
 
-def shell_commands(environment: Mapping[str, str], read: Callable[[str], str | None]) -> Iterator[str]:
+def shell_commands(variables: Mapping[str, str], read: Callable[[str], str | None]) -> Iterator[str]:
     """Yield shell commands that set the derived environment variables and print the messages of Kafka's scripts.
 
     read  returns the text of a file, or None if it does not exist
     """
     try:
-        yield from _commands(environment, read)
+        yield from _commands(variables, read)
     except Failure as failure:
         yield from map(_print_command, failure.lines)
         yield "exit 1"
 
 
-def _commands(environment: Mapping[str, str], read: Callable[[str], str | None]) -> Iterator[str]:
+def _commands(variables: Mapping[str, str], read: Callable[[str], str | None]) -> Iterator[str]:
     """Check the container's variables, and yield the shell commands that they call for. Raises Failure."""
-    roles = environment.get("KAFKA_PROCESS_ROLES")
-    advertised = environment.get("KAFKA_ADVERTISED_LISTENERS", "")
-    _reject_bitnami(environment)
+    roles = variables.get("KAFKA_PROCESS_ROLES")
+    advertised = variables.get("KAFKA_ADVERTISED_LISTENERS", "")
+    _reject_bitnami(variables)
     if roles:
         yield _print_command("Running in KRaft mode...")
-        _require(environment, "CLUSTER_ID")
+        _require(variables, "CLUSTER_ID")
     if roles == "controller":
         if advertised:
             raise Failure("KAFKA_ADVERTISED_LISTENERS is not supported on a KRaft controller.")
         yield "unset KAFKA_ADVERTISED_LISTENERS"
-    elif advertised and not environment.get("KAFKA_LISTENERS"):
+    elif advertised and not variables.get("KAFKA_LISTENERS"):
         yield _export_command("KAFKA_LISTENERS", re.sub("://[^:]*:", "://0.0.0.0:", advertised))
     if "SSL://" in advertised:
         yield _print_command("SSL is enabled.")
-        authenticates_clients = re.search("required|requested", environment.get("KAFKA_SSL_CLIENT_AUTH", ""))
+        authenticates_clients = re.search("required|requested", variables.get("KAFKA_SSL_CLIENT_AUTH", ""))
         for name, config in (*STORE, *(TRUST if authenticates_clients else ())):
-            path = f"{SECRETS}/{_require(environment, name)}"
+            path = f"{SECRETS}/{_require(variables, name)}"
             text = read(path)
             if text is None:
                 raise Failure(f"{path} file does not exist")
             yield _export_command(config, path if config.endswith("LOCATION") else text.rstrip("\n"))
     if re.search("SASL_.*://", advertised):
         yield _print_command("SASL is enabled.")
-    if ignored := [name for name in (*FOR_JAVA, JMX_PORT) if environment.get(name)]:
+    if ignored := [name for name in (*FOR_JAVA, JMX_PORT) if variables.get(name)]:
         yield _print_command(f"There is no JVM here, so these have no effect: {', '.join(ignored)}")
 
 
-def _reject_bitnami(environment: Mapping[str, str]) -> None:
-    if bitnami_names := sorted(name for name in environment if name.startswith(BITNAMI_PREFIX)):
+def _reject_bitnami(variables: Mapping[str, str]) -> None:
+    if bitnami_names := sorted(name for name in variables if name.startswith(BITNAMI_PREFIX)):
         name_here = f"{PREFIX}{bitnami_names[0].removeprefix(BITNAMI_PREFIX)}"
         raise Failure(
             f"{bitnami_names[0]} is a variable of the image bitnami/kafka.",
@@ -112,10 +112,10 @@ def _reject_bitnami(environment: Mapping[str, str]) -> None:
         )
 
 
-def _require(environment: Mapping[str, str], name: str) -> str:
-    if not environment.get(name):
+def _require(variables: Mapping[str, str], name: str) -> str:
+    if not variables.get(name):
         raise Failure(f"{name} environment variable not set")
-    return environment[name]
+    return variables[name]
 
 
 def _print_command(text: str) -> str:

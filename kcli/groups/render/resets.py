@@ -71,8 +71,8 @@ def no_record_warnings(partitions: Iterable[TopicPartition]) -> str:
 def skipped_record_notes(skipped: Mapping[str, Mapping[TopicPartition, int]]) -> tuple[str, ...]:
     """Explain for each group that it skips to the end of partitions, which Kafka's tool only reports as empty."""
     return tuple(
-        f"{group}: no record has that timestamp or a later one, so {sum(counts.values())} unread record(s) are skipped: "
-        + few_of([str(partition) for partition in counts])
+        f"{group}: no record has that timestamp or a later one, so {sum(counts.values())} unread record(s) are "
+        f"skipped: {few_of([str(partition) for partition in counts])}"
         for group, counts in skipped.items()
     )
 

@@ -130,7 +130,8 @@ def _low_disk_space(changes: Sequence[BrokerChange], disks: Mapping[int, Disk]) 
         if change.free is None or not change.incoming:
             continue
         if change.free < 0:
-            yield f"broker {change.broker} does not have enough disk space: it needs another {format_size(-change.free)}"
+            missing = format_size(-change.free)
+            yield f"broker {change.broker} does not have enough disk space: it needs another {missing}"
         elif change.free < LOW_DISK_SPACE * disks[change.broker].capacity:
             yield f"broker {change.broker} would have only {format_size(change.free)} left"
 

@@ -189,7 +189,8 @@ class LogManager:
             for partition, log in directory.logs.items():
                 if partition in self._logs and not self._logs[partition].failed:
                     raise UnusableDirectory(
-                        f"Partition {file_names.directory(*partition)} is in {self._logs[partition].path} and in {log.path}."
+                        f"Partition {file_names.directory(*partition)} is in {self._logs[partition].path} "
+                        f"and in {log.path}."
                     )
                 self._logs[partition] = log
         self.future_logs.register_loaded([directory for directory in self.dirs if directory.offline is None])

@@ -158,8 +158,8 @@ def _check_no_orphaned_topics(log: PartitionLog, logs: LogManager) -> None:
     directory = logs.any_partition()
     if directory is not None:
         raise UnusableDirectory(
-            f"{directory} belongs to a topic, but the metadata log in {log.path} is empty. Is the disk with the metadata "
-            "log mounted? A new cluster needs log directories without partitions."
+            f"{directory} belongs to a topic, but the metadata log in {log.path} is empty. Is the disk with the "
+            "metadata log mounted? A new cluster needs log directories without partitions."
         )
 
 

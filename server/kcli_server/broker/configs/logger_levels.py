@@ -118,8 +118,8 @@ def _check(config: AlterableConfig, current_levels: Mapping[str, str]) -> None:
     if config.config_operation == SET and config.value not in LEVELS:
         raise Rejected(
             ErrorCode.INVALID_CONFIG,
-            f"Cannot set the log level of {config.name} to {config.value} as it is not a supported log level. Valid log "
-            f"levels are {', '.join(LEVELS)}",
+            f"Cannot set the log level of {config.name} to {config.value} as it is not a supported log level. "
+            f"Valid log levels are {', '.join(LEVELS)}",
         )
     if config.config_operation == DELETE and config.name == ROOT:
         raise Rejected(ErrorCode.INVALID_REQUEST, "Removing the log level of the root logger is not allowed")

@@ -139,7 +139,7 @@ def test_a_batch_in_doubt_keeps_its_sequence_behind_a_rejected_batch() -> None:
 def test_nothing_new_is_sent_behind_a_batch_in_doubt() -> None:
     """Brokers remember five batches of a producer; a repeated batch must be among them."""
     queue = outbox(1, 1, 1)
-    queue._configs = CONFIGS._replace(in_flight=2)
+    queue._config = CONFIGS._replace(in_flight=2)
     first, second = taken(queue)
     queue.on_error(first, ErrorCode.REQUEST_TIMED_OUT, 0)
     queue.on_delivered([second])

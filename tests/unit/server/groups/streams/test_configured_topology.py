@@ -58,7 +58,8 @@ def test_topology_whose_topics_all_exist_is_ready() -> None:
          "Source topics a, b, c and 2 additional topics are missing."),
         ({"a": 1, "b": 2}, [joining_subtopology("a", "b", own=())], Status.INCORRECTLY_PARTITIONED_TOPICS,
          "Following topics do not have the same number of partitions: [{a=1, b=2}]"),
-        ({"a": 2}, [joining_subtopology("a", own=(TopicInfo("r", 3),), sinks=("r",))], Status.INCORRECTLY_PARTITIONED_TOPICS,
+        ({"a": 2}, [joining_subtopology("a", own=(TopicInfo("r", 3),), sinks=("r",))],
+         Status.INCORRECTLY_PARTITIONED_TOPICS,
          "Number of partitions [3] of repartition topic [r] doesn't match number of partitions [2] of the source"
          " topic."),
         ({"a": 2, "log": 1}, [Subtopology("0", ("a",), (), (TopicInfo("log"),))], Status.INCORRECTLY_PARTITIONED_TOPICS,
