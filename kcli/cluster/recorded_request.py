@@ -10,7 +10,7 @@ from kcli.errors import few_of
 from kcli.report import printable_json
 from kcli.text.format_timestamps import format_utc
 
-ANSWERED = "answered"
+RESPONDED = "answered"
 # A string of these characters needs no quotes in a line.
 PLAIN_TEXT = re.compile(r"[\w.:/@*+-]+|\[hidden\]", re.ASCII)
 
@@ -51,7 +51,7 @@ class RecordedRequest(NamedTuple):
             f"{name} ({few_of([_text(item) for item in items])})" if items else name
             for name, items in self.error_rows.items()
         ]
-        result = ", ".join(results or ["ok" if self.outcome == ANSWERED else self.outcome])
+        result = ", ".join(results or ["ok" if self.outcome == RESPONDED else self.outcome])
         faults = f" [fault {', '.join(map(str, self.faults))}]" if self.faults else ""
         fields = "(too many fields to record)" if self.fields is None else _pairs(self.fields)
         client = f"{_text(self.client_id)}  {_text(self.principal)}"

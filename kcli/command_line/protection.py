@@ -45,7 +45,7 @@ class CommandGuard:
         self._lock = threading.RLock()
         self._pins: dict[tuple[Address, ...], ClusterPin] = {}
         self._marks: dict[object, Mark | None] = {}
-        self._answers: dict[str | None, bool] = {}
+        self._approvals: dict[str | None, bool] = {}
 
     def use(self, connection: Connection) -> Connection:
         """Make this the running command's cluster.
@@ -86,11 +86,11 @@ class CommandGuard:
             return
         reject_read_only(mark)
         with self._lock:
-            if mark.context not in self._answers:
-                self._answers[mark.context] = self._is_approved(mark.context) or _prompt_for_context_name(
+            if mark.context not in self._approvals:
+                self._approvals[mark.context] = self._is_approved(mark.context) or _prompt_for_context_name(
                     str(mark.context)
                 )
-            if not self._answers[mark.context]:
+            if not self._approvals[mark.context]:
                 raise ChangeNotAllowed(f"That is not the name of the context '{mark.context}'", NOTHING_CHANGED)
 
     def _is_approved(self, context: str | None) -> bool:

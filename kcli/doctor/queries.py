@@ -52,7 +52,7 @@ Failed = dict[FailedItem, BrokerError]
 Update = Callable[[Snapshot], Snapshot]  # adds what a query has read
 Query = Callable[[Admin, Snapshot, Failed], Update]
 Key = TypeVar("Key", str, int, TopicPartition)
-Answer = TypeVar("Answer")
+Result = TypeVar("Result")
 
 
 def no_update(snapshot: Snapshot) -> Snapshot:
@@ -271,7 +271,7 @@ def machine(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
     return lambda snapshot: snapshot._replace(machine=machine)
 
 
-def _successful(results: Mapping[Key, Answer | BrokerError], failed: Failed) -> dict[Key, Answer]:
+def _successful(results: Mapping[Key, Result | BrokerError], failed: Failed) -> dict[Key, Result]:
     """Return the successful results, and add the errors to `failed`."""
     failed.update({key: result for key, result in results.items() if isinstance(result, BrokerError)})
     return {key: result for key, result in results.items() if not isinstance(result, BrokerError)}

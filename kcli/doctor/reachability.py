@@ -15,13 +15,13 @@ from kcli.client.connection import Address, Connection
 from kcli.client.connection.broker_wait import is_unknown_host
 from kcli.client.model import Broker, Cluster
 from kcli.client.transport import parallel, sockets
-from kcli.doctor.model import NO_ANSWER, NO_LOGIN, NO_NAME, TOO_SLOW, ConnectionProblem, Snapshot
+from kcli.doctor.model import NO_LOGIN, NO_NAME, NO_RESPONSE, TOO_SLOW, ConnectionProblem, Snapshot
 from kcli.errors import ClusterChanged, ConfigurationError, Failure, HungUp
 
 RESPONSE_TIMEOUT_MS = 3_000
 CERTIFICATE_TIMEOUT_S = 2.0
 Connect = Callable[[Connection], Admin]
-Answer = TypeVar("Answer")
+Result = TypeVar("Result")
 
 
 class BrokerResponse(NamedTuple):
@@ -130,7 +130,7 @@ def certificates(snapshot: Snapshot, connection: Connection) -> dict[int, int]:
     return {broker: ms for broker, ms in expiries.items() if ms is not None}
 
 
-def _try(request: Callable[[], Answer]) -> Answer | ConnectionProblem:
+def _try(request: Callable[[], Result]) -> Result | ConnectionProblem:
     try:
         return request()
     except Failure as failure:
@@ -146,4 +146,4 @@ def _kind(failure: Failure) -> str:
         failure, ClusterChanged
     ):
         return NO_LOGIN
-    return TOO_SLOW if any(isinstance(cause, TimeoutError) for cause in causes) else NO_ANSWER
+    return TOO_SLOW if any(isinstance(cause, TimeoutError) for cause in causes) else NO_RESPONSE

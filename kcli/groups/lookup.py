@@ -13,7 +13,7 @@ from kcli.groups.plan import groups as plan
 from kcli.text.spelling import did_you_mean
 from kcli_protocol.errors import ErrorCode
 
-Answer = TypeVar("Answer")
+Result = TypeVar("Result")
 Failed = dict[FailedItem, BrokerError]  # by partition or group: what could not be read or changed
 
 
@@ -78,7 +78,7 @@ def describe_groups(admin: Admin, groups: Sequence[str], failed: Failed) -> Mapp
     return require_any(admin, {name: results[name] for name in groups}, failed)
 
 
-def require_any(admin: Admin, results: Mapping[str, Answer | BrokerError], failed: Failed) -> dict[str, Answer]:
+def require_any(admin: Admin, results: Mapping[str, Result | BrokerError], failed: Failed) -> dict[str, Result]:
     """Return the successful results by group, and add the errors to `failed`.
 
     Raises BrokerError if every group failed.
@@ -106,7 +106,7 @@ def committed_offsets(
     return offsets
 
 
-def _successful(results: Mapping[str, Answer | BrokerError], failed: Failed) -> dict[str, Answer]:
+def _successful(results: Mapping[str, Result | BrokerError], failed: Failed) -> dict[str, Result]:
     failed.update({name: result for name, result in results.items() if isinstance(result, BrokerError)})
     return {name: result for name, result in results.items() if not isinstance(result, BrokerError)}
 

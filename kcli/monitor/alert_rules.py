@@ -14,7 +14,7 @@ from kcli.text.units import format_duration
 
 LAG, BEHIND, OUT_OF_SYNC, LEADERLESS = "lag", "behind", "out of sync", "without leader"
 DISK, SILENT = "disk", "silent"
-NO_CONTROLLER, NO_ANSWER = "no controller", "no answer"
+NO_CONTROLLER, NO_RESPONSE = "no controller", "no answer"
 BEGUN, OVER = "begun", "over"
 
 

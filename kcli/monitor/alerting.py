@@ -83,7 +83,7 @@ class Alerting:
         if error is not None:
             conditions = dict.fromkeys(self.active)
             for rule in self.configs.rules:
-                if rule.when == alert_rules.NO_ANSWER:
+                if rule.when == alert_rules.NO_RESPONSE:
                     text = f"The cluster does not answer: {error.message}"
                     conditions[Alert(rule.when, lasting=rule.lasting)] = text
         elif state is not None:

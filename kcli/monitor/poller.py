@@ -27,7 +27,7 @@ SLOW_INTERVAL_MS = 60_000  # between requests for configs and log starts, which 
 MAX_PARTITIONS_READ = 100  # partitions whose records a poll reads, for the groups that lag the most
 REQUEST_TIMEOUT_MS = 5_000  # brokers that are down must not delay a poll, which also reports the other brokers
 SHORT_TIMEOUT_MS = 2_000  # for the quorum, and for the disks of each broker
-Answer = TypeVar("Answer")
+Result = TypeVar("Result")
 Failed = dict[FailedItem, BrokerError]
 NOTHING_READ: tuple[tuple[int, ...], list[LogPiece]] = ((), [])
 
@@ -180,7 +180,7 @@ def _groups(admin: Admin, failed: Failed) -> Mapping[str, Group]:
     return _successful(existing, failed)
 
 
-def _successful(results: Mapping[str, Answer | BrokerError], failed: Failed) -> dict[str, Answer]:
+def _successful(results: Mapping[str, Result | BrokerError], failed: Failed) -> dict[str, Result]:
     """Return the successful results, and add the errors to `failed`."""
     failed.update({name: result for name, result in results.items() if isinstance(result, BrokerError)})
     return {name: result for name, result in results.items() if not isinstance(result, BrokerError)}

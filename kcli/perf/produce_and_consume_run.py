@@ -1,7 +1,7 @@
 """Produces and consumes at the same time, and measures how long records take from sending to reading.
 
 Each value begins with the time at which it was sent, so one clock measures both ends. Producer and consumer have
-separate connections: a broker answers requests in order, and a fetch may wait for long.
+separate connections: a broker responds to requests in order, and a fetch may wait for long.
 """
 
 import struct

@@ -38,13 +38,13 @@ OTHER_IDENTITY = "Authentication failed: Client requested an authorization id th
 class AuthenticationFailed(Exception):
     """SASL authentication failed because a message is invalid or the password is wrong.
 
-    The exception's message is for the log, and `answer` is the error message for the client. If `answer` is None, the
+    The exception's message is for the log, and `client_message` is the error message for the client. If `client_message` is None, the
     client gets the message for a wrong password.
     """
 
-    def __init__(self, why: str, answer: str | None = None) -> None:
+    def __init__(self, why: str, client_message: str | None = None) -> None:
         super().__init__(why)
-        self.answer = answer
+        self.client_message = client_message
 
 
 def credential(algorithm: str, salt: bytes, salted: bytes, iterations: int) -> Credential:
@@ -101,13 +101,13 @@ def _parse_server_first(message: bytes, client_nonce: str) -> tuple[str, bytes, 
 class Challenge:
     """The server's state in a SCRAM exchange, between the client's first and final messages.
 
-    answer  the response to the first message
-    token   whether `user` is the id of a delegation token
+    server_first  the response to the first message
+    token         whether `user` is the id of a delegation token
     """
 
     user: str
     token: bool
-    answer: bytes
+    server_first: bytes
     credential: Credential
     _algorithm: str
     _header: str  # of the client's first message, which the second one repeats
@@ -164,7 +164,7 @@ def challenge(algorithm: str, message: bytes, find: Callable[[str, bool], Creden
     return Challenge(
         user=user,
         token=token,
-        answer=server_first.encode(),
+        server_first=server_first.encode(),
         credential=credential,
         _algorithm=algorithm,
         _header=header,

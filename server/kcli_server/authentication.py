@@ -196,7 +196,7 @@ class LogIn:
         try:
             reply = mechanism.respond(message)
         except scram.AuthenticationFailed as e:
-            return self._reject(str(e), e.answer or mechanism.rejection, encode)
+            return self._reject(str(e), e.client_message or mechanism.rejection, encode)
         if isinstance(reply, (bytes, AuthenticatedUser)):
             return self._reply(reply, encode)
         return self._receive_later(reply, encode)
@@ -205,7 +205,7 @@ class LogIn:
         try:
             reply = await awaitable
         except scram.AuthenticationFailed as e:
-            return await self._reject(str(e), e.answer or self._mechanism[1].rejection, encode)
+            return await self._reject(str(e), e.client_message or self._mechanism[1].rejection, encode)
         response = self._reply(reply, encode)
         return response if isinstance(response, list) else await response
 
@@ -217,7 +217,7 @@ class LogIn:
             previous = self._logged_in_as[1]
             message = f"Cannot change principals during re-authentication from User.{previous}: User.{reply.name}"
             return self._reject(message, message, encode)
-        return encode(reply.last_answer, None, self._complete_authentication(name, reply))
+        return encode(reply.last_message, None, self._complete_authentication(name, reply))
 
     def _reject(self, reason: str, message: str, encode: EncodeResponse) -> Awaitable[Bytes]:
         """Fail the authentication, with a reason for the log and a message for the client."""

@@ -105,7 +105,7 @@ class ClientSession:
 
     def serve_repeated(self, received: memoryview, start: int, end: int) -> ServedFrames | None:
         """Let the fast paths serve the received requests. Returns None if they served none."""
-        return None if self._fast_paths is None else self._fast_paths.answer(received, start, end)
+        return None if self._fast_paths is None else self._fast_paths.serve(received, start, end)
 
     def reserve_turn(self, frame: memoryview) -> Future[None] | None:
         """Return a future for the loop turn that a request must wait for, as thousands of group members may send at

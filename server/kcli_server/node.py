@@ -231,7 +231,7 @@ class Node:
             self.schema_registry = registry = SchemaRegistry(self.broker, lambda: self._ready)
         except SecurityError as unusable:
             raise CannotStart("\n".join(filter(None, (unusable.message, unusable.advice)))) from unusable
-        registry.server.answer = self._intercept_registry(registry.server.answer)
+        registry.server.handler = self._intercept_registry(registry.server.handler)
         url = await self._listen("schema.registry.listener", registry.server, registry.access.tls)
         logger.info("the schema registry is at %s", url)
 

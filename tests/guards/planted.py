@@ -102,7 +102,7 @@ PROTECTION = (
     GuardBug(
         name="any-answer-opens-a-protected-cluster",
         file="kcli/command_line/protection.py",
-        old="if not self._answers[mark.context]:",
+        old="if not self._approvals[mark.context]:",
         new="if False:",
         harm="a y instead of the name changes a protected cluster",
         tests=(f"{PROTECTION_TESTS}::test_protected_context_prompts_for_its_name_on_a_terminal",),

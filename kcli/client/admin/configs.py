@@ -5,7 +5,7 @@ from typing import Any
 
 from kcli.client.admin import response_values
 from kcli.client.admin.broker_connections import ANY
-from kcli.client.admin.retries import ELECTION_S, Answer, RequestKeys, chunks
+from kcli.client.admin.retries import ELECTION_S, RequestKeys, Result, chunks
 from kcli.client.admin.routing import CONTROLLER_ERRORS, MAX_CHANGES, Routing
 from kcli.client.model import ConfigChange, ConfigEntry, ConfigResource, Synonym
 from kcli.errors import BrokerError, error_message
@@ -120,10 +120,10 @@ def list_config_resources(kafka: Routing, kind: str) -> tuple[str, ...]:
 def _at_owners(
     kafka: Routing,
     resources: Collection[ConfigResource],
-    send: RequestKeys[ConfigResource, Answer],
+    send: RequestKeys[ConfigResource, Result],
     own_kinds: Collection[str],
     size: Callable[[ConfigResource], float] = lambda _: 1,
-) -> dict[ConfigResource, Answer | BrokerError]:
+) -> dict[ConfigResource, Result | BrokerError]:
     """Send requests about resources of `own_kinds` to the node that owns them, and other requests to any node.
 
     A client that is connected to controllers cannot reach brokers: it sends requests about brokers to any controller.

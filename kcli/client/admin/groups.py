@@ -34,7 +34,7 @@ TYPED_SINCE = 5  # the version of ListGroups that returns group types
 MAX_BATCH_BYTES = 500_000
 RECORD_BYTES = 64
 MEMBER_KINDS = {0: False, 1: True}
-Answers = dict[TopicPartition, BrokerError | None]
+PartitionErrors = dict[TopicPartition, BrokerError | None]
 
 
 def list_groups(kafka: Routing, missing: dict[FailedItem, BrokerError] | None = None) -> tuple[GroupListing, ...]:
@@ -115,7 +115,9 @@ def list_group_offsets(
     return kafka.query_coordinators(groups, send, lambda group: {})
 
 
-def alter_group_offsets(kafka: Routing, group: str, offsets: Mapping[TopicPartition, CommittedOffset]) -> Answers:
+def alter_group_offsets(
+    kafka: Routing, group: str, offsets: Mapping[TopicPartition, CommittedOffset]
+) -> PartitionErrors:
     from kcli_protocol.messages.offset_commit import (
         OffsetCommitRequest,
         OffsetCommitRequestPartition,
@@ -126,7 +128,7 @@ def alter_group_offsets(kafka: Routing, group: str, offsets: Mapping[TopicPartit
         offset = offsets[TopicPartition(name, index)]
         return OffsetCommitRequestPartition(index, offset.offset, offset.leader_epoch, offset.metadata)
 
-    def send(broker: int, partitions_to_commit: list[TopicPartition]) -> Answers | BrokerError:
+    def send(broker: int, partitions_to_commit: list[TopicPartition]) -> PartitionErrors | BrokerError:
         topics = [
             OffsetCommitRequestTopic(name, partitions=[request_partition(name, index) for index in indexes])
             for name, indexes in partitions_by_topic(partitions_to_commit).items()
@@ -139,14 +141,14 @@ def alter_group_offsets(kafka: Routing, group: str, offsets: Mapping[TopicPartit
     return _send_to_coordinator(kafka, group, chunks(offsets, MAX_BATCH_BYTES, size), send)
 
 
-def delete_group_offsets(kafka: Routing, group: str, partitions: Collection[TopicPartition]) -> Answers:
+def delete_group_offsets(kafka: Routing, group: str, partitions: Collection[TopicPartition]) -> PartitionErrors:
     from kcli_protocol.messages.offset_delete import (
         OffsetDeleteRequest,
         OffsetDeleteRequestPartition,
         OffsetDeleteRequestTopic,
     )
 
-    def send(broker: int, partitions_to_delete: list[TopicPartition]) -> Answers | BrokerError:
+    def send(broker: int, partitions_to_delete: list[TopicPartition]) -> PartitionErrors | BrokerError:
         topics = [
             OffsetDeleteRequestTopic(name, [*map(OffsetDeleteRequestPartition, indexes)])
             for name, indexes in partitions_by_topic(partitions_to_delete).items()
@@ -205,10 +207,10 @@ def _send_to_coordinator(
     kafka: Routing,
     group: str,
     requests: Iterable[list[TopicPartition]],
-    send: Callable[[int, list[TopicPartition]], Answers | BrokerError],
-) -> Answers:
+    send: Callable[[int, list[TopicPartition]], PartitionErrors | BrokerError],
+) -> PartitionErrors:
     """Send several requests about one group and merge their results. Raises if the first request fails as a whole."""
-    results: Answers = {}
+    results: PartitionErrors = {}
 
     def send_one(partitions: list[TopicPartition], broker: int, _: list[str]) -> dict[str, Any]:
         return {group: send(broker, partitions)}
@@ -331,7 +333,7 @@ def _offsets(topics: Iterable[Any]) -> dict[TopicPartition, CommittedOffset]:
     }
 
 
-def _by_partition(response: Any) -> Answers:
+def _by_partition(response: Any) -> PartitionErrors:
     return {
         TopicPartition(topic.name, partition.partition_index): response_values.error_of(partition)
         for topic in response.topics
@@ -339,7 +341,7 @@ def _by_partition(response: Any) -> Answers:
     }
 
 
-def _common_error(errors: Answers) -> Answers | BrokerError:
+def _common_error(errors: PartitionErrors) -> PartitionErrors | BrokerError:
     """Return the error that all partitions share (a group error, such as a moved coordinator), else all results."""
     codes = {0 if error is None else error.code for error in errors.values()}
     first = next(iter(errors.values()), None)

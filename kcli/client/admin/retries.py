@@ -22,11 +22,11 @@ from kcli.waits import Wait
 from kcli_protocol.errors import ErrorCode
 
 Key = TypeVar("Key", bound=Hashable)
-Answer = TypeVar("Answer")
+Result = TypeVar("Result")
 # Sends a request about some keys to a broker.
-RequestKeys = Callable[[int, list[Key]], Mapping[Key, Answer | BrokerError]]
+RequestKeys = Callable[[int, list[Key]], Mapping[Key, Result | BrokerError]]
 FindBrokers = Callable[[list[Key]], Mapping[Key, int | BrokerError]]  # the broker for each key
-FindResults = Callable[[list[Key]], Mapping[Key, Answer]]
+FindResults = Callable[[list[Key]], Mapping[Key, Result]]
 Split = Callable[[list[Key]], Iterable[list[Key]]]
 # Error codes, and for how long they are retried; None means until the call times out.
 RetryTimes = Mapping[int, float | None]
@@ -54,13 +54,13 @@ class RetryingRequests(BrokerConnections):
         self,
         keys: Collection[Key],
         find_brokers: FindBrokers[Key],
-        send: RequestKeys[Key, Answer],
+        send: RequestKeys[Key, Result],
         retry_times: RetryTimes,
         split: Split[Key],
         *,
-        find_results: FindResults[Key, Answer] | None = None,
+        find_results: FindResults[Key, Result] | None = None,
         unreachable_s: float = FAILOVER_S,
-    ) -> dict[Key, Answer | BrokerError]:
+    ) -> dict[Key, Result | BrokerError]:
         """Send requests about keys to the brokers that `find_brokers` returns, and retry what may succeed later.
 
         retry_times    error codes that are retried, and for how long
@@ -69,7 +69,7 @@ class RetryingRequests(BrokerConnections):
         unreachable_s  how long to wait for a broker that cannot be reached, or for another one that takes its place
         raises         Refused if a whole request fails; Unreachable if none of the brokers can be reached
         """
-        results: dict[Key, Answer | BrokerError | Unreachable] = {}
+        results: dict[Key, Result | BrokerError | Unreachable] = {}
         without_response: dict[Key, None] = {}  # keys whose change may have been made
         self._wait_for_cluster()
         start_s = self.clock()
@@ -107,13 +107,13 @@ class RetryingRequests(BrokerConnections):
         self,
         keys: list[Key],
         find_brokers: FindBrokers[Key],
-        send: RequestKeys[Key, Answer],
+        send: RequestKeys[Key, Result],
         retry_times: RetryTimes,
         split: Split[Key],
-    ) -> Iterator[tuple[Mapping[Key, Answer | BrokerError | Unreachable], list[Key]]]:
+    ) -> Iterator[tuple[Mapping[Key, Result | BrokerError | Unreachable], list[Key]]]:
         """Yield results, and the keys among them whose change may have been made although no response came."""
         keys_by_broker: dict[int, list[Key]] = {}
-        failures: dict[Key, Answer | BrokerError | Unreachable] = {}
+        failures: dict[Key, Result | BrokerError | Unreachable] = {}
         brokers = find_brokers(keys)
         for key in keys:
             broker_or_error = brokers[key] if key in brokers else BrokerError(ErrorCode.UNKNOWN_SERVER_ERROR)
@@ -135,9 +135,9 @@ class RetryingRequests(BrokerConnections):
 
     def _find_lost_results(
         self,
-        find_results: FindResults[Key, Answer],
+        find_results: FindResults[Key, Result],
         keys: Iterable[Key],
-        results: dict[Key, Answer | BrokerError | Unreachable],
+        results: dict[Key, Result | BrokerError | Unreachable],
     ) -> bool:
         """Look up the results of changes that got no response. Returns False if no broker is reachable."""
         failed_keys = [key for key in keys if isinstance(results[key], BrokerError | Unreachable)]
@@ -164,8 +164,8 @@ class RetryingRequests(BrokerConnections):
         return 0.0 if key in self._given_up else min(retry_s, call_s)
 
     def _final_results(
-        self, results: Mapping[Key, Answer | BrokerError | Unreachable], retry_times: RetryTimes
-    ) -> dict[Key, Answer | BrokerError]:
+        self, results: Mapping[Key, Result | BrokerError | Unreachable], retry_times: RetryTimes
+    ) -> dict[Key, Result | BrokerError]:
         """Turn missing responses into NETWORK_EXCEPTION errors. Raises Unreachable if no key got a response."""
         unreachable = {key: result for key, result in results.items() if isinstance(result, Unreachable)}
         if unreachable and len(unreachable) == len(results):
@@ -204,10 +204,10 @@ def chunks(items: Iterable[Key], limit: float, size: Callable[[Key], float] = la
 
 
 def _request_from_broker(
-    send: RequestKeys[Key, Answer], broker: int, requests: Iterable[list[Key]], retry_times: RetryTimes
-) -> tuple[dict[Key, Answer | BrokerError | Unreachable], list[Key]]:
+    send: RequestKeys[Key, Result], broker: int, requests: Iterable[list[Key]], retry_times: RetryTimes
+) -> tuple[dict[Key, Result | BrokerError | Unreachable], list[Key]]:
     """Send one broker its requests. Return the results, and the keys whose change may or may not have been made."""
-    results: dict[Key, Answer | BrokerError | Unreachable] = {}
+    results: dict[Key, Result | BrokerError | Unreachable] = {}
     without_response: list[Key] = []
     lost_connection: Unreachable | None = None
     for keys in requests:

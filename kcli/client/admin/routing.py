@@ -14,10 +14,10 @@ from kcli.client.admin.broker_connections import ANY, CONTROLLERS, advise_on_con
 from kcli.client.admin.retries import (
     ELECTION_S,
     FAILOVER_S,
-    Answer,
     FindResults,
     Key,
     RequestKeys,
+    Result,
     RetryingRequests,
     RetryTimes,
     chunks,
@@ -84,18 +84,18 @@ class Routing(RetryingRequests):
     def at_controller(
         self,
         keys: Collection[Key],
-        send: RequestKeys[Key, Answer],
+        send: RequestKeys[Key, Result],
         *,
-        find_results: FindResults[Key, Answer] | None = None,
+        find_results: FindResults[Key, Result] | None = None,
         size: Callable[[Key], float] = lambda _: 1,
-    ) -> dict[Key, Answer | BrokerError]:
+    ) -> dict[Key, Result | BrokerError]:
         """Send requests to the controller. KRaft brokers forward them; with ZooKeeper, other brokers return
         NOT_CONTROLLER.
 
         size  the number of changes for a key
         """
 
-        def send_and_check(broker: int, keys: list[Key]) -> Mapping[Key, Answer | BrokerError]:
+        def send_and_check(broker: int, keys: list[Key]) -> Mapping[Key, Result | BrokerError]:
             try:
                 results = send(broker, keys)
             except BrokerError as error:
@@ -131,11 +131,11 @@ class Routing(RetryingRequests):
         return results
 
     def request_at_controller(
-        self, send: Callable[[int], Answer], find_results: FindResults[int, Answer] | None = None
-    ) -> Answer:
+        self, send: Callable[[int], Result], find_results: FindResults[int, Result] | None = None
+    ) -> Result:
         """Send one request to the controller. Raises BrokerError."""
 
-        def send_one(broker: int, keys: list[int]) -> dict[int, Answer | BrokerError]:
+        def send_one(broker: int, keys: list[int]) -> dict[int, Result | BrokerError]:
             return dict.fromkeys(keys, send(broker))
 
         response = self.at_controller([0], send_one, find_results=find_results)[0]
@@ -144,8 +144,8 @@ class Routing(RetryingRequests):
         return response
 
     def at_leaders(
-        self, partitions: Collection[TopicPartition], send: RequestKeys[TopicPartition, Answer]
-    ) -> dict[TopicPartition, Answer | BrokerError]:
+        self, partitions: Collection[TopicPartition], send: RequestKeys[TopicPartition, Result]
+    ) -> dict[TopicPartition, Result | BrokerError]:
         """Send requests to the leader of each partition."""
         return self.request_each(
             partitions, self.leaders, send, LEADER_ERRORS, lambda here: chunks(here, MAX_PARTITIONS)
@@ -154,11 +154,11 @@ class Routing(RetryingRequests):
     def query_coordinators(
         self,
         keys: Collection[str],
-        send: RequestKeys[str, Answer],
-        if_unknown: Callable[[str], Answer | BrokerError],
+        send: RequestKeys[str, Result],
+        if_unknown: Callable[[str], Result | BrokerError],
         *,
         kind: int = GROUP,
-    ) -> dict[str, Answer | BrokerError]:
+    ) -> dict[str, Result | BrokerError]:
         """Send queries to the coordinator of each group or transactional id.
 
         The first coordinator lookup creates the coordinators' topic. If the user has marked any cluster as read-only or
@@ -172,11 +172,11 @@ class Routing(RetryingRequests):
     def change_at_coordinators(
         self,
         keys: Collection[str],
-        send: RequestKeys[str, Answer],
+        send: RequestKeys[str, Result],
         *,
         kind: int = GROUP,
-        find_results: FindResults[str, Answer] | None = None,
-    ) -> dict[str, Answer | BrokerError]:
+        find_results: FindResults[str, Result] | None = None,
+    ) -> dict[str, Result | BrokerError]:
         """Send changes to the coordinator of each group or transactional id. Raises ChangeNotAllowed."""
         guard.approve_change(self._connection)
         return self._at_coordinators(keys, send, kind, find_results)
@@ -184,10 +184,10 @@ class Routing(RetryingRequests):
     def _at_coordinators(
         self,
         keys: Collection[str],
-        send: RequestKeys[str, Answer],
+        send: RequestKeys[str, Result],
         kind: int,
-        find_results: FindResults[str, Answer] | None,
-    ) -> dict[str, Answer | BrokerError]:
+        find_results: FindResults[str, Result] | None,
+    ) -> dict[str, Result | BrokerError]:
         def find(keys_to_find: list[str]) -> Mapping[str, int | BrokerError]:
             brokers = self._coordinators(keys_to_find, kind)
             errors = {key: error for key, error in brokers.items() if isinstance(error, BrokerError)}
@@ -207,8 +207,8 @@ class Routing(RetryingRequests):
         )
 
     def at_all_brokers(
-        self, send: Callable[[int], Answer | BrokerError], kind: int, missing: "dict[FailedItem, BrokerError] | None"
-    ) -> dict[int, Answer]:
+        self, send: Callable[[int], Result | BrokerError], kind: int, missing: "dict[FailedItem, BrokerError] | None"
+    ) -> dict[int, Result]:
         """Query every live broker for the groups or transactions that it coordinates.
 
         missing  receives the errors of brokers, and of leaderless partitions of the coordinators' topic

@@ -13,7 +13,7 @@ from kcli.client.model import Broker, TopicPartition
 from kcli.client.model.groups import SHARE_TYPE, Group, GroupMember, ShareStart
 from kcli.errors import BrokerError
 
-Answer = TypeVar("Answer")
+Result = TypeVar("Result")
 Starts = dict[TopicPartition, ShareStart | BrokerError | None]
 
 
@@ -101,7 +101,7 @@ def delete_share_group_offsets(kafka: Routing, group: str, topics: Collection[st
     return _raise_error(kafka.change_at_coordinators([group], send, find_results=find_results)[group])
 
 
-def _raise_error(response: Answer | BrokerError) -> Answer:
+def _raise_error(response: Result | BrokerError) -> Result:
     if isinstance(response, BrokerError):
         raise response
     return response

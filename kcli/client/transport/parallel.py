@@ -26,7 +26,7 @@ class Closing(Protocol):
 
 Made = TypeVar("Made", bound=Closing)
 Key = TypeVar("Key", bound=Hashable)
-Answer = TypeVar("Answer")
+Result = TypeVar("Result")
 
 
 def first_success(attempts: Sequence[Callable[[], Made]], on_silence: Callable[[], None]) -> Made | list[Unreachable]:
@@ -55,17 +55,17 @@ def first_success(attempts: Sequence[Callable[[], Made]], on_silence: Callable[[
         race.close()
 
 
-class _ResultQueue(Generic[Answer]):
+class _ResultQueue(Generic[Result]):
     """A minimal blocking queue. Importing the standard library's `queue` takes longer than opening a connection."""
 
     def __init__(self) -> None:
-        self._items, self._count = deque[Answer](), threading.Semaphore(0)
+        self._items, self._count = deque[Result](), threading.Semaphore(0)
 
-    def put(self, item: Answer) -> None:
+    def put(self, item: Result) -> None:
         self._items.append(item)
         self._count.release()
 
-    def get(self, timeout_s: float = math.inf) -> Answer | None:
+    def get(self, timeout_s: float = math.inf) -> Result | None:
         """Return the next item, or None on timeout."""
         has_item = self._count.acquire(timeout=None if timeout_s == math.inf else max(timeout_s, 0))
         return self._items.popleft() if has_item else None
@@ -113,7 +113,7 @@ def _close(result: Closing | BaseException) -> None:
         result.close()
 
 
-def run_all(calls: Mapping[Key, Callable[[], Answer]]) -> dict[Key, Answer]:
+def run_all(calls: Mapping[Key, Callable[[], Result]]) -> dict[Key, Result]:
     """Run calls in parallel and return their results.
 
     Re-raises only after all have ended, as each may use a connection.
@@ -122,7 +122,7 @@ def run_all(calls: Mapping[Key, Callable[[], Answer]]) -> dict[Key, Answer]:
     return running.results() if running else {key: call() for key, call in calls.items()}
 
 
-def start_all(calls: Mapping[Key, Callable[[], Answer]]) -> "RunningCalls[Key, Answer] | None":
+def start_all(calls: Mapping[Key, Callable[[], Result]]) -> "RunningCalls[Key, Answer] | None":
     """Start calls in threads, while the caller does something else. Returns None if no thread could be started."""
     running, threads = RunningCalls(calls), 0
     while threads < min(len(calls), MAX_THREADS) and _start_thread(running.run_remaining):
@@ -130,12 +130,12 @@ def start_all(calls: Mapping[Key, Callable[[], Answer]]) -> "RunningCalls[Key, A
     return running if threads else None
 
 
-class RunningCalls(Generic[Key, Answer]):
+class RunningCalls(Generic[Key, Result]):
     """Calls that run in background threads, and their results."""
 
-    def __init__(self, calls: Mapping[Key, Callable[[], Answer]]) -> None:
+    def __init__(self, calls: Mapping[Key, Callable[[], Result]]) -> None:
         self._left, self._count = deque(calls.items()), len(calls)
-        self._results = _ResultQueue[tuple[Key, Answer] | BaseException]()
+        self._results = _ResultQueue[tuple[Key, Result] | BaseException]()
 
     def run_remaining(self) -> None:
         """Make the calls that no other thread has started, one after another."""
@@ -149,10 +149,10 @@ class RunningCalls(Generic[Key, Answer]):
             except BaseException as error:  # passed to the waiting thread
                 self._results.put(error)
 
-    def results(self, timeout_s: float = math.inf) -> dict[Key, Answer]:
+    def results(self, timeout_s: float = math.inf) -> dict[Key, Result]:
         """Return the results of the calls that finish within `timeout_s`. Re-raises the exception of a failed call."""
         deadline = time.monotonic() + timeout_s
-        finished = list[tuple[Key, Answer] | BaseException]()
+        finished = list[tuple[Key, Result] | BaseException]()
         while len(finished) < self._count and (result := self._results.get(deadline - time.monotonic())) is not None:
             finished.append(result)
         for result in finished:

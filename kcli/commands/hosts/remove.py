@@ -74,7 +74,7 @@ def remove(name: str, accept_data_loss: bool, dry_run: bool, yes: bool, timeout_
                 _recreate_partitions(sessions.cluster, lost_topics)
             _unregister(sessions.cluster, host)
         description.write()
-    return Report(render.removed(host, sessions.cluster.directory, answers=bool(states)), changes.data, failures)
+    return Report(render.removed(host, sessions.cluster.directory, is_reachable=bool(states)), changes.data, failures)
 
 
 def _lost_topics(cluster: HostsCluster, host: Host, *, is_lost: bool, accept_data_loss: bool) -> Sequence[Topic]:

@@ -128,10 +128,10 @@ def removal(host: Host, successor: str | None, failure: str | None, lost: Sequen
     return "".join(f"{line}\n" for line in lines)
 
 
-def removed(host: Host, directory: str, *, answers: bool) -> str:
+def removed(host: Host, directory: str, *, is_reachable: bool) -> str:
     """The result of a removal, with the files that stay on the host."""
     remaining = ", ".join((directory, *(path for path in host.directories if not path.startswith(f"{directory}/"))))
-    if answers:
+    if is_reachable:
         return f"{host.name} has left the cluster. On its disks remain: {remaining}\n"
     return f"{host.name} has left the cluster. If it comes back, see docs/guides/hosts.md, 'Replace a failed host'.\n"
 

@@ -186,7 +186,7 @@ def _requested_partitions(admin: Admin, partitions: PartitionOptions) -> tuple[T
     return plan.partitions_of(document)
 
 
-def _elect(admin: Admin, election_type: str, partitions: tuple[TopicPartition, ...] | None) -> render.Answers:
+def _elect(admin: Admin, election_type: str, partitions: tuple[TopicPartition, ...] | None) -> render.PartitionErrors:
     if partitions == ():
         return {}
     try:
@@ -203,7 +203,9 @@ def _live_brokers(admin: Admin) -> set[int]:
     return {broker.id for broker in admin.describe_cluster().brokers if not broker.fenced}
 
 
-def _report(admin: Admin, election_type: str, results: render.Answers, preview: ElectionPreview | None) -> Report:
+def _report(
+    admin: Admin, election_type: str, results: render.PartitionErrors, preview: ElectionPreview | None
+) -> Report:
     data = render.data(election_type, results, preview, dry_run=False)
     if not options.shows_terminal_view():
         return Report(render.elected(election_type, results), data, _failures(admin, results))
@@ -211,7 +213,7 @@ def _report(admin: Admin, election_type: str, results: render.Answers, preview: 
     return Report(text, data, _failures(admin, results))
 
 
-def _failure_reasons(admin: Admin, election_type: str, results: render.Answers) -> dict[TopicPartition, str]:
+def _failure_reasons(admin: Admin, election_type: str, results: render.PartitionErrors) -> dict[TopicPartition, str]:
     """Return why each election failed.
 
     The controller does not report which broker is unavailable, so this reads metadata.
@@ -228,7 +230,7 @@ def _failure_reasons(admin: Admin, election_type: str, results: render.Answers) 
     return reasons
 
 
-def _failures(admin: Admin, results: render.Answers) -> tuple[str, ...]:
+def _failures(admin: Admin, results: render.PartitionErrors) -> tuple[str, ...]:
     failed = render.failures(results)
     summary = Failure(f"{len(failed)} replica(s) could not be elected")
     failures: tuple[str, ...] = (failure_text(summary),) if failed else ()

@@ -12,10 +12,10 @@ from kcli_protocol.errors import ErrorCode
 
 UNCLEAN = "Records that these replicas do not have are lost permanently, even if the offline replicas have them."
 ELECTION_NAMES = {"PREFERRED": "a preferred election", "UNCLEAN": "an unclean election"}
-Answers = Mapping[TopicPartition, BrokerError | None]
+PartitionErrors = Mapping[TopicPartition, BrokerError | None]
 
 
-def elected(election_type: str, results: Answers) -> str:
+def elected(election_type: str, results: PartitionErrors) -> str:
     """Format the results of an election as Kafka's tool prints them."""
     completed = [partition for partition, rejected in results.items() if rejected is None]
     unneeded = [
@@ -34,7 +34,7 @@ def elected(election_type: str, results: Answers) -> str:
     return "".join(f"{line}\n" for line in lines)
 
 
-def failures(results: Answers) -> Mapping[TopicPartition, BrokerError]:
+def failures(results: PartitionErrors) -> Mapping[TopicPartition, BrokerError]:
     """Return the partitions whose election failed, except those with ELECTION_NOT_NEEDED."""
     return {
         partition: error
@@ -80,7 +80,7 @@ def losses(preview: ElectionPreview, topics: Iterable[Topic]) -> list[str]:
     return [*lines, UNCLEAN]
 
 
-def summary(election_type: str, results: Answers, failure_reasons: Mapping[TopicPartition, str]) -> str:
+def summary(election_type: str, results: PartitionErrors, failure_reasons: Mapping[TopicPartition, str]) -> str:
     """Summarize the results of an election in kcli's format: one line per outcome rather than per partition."""
     completed = sorted(partition for partition, rejected in results.items() if rejected is None)
     lines = [f"Elected a new leader for {few_of(completed)}."] if completed else []
@@ -99,7 +99,7 @@ def _by_reason(reasons: Mapping[TopicPartition, str]) -> list[str]:
     ]
 
 
-def data(election_type: str, results: Answers, preview: ElectionPreview | None, *, dry_run: bool) -> object:
+def data(election_type: str, results: PartitionErrors, preview: ElectionPreview | None, *, dry_run: bool) -> object:
     """Return the document for --output json, as defined by schemas/output/leader-election.schema.json."""
     codes = {partition: error and error.code for partition, error in sorted(results.items())}
     return {

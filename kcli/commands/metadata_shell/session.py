@@ -7,7 +7,7 @@ from kcli.commands.metadata_shell import plan, render, syntax
 from kcli.server_files.metadata_node import MetadataDirectory
 
 
-class Answer(NamedTuple):
+class CommandOutput(NamedTuple):
     """The output of a shell command. `errors` repeats the lines that report errors."""
 
     lines: Sequence[str] = ()
@@ -32,23 +32,23 @@ class Session:
         self._width = width
         self._typed: list[str] = []
 
-    def line(self, line: str) -> Answer:
+    def line(self, line: str) -> CommandOutput:
         """Run a typed line, and add it to the history as Kafka's shell does. Raises Exit."""
         if line.strip() and not line.startswith(" ") and [line.strip()] != self._typed[-1:]:
             self._typed.append(line.strip())
         return self.run(syntax.split(line))
 
-    def run(self, words: Sequence[str]) -> Answer:
+    def run(self, words: Sequence[str]) -> CommandOutput:
         """Run one command of the shell. Raises Exit if it ends the session."""
         words = list(words)
         while words and not words[-1]:
             words.pop()
         if not words:
-            return Answer()
+            return CommandOutput()
         try:
             name, targets = syntax.parse(words, typed=self._is_typed)
         except syntax.InvalidCommand as error:
-            return Answer([str(error)], [] if error.is_help else [str(error)])
+            return CommandOutput([str(error)], [] if error.is_help else [str(error)])
         return _COMMANDS[name](self, targets)
 
     def completions(self, text: str) -> tuple[str, list[str]]:
@@ -60,7 +60,7 @@ class Session:
         takes_paths = command in syntax.COMMANDS and command != "history" and syntax.COMMANDS[command].target
         return word, plan.completions(self.root, self.working, word) if takes_paths else []
 
-    def cat(self, targets: Sequence[str]) -> Answer:
+    def cat(self, targets: Sequence[str]) -> CommandOutput:
         def show(target: str, place: plan.Place) -> Iterator[str]:
             if isinstance(place.node, Mapping):
                 errors.append(f"cat: {target}: Is a directory")
@@ -71,7 +71,7 @@ class Session:
         errors: list[str] = []
         return self._show_nodes("cat", targets, "No such file or directory.", show, errors)
 
-    def find(self, targets: Sequence[str]) -> Answer:
+    def find(self, targets: Sequence[str]) -> CommandOutput:
         return self._show_nodes(
             "find",
             _or_working_directory(targets),
@@ -80,7 +80,7 @@ class Session:
             [],
         )
 
-    def tree(self, targets: Sequence[str]) -> Answer:
+    def tree(self, targets: Sequence[str]) -> CommandOutput:
         return self._show_nodes(
             "tree", targets, "No such file or directory.", lambda _, place: render.tree(place.node), []
         )
@@ -92,7 +92,7 @@ class Session:
         missing: str,
         show: Callable[[str, plan.Place], Iterator[str]],
         errors: list[str],
-    ) -> Answer:
+    ) -> CommandOutput:
         lines: list[str] = []
         for target in targets:
             places = plan.find(self.root, self.working, target)
@@ -101,9 +101,9 @@ class Session:
                 lines.append(errors[-1])
             for place in places:
                 lines += show(target, place)
-        return Answer(lines, errors)
+        return CommandOutput(lines, errors)
 
-    def ls(self, targets: Sequence[str]) -> Answer:
+    def ls(self, targets: Sequence[str]) -> CommandOutput:
         errors, files = list[str](), list[str]()
         directories: list[tuple[str, Sequence[str]]] = []
         for target in _or_working_directory(targets):
@@ -115,9 +115,9 @@ class Session:
                     directories.append((place.name, sorted(place.node)))
                 else:
                     files.append(place.name)
-        return Answer([*errors, *render.listing(files, directories, self._width())], errors)
+        return CommandOutput([*errors, *render.listing(files, directories, self._width())], errors)
 
-    def cd(self, targets: Sequence[str]) -> Answer:
+    def cd(self, targets: Sequence[str]) -> CommandOutput:
         target = targets[0] if targets else "/"
         places = plan.find(self.root, self.working, target)
         errors = [] if places else [f"cd: {target}: no such directory."]
@@ -126,26 +126,26 @@ class Session:
                 self.working = place.path
             else:
                 errors.append(f"cd: {target}: not a directory.")
-        return Answer(errors, errors)
+        return CommandOutput(errors, errors)
 
-    def pwd(self, _: Sequence[str]) -> Answer:
-        return Answer([plan.text(self.working)])
+    def pwd(self, _: Sequence[str]) -> CommandOutput:
+        return CommandOutput([plan.text(self.working)])
 
-    def history(self, targets: Sequence[str]) -> Answer:
+    def history(self, targets: Sequence[str]) -> CommandOutput:
         lines = [f"{number:5}  {line}" for number, line in enumerate(self._typed)]
-        return Answer(lines[max(len(lines) - int(targets[0]), 0) :] if targets else lines)
+        return CommandOutput(lines[max(len(lines) - int(targets[0]), 0) :] if targets else lines)
 
-    def exit(self, _: Sequence[str]) -> Answer:
+    def exit(self, _: Sequence[str]) -> CommandOutput:
         raise Exit
 
-    def help(self, _: Sequence[str]) -> Answer:
-        return Answer([syntax.overview()])
+    def help(self, _: Sequence[str]) -> CommandOutput:
+        return CommandOutput([syntax.overview()])
 
-    def man(self, targets: Sequence[str]) -> Answer:
-        return Answer([syntax.manual(targets[0])])
+    def man(self, targets: Sequence[str]) -> CommandOutput:
+        return CommandOutput([syntax.manual(targets[0])])
 
 
-_COMMANDS: dict[str, Callable[[Session, Sequence[str]], Answer]] = {
+_COMMANDS: dict[str, Callable[[Session, Sequence[str]], CommandOutput]] = {
     "cat": Session.cat,
     "cd": Session.cd,
     "exit": Session.exit,

@@ -57,7 +57,7 @@ class StoredValues:
 
     def __init__(self, database: duckdb.DuckDBPyConnection, table: str, document: str) -> None:
         self._database, self._table, self.document = database, table, document
-        self._answers: dict[str, tuple[Any, ...]] = {}
+        self._results: dict[str, tuple[Any, ...]] = {}
 
     def structure(self, path: Path) -> Structure:
         """Return the JSON structure at a path.
@@ -122,9 +122,9 @@ class StoredValues:
         return f"SELECT {expression}::JSON AS item FROM {rows}"
 
     def _query(self, query: str) -> tuple[Any, ...]:
-        if query not in self._answers:
-            (self._answers[query],) = self._database.execute(query).fetchall()
-        return self._answers[query]
+        if query not in self._results:
+            (self._results[query],) = self._database.execute(query).fetchall()
+        return self._results[query]
 
 
 def json_pointer(field: str) -> str:

@@ -6,9 +6,9 @@ from kcli.client.connection import Connection
 from kcli.client.model import Broker
 from kcli.doctor.model import (
     CRITICAL,
-    NO_ANSWER,
     NO_LOGIN,
     NO_NAME,
+    NO_RESPONSE,
     NOTE,
     TOO_SLOW,
     WARNING,
@@ -44,7 +44,7 @@ def listeners(snapshot: Snapshot) -> Iterator[Finding]:
         _address(broker) for broker in snapshot.brokers if broker.fenced or broker.id in snapshot.contact_problems
     }
     for address, problem in snapshot.addresses.items():
-        if problem and problem.kind in (NO_ANSWER, TOO_SLOW) and address not in reported:
+        if problem and problem.kind in (NO_RESPONSE, TOO_SLOW) and address not in reported:
             if snapshot.cluster:
                 message = "Bootstrap server {address} does not respond."
                 yield Finding(
@@ -62,7 +62,7 @@ def listeners(snapshot: Snapshot) -> Iterator[Finding]:
         yield Finding(
             "listeners", CRITICAL, message, {"clusters": clusters}, "Use bootstrap servers from a single cluster."
         )
-    for broker in _brokers_with(NO_ANSWER, snapshot):
+    for broker in _brokers_with(NO_RESPONSE, snapshot):
         message = "Broker {broker} advertises {address}, but does not respond there."
         yield _wrong_advertised_address("listeners", message, broker, snapshot)
     for broker in _brokers_with(TOO_SLOW, snapshot):

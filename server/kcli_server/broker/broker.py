@@ -70,7 +70,7 @@ class Broker:
         environment: BrokerEnvironment,
         controller: ActiveController,
         members: BrokerHeartbeatManager,
-        answer_forwarded: "Callable[[Broker, ClientConnection, memoryview], Awaitable[bytes]]",
+        handle_forwarded: "Callable[[Broker, ClientConnection, memoryview], Awaitable[bytes]]",
         rng: Rng,
         *,
         listener_security: ListenerSecurity,
@@ -94,7 +94,7 @@ class Broker:
         self.request_metrics = RequestMetrics()
         self.loop_turns = LoopTurns()
         self.request_turns = LoopTurns()
-        self._connect(environment, partial(answer_forwarded, self), listener_security.to_controllers)
+        self._connect(environment, partial(handle_forwarded, self), listener_security.to_controllers)
         self._make_replicas(environment, fast_path_hooks)
         self._make_coordinators(environment)
         self._make_share_groups(environment)
@@ -104,13 +104,13 @@ class Broker:
             SHARE_STATE_TOPIC: self.share_coordinator.shards,
         }
 
-    def _connect(self, environment: BrokerEnvironment, answer_forwarded: HandleForwarded, network: Network) -> None:
+    def _connect(self, environment: BrokerEnvironment, handle_forwarded: HandleForwarded, network: Network) -> None:
         """Set up the channel to the controllers, which `network` reaches."""
-        self.answer_forwarded = answer_forwarded
+        self.handle_forwarded = handle_forwarded
         self.controller_channel = ControllerChannel(
             controller=self.controller,
             local=self.members.local_handlers,
-            handle_forwarded=answer_forwarded,
+            handle_forwarded=handle_forwarded,
             network=network,
             clock=self.clock,
             node_id=self.node_id,

@@ -1,6 +1,6 @@
 """The fast paths of one connection, which recognize and serve requests that repeat an earlier request.
 
-A connection first passes received data to `answer`. None means that nothing was done; then the request takes the normal
+A connection first passes received data to `serve`. None means that nothing was done; then the request takes the normal
 path, through `dispatch` and its handler, and `dispatch` passes it to `learn`. The second request of a kind is examined,
 and the third is served here.
 """
@@ -26,14 +26,14 @@ class ConnectionFastPaths:
         self._fetch_pattern: FetchRequestPattern[FollowerFetch | ConsumerFetch] = FetchRequestPattern()
         self._longest_run = 0  # how many Produce requests are served together; 0 until a pattern is known
 
-    def answer(self, received: memoryview, start: int, end: int) -> ServedFrames | None:
+    def serve(self, received: memoryview, start: int, end: int) -> ServedFrames | None:
         """Serve some or all of the complete size-prefixed frames in received[start:end].
 
         Returns None if none was served.
         """
         match = self._produce_patterns.run(received, start, end, self._longest_run) if self._longest_run else None
         if match is None:
-            return self._serve_fetch(received, start, end) if self._fetch_pattern.answers is not None else None
+            return self._serve_fetch(received, start, end) if self._fetch_pattern.handler is not None else None
         pattern, handler, run = match
         staged = handler.stage(received, run)
         if staged is None:
@@ -44,7 +44,7 @@ class ConnectionFastPaths:
 
     def _serve_fetch(self, received: memoryview, start: int, end: int) -> ServedFrames | None:
         match = self._fetch_pattern.next(received, start, end)
-        handler = self._fetch_pattern.answers
+        handler = self._fetch_pattern.handler
         if match is None or handler is None:
             return None
         correlation_id, epoch, offset, stop = match
@@ -74,13 +74,13 @@ class ConnectionFastPaths:
                 if metered or "produce" in self._disabled
                 else self._produce_patterns.learn(version, frame, request)
             )
-            if pattern is not None and (pattern.answers is None or pattern.answers.closed):
-                pattern.answers = RepeatedProduce.of(broker, version, request) if is_authorized() else None
+            if pattern is not None and (pattern.handler is None or pattern.handler.closed):
+                pattern.handler = RepeatedProduce.of(broker, version, request) if is_authorized() else None
                 self._longest_run = self._longest_run or LONGEST_RUN
         elif self._fetch_pattern.learn(version, frame, position, request):
-            handler = self._fetch_pattern.answers
+            handler = self._fetch_pattern.handler
             if (handler is None or handler.closed) and is_authorized():
-                self._fetch_pattern.answers = self._fetch_handler(version, request, metered=metered)
+                self._fetch_pattern.handler = self._fetch_handler(version, request, metered=metered)
 
     def _fetch_handler(
         self, version: int, request: FetchRequest, *, metered: bool

@@ -22,7 +22,7 @@ NO_SESSION, CONSUMER = 0, -1
 
 
 class ConsumerFetch:
-    __slots__ = ("_answer", "_clock", "_leader", "_limit", "_min_bytes", "_partition", "_served")
+    __slots__ = ("_clock", "_leader", "_limit", "_min_bytes", "_partition", "_served", "_template")
 
     def __init__(
         self, broker: Broker, version: int, request: FetchRequest, partition: Partition, leader: PartitionLeader
@@ -32,7 +32,7 @@ class ConsumerFetch:
         self._partition, self._leader = partition, leader
         self._limit = max(min(request.max_bytes, configured, RESPONSE_BYTES, requested), 0)
         self._min_bytes = min(request.min_bytes, self._limit)
-        self._answer = FetchResponseTemplate(version, NO_SESSION, topic.topic_id, partition.index)
+        self._template = FetchResponseTemplate(version, NO_SESSION, topic.topic_id, partition.index)
         self._clock, self._served = broker.clock, broker.request_metrics.of_api(FETCH_CONSUMER, version)
 
     @staticmethod
@@ -85,4 +85,4 @@ class ConsumerFetch:
         partition.metrics.fetches += 1
         partition.metrics.bytes_out += len(batches.data)
         self._served.count_requests(1, self._clock.now_ms() - began_ms, 0)
-        return self._answer.frame(correlation_id, hw, partition.lso, log.log_start_offset, batches.data)
+        return self._template.frame(correlation_id, hw, partition.lso, log.log_start_offset, batches.data)

@@ -23,12 +23,12 @@ T = TypeVar("T")
 
 
 class FetchRequestPattern(Generic[T]):
-    """The last Fetch request of a connection. `answers` is the handler for its repetitions, if any."""
+    """The last Fetch request of a connection. `handler` is the handler for its repetitions, if any."""
 
-    __slots__ = ("_known", "_size", "_unpack", "answers")
+    __slots__ = ("_known", "_size", "_unpack", "handler")
 
     def __init__(self) -> None:
-        self.answers: T | None = None
+        self.handler: T | None = None
         self._known: tuple[bytes, ...] = ()
         self._size, self._unpack = -1, Struct("").unpack_from
 
@@ -51,7 +51,7 @@ class FetchRequestPattern(Generic[T]):
             or len(request.topics) != 1
             or len(request.topics[0].partitions) != 1
         ):
-            self._size, self.answers = -1, None
+            self._size, self.handler = -1, None
             return False
         if len(frame) == self._size:
             api, _, head, _, middle, _, tail = self._unpack(frame)
@@ -62,7 +62,7 @@ class FetchRequestPattern(Generic[T]):
         tail_bytes = len(frame) - position - _OFFSET_AT - _int64.size
         self._unpack = Struct(f">4si{head_bytes}si{middle_bytes}sq{tail_bytes}s").unpack_from
         api, _, head, _, middle, _, tail = self._unpack(frame)
-        self._size, self._known, self.answers = len(frame), (api, head, middle, tail), None
+        self._size, self._known, self.handler = len(frame), (api, head, middle, tail), None
         return False
 
 

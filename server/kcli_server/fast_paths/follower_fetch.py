@@ -56,7 +56,7 @@ class FollowerFetch:
         self._session = session
         self._tracked = tracked
         self._follower = NodeId(request.replica_state.replica_id), request.replica_state.replica_epoch
-        self._answer = FetchResponseTemplate(version, session.id, tracked.topic_id, partition.index)
+        self._template = FetchResponseTemplate(version, session.id, tracked.topic_id, partition.index)
         configured = broker.config.number("fetch.max.bytes")
         self._limit = min(request.max_bytes, configured, RESPONSE_BYTES, tracked.want.partition_max_bytes)
         self._wait_ms = request.max_wait_ms
@@ -136,13 +136,13 @@ class FollowerFetch:
         partition = self._partition
         tracked = self._tracked
         if self.closed:
-            return self._answer.nothing(correlation_id)
+            return self._template.nothing(correlation_id)
         try:
             offset = tracked.want.fetch_offset
             end = partition.leo
             records = partition.find(offset, self._limit, end, at_once=FOLLOWER_AT_ONCE_BYTES).data
         except Rejected:  # the next request takes the normal path, and gets the error
-            return self._answer.nothing(correlation_id)
+            return self._template.nothing(correlation_id)
         hw = partition.hw
         log_start = partition.log_start_offset
         tracked.hw = hw
@@ -150,7 +150,7 @@ class FollowerFetch:
         tracked.is_client_current = True
         partition.metrics.fetches += 1
         partition.metrics.replicated_out += len(records)
-        return self._answer.frame(correlation_id, hw, partition.lso, log_start, records)
+        return self._template.frame(correlation_id, hw, partition.lso, log_start, records)
 
     # waiting
 

@@ -32,11 +32,11 @@ Run = list[tuple[int, int, int]]  # of requests: (correlation id, where the reco
 
 @dataclass(slots=True)
 class KnownRequest(Generic[T]):
-    """A family of Produce requests that differ only in their records. `answers` is their handler, if any."""
+    """A family of Produce requests that differ only in their records. `handler` is their handler, if any."""
 
     api: bytes  # key and version, as they are sent
     tail: int  # bytes after the records
-    answers: T | None = None
+    handler: T | None = None
     begins: tuple[int, bytes, int] = (-1, b"", 0)  # cached: frame size, records length, start of the records
 
 
@@ -61,7 +61,7 @@ class ProduceRequestPatterns(Generic[T]):
             return None
         size, api, correlation_id, head, length = unpack(received, start)
         known = self._known.get(head)
-        if known is None or known.api != api or known.answers is None:
+        if known is None or known.api != api or known.handler is None:
             return None
         run = Run()
         tail = known.tail
@@ -84,7 +84,7 @@ class ProduceRequestPatterns(Generic[T]):
             if start > last:
                 break
             size, its_api, correlation_id, its_head, length = unpack(received, start)
-        return (known, known.answers, run) if run else None
+        return (known, known.handler, run) if run else None
 
     def learn(self, version: int, frame: memoryview, request: ProduceRequest) -> KnownRequest[T] | None:
         """Remember a request, which was decoded from `frame`; return the known request if it is a repetition."""

@@ -111,19 +111,19 @@ class RepeatedProduce:
         if not self._all or partition.hw >= produced.next_offset:
             return self._done(produced)
         loop = self._loop
-        produced.answer = loop.create_future()
+        produced.response = loop.create_future()
         produced.deadline = loop.time() + self._timeout_s
         self._waiting.append(produced)
         if self._timer is None:
             self._timer = loop.call_at(produced.deadline, self._time_out, produced.deadline)
         partition.high_watermark_waiters.wait(produced.next_offset, produced.on_replicated)
-        return produced.answer
+        return produced.response
 
     def replicated(self, produced: "ProducedRun") -> Bytes:
         """Return the responses to waiting requests, once their batches are committed or can no longer be committed."""
         waiting = self._waiting
         partition = self._partition
-        while waiting and (waiting[0] is produced or waiting[0].answered):
+        while waiting and (waiting[0] is produced or waiting[0].has_response):
             waiting.popleft()
         code = replication_error(partition, produced.leader_epoch, produced.next_offset)
         if code is ErrorCode.NONE:
@@ -168,13 +168,13 @@ class ProducedRun(AfterWrite[Settled]):
     """Requests that were staged together, and their responses."""
 
     __slots__ = (
-        "answer",
         "batches",
         "began_ms",
         "deadline",
         "handler",
         "leader_epoch",
         "next_offset",
+        "response",
         "run",
         "written_ms",
     )
@@ -195,7 +195,7 @@ class ProducedRun(AfterWrite[Settled]):
         self.batches = batches
         self.next_offset = next_offset
         self.began_ms = began_ms
-        self.answer: asyncio.Future[Bytes]
+        self.response: asyncio.Future[Bytes]
         self.deadline: float
         self.written_ms: int
 
@@ -203,9 +203,9 @@ class ProducedRun(AfterWrite[Settled]):
         return self.handler.settle(self)
 
     @property
-    def answered(self) -> bool:
-        return self.answer.done()
+    def has_response(self) -> bool:
+        return self.response.done()
 
     def on_replicated(self) -> None:
-        if not self.answer.done():  # it is done if the waiting task was cancelled
-            self.answer.set_result(self.handler.replicated(self))
+        if not self.response.done():  # it is done if the waiting task was cancelled
+            self.response.set_result(self.handler.replicated(self))

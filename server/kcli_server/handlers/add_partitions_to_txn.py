@@ -33,7 +33,7 @@ FIRST_FENCED_VERSION, FIRST_BATCHED_VERSION = 2, 4
 BATCH_PATIENCE_MS = 20  # kept short: while one transaction is ending, all others in the request wait
 
 
-@in_slices("transactions", answers="results_by_transaction", most=100)
+@in_slices("transactions", response_field="results_by_transaction", most=100)
 async def handle(broker: Broker, ctx: RequestContext, request: AddPartitionsToTxnRequest) -> AddPartitionsToTxnResponse:
     if ctx.api_version >= FIRST_BATCHED_VERSION:
         results = await asyncio.gather(*(_add(broker, txn, TV2, BATCH_PATIENCE_MS) for txn in request.transactions))

@@ -30,7 +30,7 @@ async def handle(broker: Broker, ctx: RequestContext, request: EnvelopeRequest) 
         raise Rejected(ErrorCode.INVALID_REQUEST) from e
     client = ClientConnection(host, 0, ctx.listener, principal)
     try:
-        return EnvelopeResponse(await broker.answer_forwarded(client, memoryview(request.request_data)))
+        return EnvelopeResponse(await broker.handle_forwarded(client, memoryview(request.request_data)))
     except Rejected as e:
         if e.code != ErrorCode.NOT_CONTROLLER:
             raise

@@ -151,7 +151,7 @@ class _Fetch:
         return result
 
     def is_complete(self, result: FetchResult) -> bool:
-        return result.must_answer or result.size >= min(self.request.min_bytes, self.limit)
+        return result.must_respond or result.size >= min(self.request.min_bytes, self.limit)
 
     def start_waiting(self, result: FetchResult, wait_ms: int) -> DelayedFetch:
         """Start to wait for the missing bytes, or until a throttle allows more."""

@@ -24,7 +24,7 @@ FIRST_SHARE_VERSION = 6
 TOPICS = {0: OFFSETS_TOPIC, 1: TRANSACTIONS_TOPIC, SHARE: SHARE_STATE_TOPIC}  # by the kind of key
 
 
-@in_slices("coordinator_keys", answers="coordinators", most=200)
+@in_slices("coordinator_keys", response_field="coordinators", most=200)
 async def handle(broker: Broker, ctx: RequestContext, request: FindCoordinatorRequest) -> FindCoordinatorResponse:
     batched = ctx.api_version >= FIRST_BATCHED_VERSION
     shards = broker.coordinators.get(TOPICS.get(request.key_type, ""))

@@ -39,10 +39,10 @@ NO_OPERATIONS = -(1 << 31)  # not requested
 PORTION = 1_000  # topics and partitions described at a time; other requests are served in between
 MAX_CREATED = 10_000  # topics created by one request; the controller accepts no more partitions, either
 
-Answer = MetadataResponse | Portions
+HandlerResult = MetadataResponse | Portions
 
 
-def handle(broker: Broker, ctx: RequestContext, request: MetadataRequest) -> Answer | Awaitable[Answer]:
+def handle(broker: Broker, ctx: RequestContext, request: MetadataRequest) -> HandlerResult | Awaitable[HandlerResult]:
     requested = request.topics
     if ctx.api_version < FIRST_NULL_FOR_ALL_VERSION and not requested:
         requested = None
@@ -55,7 +55,7 @@ def handle(broker: Broker, ctx: RequestContext, request: MetadataRequest) -> Ans
 
 async def _handle_large_request(
     broker: Broker, ctx: RequestContext, request: MetadataRequest, requested: Sequence[MetadataRequestTopic]
-) -> Answer:
+) -> HandlerResult:
     distinct: dict[Hashable, MetadataRequestTopic] = {}
     for start in range(0, len(requested), PORTION):
         await broker.loop_turns.next_turn()
@@ -71,7 +71,7 @@ def _distinct(requested: Sequence[MetadataRequestTopic]) -> dict[Hashable, Metad
 
 def _respond(
     broker: Broker, ctx: RequestContext, request: MetadataRequest, requested: Sequence[MetadataRequestTopic] | None
-) -> Answer | Awaitable[Answer]:
+) -> HandlerResult | Awaitable[HandlerResult]:
     if ctx.api_version in NAMES_ONLY_VERSIONS and not all(map(_is_named, requested or ())):
         raise Rejected(ErrorCode.INVALID_REQUEST)
     if requested and request.allow_auto_topic_creation and broker.config.flag("auto.create.topics.enable"):
@@ -93,7 +93,7 @@ async def _create_and_respond(
     request: MetadataRequest,
     requested: Sequence[MetadataRequestTopic],
     new_topics: list[str],
-) -> Answer:
+) -> HandlerResult:
     failed = await broker.topic_creation.create_missing(broker.config, new_topics)
     if not broker.config.flag("auto.create.topics.in.first.response"):
         failed = {name: missing(name) for name in new_topics} | failed
@@ -106,7 +106,7 @@ def _response(
     request: MetadataRequest,
     requested: Sequence[MetadataRequestTopic] | None,
     failed: dict[str, ErrorCode],
-) -> Answer:
+) -> HandlerResult:
     image = broker.image
     operations = TOPIC_OPERATIONS if request.include_topic_authorized_operations else NO_OPERATIONS
     # A client that has just lost a leader requests metadata at once. If the response listed that leader again, the

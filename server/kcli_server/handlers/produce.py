@@ -66,10 +66,10 @@ WITH_LOG_START = (
 
 _index = attrgetter("index")
 
-Answer = ProduceResponse | DelayedProduce | None
+HandlerResult = ProduceResponse | DelayedProduce | None
 
 
-def handle(broker: Broker, ctx: RequestContext, request: ProduceRequest) -> Answer | Awaitable[Answer]:
+def handle(broker: Broker, ctx: RequestContext, request: ProduceRequest) -> HandlerResult | Awaitable[HandlerResult]:
     if _has_repeated_partitions(request.topic_data):
         request.topic_data = _without_repeated_partitions(request.topic_data)
     if request.acks not in (ALL, 0, 1):
@@ -110,7 +110,9 @@ def _reject_all(request: ProduceRequest, code: ErrorCode) -> ProduceResponse:
     )
 
 
-async def _verify_first(broker: Broker, ctx: RequestContext, request: ProduceRequest, checks: TxnBatchChecks) -> Answer:
+async def _verify_first(
+    broker: Broker, ctx: RequestContext, request: ProduceRequest, checks: TxnBatchChecks
+) -> HandlerResult:
     await checks.verify()
     result = _produce(broker, ctx, request, checks)
     return await result if isinstance(result, Awaitable) else result
@@ -118,11 +120,11 @@ async def _verify_first(broker: Broker, ctx: RequestContext, request: ProduceReq
 
 def _produce(
     broker: Broker, ctx: RequestContext, request: ProduceRequest, checks: TxnBatchChecks | None
-) -> Answer | Awaitable[Answer]:
+) -> HandlerResult | Awaitable[HandlerResult]:
     staging = Staging(broker, ctx, request, checks)
     for topic in request.topic_data:
         staging.stage_all(topic)
-    return staging.finish() if staging.delayed else staging.answer()
+    return staging.finish() if staging.delayed else staging.build_response()
 
 
 class DelayedBatch(NamedTuple):
@@ -162,7 +164,7 @@ class Staging:
         self.timestamp_ms = self.broker.clock.timestamp_ms()
         self.has_rejected_batches = self.broker.rejected_batches.has_recent()
 
-    def answer(self) -> Answer:
+    def build_response(self) -> HandlerResult:
         if self.acks == 0:
             failed = [
                 result for topic in self.response.responses for result in topic.partition_responses if result.error_code
@@ -172,7 +174,7 @@ class Staging:
             return None
         return DelayedProduce(self.response, self.staged, self.acks, self.timeout_ms) if self.staged else self.response
 
-    async def finish(self) -> Answer:
+    async def finish(self) -> HandlerResult:
         """Prepare the delayed batches, then stage them.
 
         Later requests of this connection wait, so that batches keep their order. Since everything may have changed
@@ -188,7 +190,7 @@ class Staging:
             for late, examined in zip(delayed, results, strict=True):
                 self._stage(late.row, late.topic, None, late.records, examined)
             self.broker.staged_writes.flush()  # before any other work runs
-        return self.answer()
+        return self.build_response()
 
     async def _prepare(self, need: ExamineBatch | PartitionLog | None) -> ExaminedBatch | Rejected | None:
         try:

@@ -9,7 +9,7 @@ from kcli_server.broker.requests.request_slices import in_slices
 from kcli_server.request_context import RequestContext
 
 
-@in_slices("topics", within="partitions", answers="results", most=200)
+@in_slices("topics", within="partitions", response_field="results", most=200)
 async def handle(
     broker: Broker, ctx: RequestContext, request: ReadShareGroupStateRequest
 ) -> ReadShareGroupStateResponse:

@@ -118,7 +118,7 @@ class InterceptedService:
         self.reserve_turn = service.reserve_turn
         # Followers keep their fast paths.
         self._is_exempt = False
-        self._waiting_answers: set[asyncio.Future[Bytes]] = set()
+        self._waiting_responses: set[asyncio.Future[Bytes]] = set()
 
     def serve_repeated(self, received: memoryview, start: int, end: int) -> ServedFrames | None:
         if self._interceptor.stops_fast_paths and not self._is_exempt:
@@ -138,15 +138,15 @@ class InterceptedService:
             return self._serve(frame)
         on_end = partial(record, exchange, recordings) if recordings else _ignore_end
         if call is not None and call.is_postponed:
-            served = _observe(call.serve_later(self._serve, self._waiting_answers), on_end)
+            served = _observe(call.serve_later(self._serve, self._waiting_responses), on_end)
             return interceptor.work.keep_request(served, call.holds)
         try:
-            response = self._serve(frame) if call is None else call.serve(self._serve, frame, self._waiting_answers)
+            response = self._serve(frame) if call is None else call.serve(self._serve, frame, self._waiting_responses)
         except Disconnect:
             on_end(None, is_closed=True)
             raise
         if isinstance(response, AfterWrite):
-            return _ObservedAfterWrite(response, on_end, self._waiting_answers)
+            return _ObservedAfterWrite(response, on_end, self._waiting_responses)
         if isinstance(response, Awaitable):
             return _observe(response, on_end)
         on_end(response, is_closed=False)
@@ -205,25 +205,25 @@ async def _observe(pending: Awaitable[Bytes | None], on_end: _OnEnd) -> Bytes | 
 class _ObservedAfterWrite(AfterWrite[Settled]):
     """Reports the response, and lets the connection serve further requests while it waits for replicas."""
 
-    __slots__ = ("_answer", "_on_end", "_waiting_answers")
+    __slots__ = ("_on_end", "_pending", "_waiting_responses")
 
     def __init__(
         self, pending: AfterWrite[Settled], on_end: _OnEnd, waiting_responses: set[asyncio.Future[Bytes]]
     ) -> None:
-        self._answer = pending
+        self._pending = pending
         self._on_end = on_end
-        self._waiting_answers = waiting_responses
+        self._waiting_responses = waiting_responses
 
     def settle(self) -> Settled:
-        settled = self._answer.settle()
+        settled = self._pending.settle()
         if isinstance(settled, asyncio.Future):
-            self._waiting_answers.add(settled)
+            self._waiting_responses.add(settled)
             settled.add_done_callback(self._on_replicated)
         else:
             self._on_end(settled, is_closed=False)
         return settled
 
     def _on_replicated(self, response: asyncio.Future[Bytes]) -> None:
-        self._waiting_answers.discard(response)
+        self._waiting_responses.discard(response)
         has_failed = response.cancelled() or response.exception() is not None
         self._on_end(None if has_failed else response.result(), is_closed=has_failed)

@@ -30,7 +30,7 @@ SEGMENT_BYTES = 16 << 20
 KEPT_SEGMENTS = 2
 # The fields of a longer request are left out. Records do not count, as they are never shown.
 MAX_FIELDS_BYTES = 1 << 20
-ANSWERED = "answered"
+RESPONDED = "answered"
 NO_RESPONSE_EXPECTED = "no response expected"
 CONNECTION_CLOSED = "connection closed"
 
@@ -165,5 +165,5 @@ def record(exchange: Exchange, recordings: Sequence[Recording], response: Bytes 
 def _outcome(exchange: Exchange, response: Bytes | None, *, is_closed: bool) -> str:
     if response:
         # A held request is carried out even if its client has given up.
-        return ANSWERED if exchange.client.connected else CONNECTION_CLOSED
+        return RESPONDED if exchange.client.connected else CONNECTION_CLOSED
     return CONNECTION_CLOSED if is_closed else NO_RESPONSE_EXPECTED

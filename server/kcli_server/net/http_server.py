@@ -53,7 +53,7 @@ class HttpServer:
     """An HTTP server. Its handler is cancelled if the client disconnects, and may raise Disconnect."""
 
     def __init__(self, handler: HttpHandler, *, max_connections: int, max_body_bytes: int) -> None:
-        self.answer, self.max_connections, self.max_body_bytes = handler, max_connections, max_body_bytes
+        self.handler, self.max_connections, self.max_body_bytes = handler, max_connections, max_body_bytes
         self._listening: Listening | None = None
         self.connections: dict[HttpConnection, None] = {}  # the longest idle first
 
@@ -185,7 +185,7 @@ class HttpConnection(asyncio.Protocol):
         )
 
     async def _respond(self, request: HttpRequest) -> None:
-        response = await self._server.answer(request)
+        response = await self._server.handler(request)
         headers = [("Content-Type", response.kind), *response.headers]
         self._send(
             h11.Response(status_code=response.status, reason=HTTPStatus(response.status).phrase, headers=headers)

@@ -76,11 +76,11 @@ class QuorumListener(Protocol):
 class PendingRequest:
     """Another node's request and the future for its response. The Raft core uses it as a Token, by identity."""
 
-    __slots__ = ("answer", "message")
+    __slots__ = ("message", "response")
 
     def __init__(self, message: Any) -> None:
         self.message = message
-        self.answer: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
+        self.response: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
 
 
 class MetadataQuorum:
@@ -171,7 +171,7 @@ class MetadataQuorum:
             self._warnings.began(request.leader_id, self.core.voters.ids)
         pending = PendingRequest(message)
         self._step(events.RequestReceived(pending, request))
-        return await pending.answer
+        return await pending.response
 
     def append(self, values: Sequence[bytes]) -> tuple[int, asyncio.Future[None]]:
         """Append encoded records as one batch of this epoch; return the last offset, and a future, done at commit.
@@ -357,8 +357,8 @@ class MetadataQuorum:
                 size, data = self._snapshots.piece(SnapshotId(*snapshot), position, READ_BYTES)
                 if position >= size:
                     response = replace(response, error=ErrorCode.POSITION_OUT_OF_RANGE)
-        if not pending.answer.done():
-            pending.answer.set_result(response_messages.to_message(pending.message, response, data, size))
+        if not pending.response.done():
+            pending.response.set_result(response_messages.to_message(pending.message, response, data, size))
 
     async def _load(self, id_: SnapshotId) -> None:
         """Load a snapshot from the leader in the background: with many topics it takes a second."""

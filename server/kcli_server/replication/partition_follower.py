@@ -118,7 +118,7 @@ class PartitionFollower:
         latest = self._log.epochs.latest
         return Position(self.epoch, self._log.leo, NO_EPOCH if latest is None else latest)
 
-    def answered(self, position: Position, response: PartitionData) -> tuple[Effect, ...]:
+    def on_fetch_response(self, position: Position, response: PartitionData) -> tuple[Effect, ...]:
         """Process the leader's response to the fetch from `position`, and return the effects on the log."""
         if position != self.position:
             return ()

@@ -8,11 +8,11 @@ from typing import NamedTuple, Protocol
 
 
 class TokenRejected(Exception):
-    """An OAUTHBEARER token is rejected. The exception's message is for the log, and `answer` is for the client."""
+    """An OAUTHBEARER token is rejected. The exception's message is for the log, and `client_message` is for the client."""
 
     def __init__(self, why: str, status: str = "invalid_token", scope: str = "") -> None:
         super().__init__(why)
-        self.answer = f'{{"status":"{status}", "scope":"{scope}"}}' if scope else f'{{"status":"{status}"}}'
+        self.client_message = f'{{"status":"{status}", "scope":"{scope}"}}' if scope else f'{{"status":"{status}"}}'
 
 
 class TokenOwner(NamedTuple):

@@ -23,13 +23,13 @@ INVALID_PASSWORD = "Authentication failed: Invalid username or password"
 class AuthenticatedUser(NamedTuple):
     """The result of a successful authentication.
 
-    last_answer  the mechanism's last message
-    expires_ms   when the credentials expire, by the wall clock; 0: never
-    by_token     whether the client used a delegation token
+    last_message  the mechanism's last message
+    expires_ms    when the credentials expire, by the wall clock; 0: never
+    by_token      whether the client used a delegation token
     """
 
     name: str
-    last_answer: bytes = b""
+    last_message: bytes = b""
     expires_ms: int = 0
     by_token: bool = False
 
@@ -102,13 +102,13 @@ class Scram:
         if self._challenge is None:
             find = partial(self._passwords.credential, self._mechanism)
             self._challenge = scram.challenge(scram.MECHANISMS[self._mechanism], message, find, self._nonce)
-            return self._challenge.answer
+            return self._challenge.server_first
         return self._finish(self._challenge, self._challenge.verify(message))
 
     async def _finish(self, challenge: scram.Challenge, server_final: bytes) -> AuthenticatedUser:
         if not challenge.token:
             await self._passwords.reject_empty_password(self._mechanism, challenge.credential)
-        return self._passwords.logged_in_user(challenge.user, challenge.token)._replace(last_answer=server_final)
+        return self._passwords.logged_in_user(challenge.user, challenge.token)._replace(last_message=server_final)
 
 
 class KerberosAccess(NamedTuple):
@@ -162,7 +162,7 @@ class Bearer:
                 error if isinstance(error, bearer_tokens.TokenRejected) else bearer_tokens.TokenRejected(str(error))
             )
             self._rejection_reason = f"its token is rejected: {rejection}"
-            self.rejection = rejection.answer
+            self.rejection = rejection.client_message
             return self.rejection.encode()
         if credentials.identity not in ("", owner.name):
             raise AuthenticationFailed(

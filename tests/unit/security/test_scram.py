@@ -81,7 +81,7 @@ def test_client_and_server_complete_scram_authentication(algorithm: str) -> None
     )
     assert challenge.user == "a=b,c"
     with pytest.raises(StopIteration):
-        conversation.send(challenge.verify(conversation.send(challenge.answer)))
+        conversation.send(challenge.verify(conversation.send(challenge.server_first)))
 
 
 def test_tokenauth_extension_looks_up_a_delegation_token_credential() -> None:
@@ -97,7 +97,7 @@ def test_tokenauth_extension_looks_up_a_delegation_token_credential() -> None:
 
 def last_message(challenge: scram.Challenge, without_proof: str) -> bytes:
     """Build a client-final message from `without_proof`, with a valid proof of the password."""
-    first = f"n=user,r=mine,{challenge.answer.decode()},{without_proof}".encode()
+    first = f"n=user,r=mine,{challenge.server_first.decode()},{without_proof}".encode()
     salted = hashlib.pbkdf2_hmac("sha256", b"pencil", SALT, ROUNDS)
     client_key = hmac.digest(salted, b"Client Key", "sha256")
     signature = hmac.digest(hashlib.sha256(client_key).digest(), first, "sha256")
@@ -131,7 +131,7 @@ def test_scram_server_rejects_a_wrong_password() -> None:
     conversation = scram.client("sha256", "user", "pen", lambda: "mine")
     challenge = scram.challenge("sha256", next(conversation), lambda name, token: stored_credential("sha256"), "yours")
     with pytest.raises(scram.AuthenticationFailed, match="wrong username or password for 'user'"):
-        challenge.verify(conversation.send(challenge.answer))
+        challenge.verify(conversation.send(challenge.server_first))
 
 
 @pytest.mark.parametrize(

@@ -204,7 +204,7 @@ def test_sasl_plain_rejects_empty_passwords(message: bytes, answer: str | None) 
     """An empty password is rejected even if it is the user's, as in Apache Kafka: it suggests an unset variable."""
     with pytest.raises(scram.AuthenticationFailed) as rejected:
         Plain({"ann": "secret", "bob": ""}).respond(message)
-    assert rejected.value.answer == answer
+    assert rejected.value.client_message == answer
 
 
 @pytest.mark.parametrize("mechanism", ["SCRAM-SHA-256", "SCRAM-SHA-512"])

@@ -87,17 +87,17 @@ class Evidence(NamedTuple):
 class Measurement(NamedTuple):
     """The result of a step. Latencies count from the time at which a record was due.
 
-    latencies   of the measured time; also of the warm-up if the step ended early
-    unanswered  how many of those records were never acknowledged; each counts with the time that it had waited
-    slices_ms   the average latency in each slice in which records were due
-    lags        how many records the slowest group was behind, at even intervals; empty without consumers
-    written     the records that were acknowledged in `elapsed_ms`
-    read_per_s  the rate of the slowest group
-    end_to_end  the end-to-end latencies of the slowest group
+    latencies       of the measured time; also of the warm-up if the step ended early
+    unacknowledged  how many of those records were never acknowledged; each counts with the time that it had waited
+    slices_ms       the average latency in each slice in which records were due
+    lags            how many records the slowest group was behind, at even intervals; empty without consumers
+    written         the records that were acknowledged in `elapsed_ms`
+    read_per_s      the rate of the slowest group
+    end_to_end      the end-to-end latencies of the slowest group
     """
 
     latencies: Latencies
-    unanswered: int
+    unacknowledged: int
     slices_ms: Sequence[float]
     lags: Sequence[int]
     written: int

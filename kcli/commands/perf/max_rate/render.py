@@ -17,7 +17,7 @@ Row = Mapping[str, Any]
 
 BAR_WIDTH = 20
 # If more than this share of its records is unacknowledged, the latencies of a step are only lower bounds.
-UNANSWERED_SHARE = 0.01
+UNACKNOWLEDGED_SHARE = 0.01
 # A result below this share of the lowest rate that was missed is called uncertain.
 STEADY_SHARE = 0.85
 OK_BRIEFLY = "ok briefly"
@@ -53,7 +53,7 @@ def step_data(step: Step) -> dict[str, Any]:
         "read_per_second": _rounded(measurement.read_per_s, 1),
         "lag": None if measurement.has_given_up or not measurement.lags else max(measurement.lags[-1], 0),
         "records": measurement.latencies.records,
-        "unanswered": measurement.unanswered,
+        "unanswered": measurement.unacknowledged,
         "latency_ms": json_results.latency_data(measurement.latencies),
         "evidence": {name: _rounded(value, 3) for name, value in measurement.evidence._asdict().items()},
         **_end_to_end_data(step),
@@ -256,7 +256,7 @@ def _latency(step: Row, percentile: str) -> str:
 
 def is_lower_bound(step: Row) -> bool:
     """Whether the latencies of a step are only lower bounds."""
-    return bool(step["unanswered"] > UNANSWERED_SHARE * step["records"])
+    return bool(step["unanswered"] > UNACKNOWLEDGED_SHARE * step["records"])
 
 
 def _end_to_end(step: Row) -> str:

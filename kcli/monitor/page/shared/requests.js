@@ -2,7 +2,7 @@
 import { currentCluster } from "./address.js";
 
 const KEY = "kcli key"; // from the address that kcli monitor has printed; pages of other origins cannot read it
-const NO_ANSWER = "The monitor does not answer. If it has ended, start it again with kcli monitor.";
+const NO_RESPONSE = "The monitor does not answer. If it has ended, start it again with kcli monitor.";
 
 // `status` is 0 if the monitor does not answer.
 export class RequestError extends Error {
@@ -31,7 +31,7 @@ export const failureText = ({ message, advice }) => [message.replace(/\.?$/, "."
 const present = (fields) => Object.entries(fields).filter(([, value]) => ![null, undefined, "", false].includes(value));
 
 function noAnswer(error) {
-  throw error.name === "AbortError" ? error : new RequestError(NO_ANSWER, 0);
+  throw error.name === "AbortError" ? error : new RequestError(NO_RESPONSE, 0);
 }
 
 async function send(endpoint, query, options) {

@@ -191,7 +191,7 @@ class CoordinatorShard(Generic[C]):
     async def decide_or_park(self, decide: Callable[[C, Now, int], Decision[R | None]]) -> R:
         """Run a decision like `decide`, for a request that may have to wait for other group members.
 
-        Such a decision returns None, and a later decision supplies the response with an `Answer` effect for its token.
+        Such a decision returns None, and a later decision supplies the response with an `Respond` effect for its token.
         """
         await self.wait_until_loaded()
         if len(self._parked) >= MAX_PARKED:
@@ -335,21 +335,21 @@ class CoordinatorShard(Generic[C]):
                 self._perform_own(self, effect)
         self._respond_to_parked(responses, 0, rejected)
 
-    def _respond_to_parked(self, answers: Sequence[Respond], start: int, rejected: Rejected | None) -> None:
+    def _respond_to_parked(self, effects: Sequence[Respond], start: int, rejected: Rejected | None) -> None:
         """Complete parked requests from index `start` on, a few per loop turn, as a rebalance releases all members at
         once.
         """
         stop = start + RESPONSES_PER_TURN
-        for answer in answers[start:stop]:
-            future = self._parked.get(answer.token)
+        for effect in effects[start:stop]:
+            future = self._parked.get(effect.token)
             if future is None or future.done():
                 continue  # its client has disconnected, or this shard is closed
             if rejected is None:
-                future.set_result(answer.response)
+                future.set_result(effect.response)
             else:
                 future.set_exception(Rejected(rejected.code, rejected.message))
-        if stop < len(answers):
-            asyncio.get_running_loop().call_soon(self._respond_to_parked, answers, stop, rejected)
+        if stop < len(effects):
+            asyncio.get_running_loop().call_soon(self._respond_to_parked, effects, stop, rejected)
 
     def _on_timer(self, key: Hashable) -> None:
         try:

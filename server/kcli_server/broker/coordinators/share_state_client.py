@@ -39,12 +39,12 @@ RETRIABLE = (
 
 
 class _Api(NamedTuple):
-    """A share group state API. `answer` is the ShareCoordinator method that handles its requests."""
+    """A share group state API. `handle` is the ShareCoordinator method that handles its requests."""
 
     key: int
     request: Any
     topic: Any
-    answer: Callable[[ShareCoordinator, Any], Awaitable[Any]]
+    handle: Callable[[ShareCoordinator, Any], Awaitable[Any]]
 
 
 _I = initialize_share_group_state
@@ -174,7 +174,7 @@ class ShareStateClient:
         code = ErrorCode.COORDINATOR_NOT_AVAILABLE
         try:
             if leader == self._node_id:
-                response = await api.answer(self._coordinator, request)
+                response = await api.handle(self._coordinator, request)
             elif leader != NO_LEADER:
                 response = await self._connections.request(leader, api.key, request, ATTEMPT_MS)
             else:

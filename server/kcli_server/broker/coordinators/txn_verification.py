@@ -48,11 +48,11 @@ class VerificationRequest(NamedTuple):
     producer: Producer
     partitions: Collection[TopicPartition]
     support: TxnSupport
-    answer: "asyncio.Future[Mapping[TopicPartition, ErrorCode]]"
+    result: "asyncio.Future[Mapping[TopicPartition, ErrorCode]]"
 
     def tell(self, codes: Mapping[TopicPartition, ErrorCode]) -> None:
-        if not self.answer.done():
-            self.answer.set_result(codes)
+        if not self.result.done():
+            self.result.set_result(codes)
 
     def fail(self, code: ErrorCode) -> None:
         self.tell(dict.fromkeys(self.partitions, code))

@@ -45,7 +45,7 @@ class FutureReplica:
         """Copy about `max_bytes`, at least one batch; return how many bytes. Raises StorageFailed, Rejected."""
         position = self._core.position
         response = self._fetch(position, max_bytes)
-        effects = self._core.answered(position, response)
+        effects = self._core.on_fetch_response(position, response)
         self.caught_up = (
             not effects and not response.error_code and not self.lag and response.diverging_epoch.end_offset < 0
         )

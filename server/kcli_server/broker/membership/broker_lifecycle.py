@@ -291,7 +291,7 @@ class BrokerLifecycle:
             ApiKey.BROKER_HEARTBEAT,
             request,
             timeout_ms=timeout_ms,
-            answer_ms=SHUTDOWN_RESPONSE_MS if want_shut_down else None,
+            response_ms=SHUTDOWN_RESPONSE_MS if want_shut_down else None,
         )
         self._reported_offline = frozenset(request.offline_log_dirs)
         return response

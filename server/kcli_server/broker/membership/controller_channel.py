@@ -95,7 +95,7 @@ class ControllerChannel:
         message: Any,
         *,
         timeout_ms: int = RETRY_FOR_MS,
-        answer_ms: int | None = None,
+        response_ms: int | None = None,
         local: Callable[[Any], Any] | None = None,
     ) -> Any:
         """Send a request to the active controller.
@@ -109,7 +109,7 @@ class ControllerChannel:
         async def attempt(left_ms: int) -> Any:
             if self._controller.active:
                 return await (local or self._local[api_key])(message)
-            response = await self._send(api_key, message, answer_ms or min(left_ms, ATTEMPT_MS))
+            response = await self._send(api_key, message, response_ms or min(left_ms, ATTEMPT_MS))
             if response.error_code if hasattr(response, "error_code") else ErrorCode.NONE:
                 raise Rejected(_error_code(response.error_code), getattr(response, "error_message", None))
             return response

@@ -370,7 +370,7 @@ class Partition:
         Raises Rejected: the records cannot be appended; StorageFailed.
         """
         core = self.follower
-        return None if core is None else self._apply_follower_effects(core, core.answered(position, response))
+        return None if core is None else self._apply_follower_effects(core, core.on_fetch_response(position, response))
 
     def handle_leader_range(
         self, position: Position, log_start_offset: int, end_offset: int

@@ -70,7 +70,7 @@ class FetchResult:
         self.rows: list[PartitionData | None] = []  # None: the partition is now idle
         self.partitions: list[Partition] = []  # partitions with response data and no error, to wait on
         self.size = 0
-        self.must_answer = False
+        self.must_respond = False
         self.lags = False  # a follower has all records, but not the latest high watermark
         self.throttled_bytes = 0
         self.is_delayed = False  # the throttle delays further records
@@ -108,7 +108,7 @@ class FetchResult:
             if epoch < requested.last_fetched_epoch or end < requested.fetch_offset:
                 response = _response_without_records(partition)
                 response.diverging_epoch = EpochEndOffset(epoch, end)
-                self.must_answer = True
+                self.must_respond = True
                 return response
         batches = None
         if offset != log.leo:
@@ -207,7 +207,7 @@ class FetchReader:
                 response = _rejection(
                     broker, requested_topic, requested.partition, e.code, name_leaders=self._name_leaders
                 )
-                result.must_answer = True
+                result.must_respond = True
             else:
                 result.partitions.append(partition)
                 result.size += len(response.records or b"")
@@ -225,7 +225,7 @@ class FetchReader:
             return result.read_partition(partition, requested, self._limit - result.size, result.size == 0)
         response = _response_without_records(partition)
         response.preferred_read_replica = replica
-        result.must_answer = True
+        result.must_respond = True
         return response
 
     def _read_throttled(

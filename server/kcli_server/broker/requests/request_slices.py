@@ -19,14 +19,14 @@ Handler = Callable[[Broker, RequestContext, Any], Any]
 
 
 def in_slices(
-    rows: str, *, within: str = "", answers: str | None = None, most: int = ROWS_PER_TURN
+    rows: str, *, within: str = "", response_field: str | None = None, most: int = ROWS_PER_TURN
 ) -> Callable[[Handler], Handler]:
     """Decorate a handler so that it processes a long request in slices, one in each turn of the event loop.
 
-    rows     the name of the request's list
-    within   the name of the nested list in each entry of that list
-    answers  the response's list, if it has another name; with `within`, its entries have a list `partitions`
-    most     how many entries are handled in one turn; with `within`, how many entries of the nested lists
+    rows            the name of the request's list
+    within          the name of the nested list in each entry of that list
+    response_field  the response's list, if it has another name; with `within`, its entries have a list `partitions`
+    most            how many entries are handled in one turn; with `within`, how many entries of the nested lists
     """
 
     def split(request: Any) -> Iterator[Any]:
@@ -40,7 +40,7 @@ def in_slices(
         return len(entries) > most or (bool(within) and sum(len(getattr(entry, within)) for entry in entries) > most)
 
     def merge(responses: Sequence[Any]) -> Any:
-        name, merged = answers or rows, list[Any]()
+        name, merged = response_field or rows, list[Any]()
         for response in responses:
             slice_entries = getattr(response, name)
             if within and merged and slice_entries and _is_same_topic(merged[-1], slice_entries[0]):

@@ -25,7 +25,7 @@ RETRIABLE = (*NO_CONTROLLER, ErrorCode.INVALID_REPLICATION_FACTOR, ErrorCode.REQ
 
 
 class _PendingCreation(NamedTuple):
-    answer: asyncio.Task[dict[str, CreatableTopicResult]]
+    task: asyncio.Task[dict[str, CreatableTopicResult]]
     wait_until_ms: int
 
 
@@ -49,7 +49,7 @@ class AutoTopicCreation:
         if not awaited:
             return {}
         remaining_ms = max(creation.wait_until_ms for creation in awaited) - self._clock.now_ms()
-        done, _ = await asyncio.wait([creation.answer for creation in awaited], timeout=max(remaining_ms, 0) / 1000)
+        done, _ = await asyncio.wait([creation.task for creation in awaited], timeout=max(remaining_ms, 0) / 1000)
         results = {name: result for task in done if not task.cancelled() for name, result in task.result().items()}
         return {topic.name: results[topic.name] for topic in topics if topic.name in results}
 
@@ -70,7 +70,7 @@ class AutoTopicCreation:
 
     def close(self) -> None:
         for creation in self._pending.values():
-            creation.answer.cancel()
+            creation.task.cancel()
 
     async def validate(self, topic: CreatableTopic) -> CreatableTopicResult:
         """Return the controller's result for a validate-only CreateTopics request. Nothing is created."""
@@ -82,7 +82,7 @@ class AutoTopicCreation:
         request = CreateTopicsRequest(topics, validate_only=validate_only)
         try:
             response = await self._channel.request(
-                ApiKey.CREATE_TOPICS, request, timeout_ms=0, answer_ms=REQUEST_TIMEOUT_MS
+                ApiKey.CREATE_TOPICS, request, timeout_ms=0, response_ms=REQUEST_TIMEOUT_MS
             )
         except Rejected as e:  # the controller rejects the whole request, or none is active
             rejected = CreatableTopicResult(error_code=e.code, error_message=e.message)

@@ -98,9 +98,9 @@ OTHERS = {
 @pytest.mark.parametrize("other", OTHERS)
 def test_fetch_differing_in_other_fields_is_unmatched_and_resets_the_pattern(other: str) -> None:
     requests = learned(LAST)
-    requests.answers = "somebody"
+    requests.handler = "somebody"
     assert found(requests, frame(OTHERS[other], NEWEST)) is None
-    assert (learn(requests, OTHERS[other]), requests.answers) == (False, None)
+    assert (learn(requests, OTHERS[other]), requests.handler) == (False, None)
 
 
 @pytest.mark.parametrize("first", [OTHERS["nothing"], OTHERS["two topics"], replace(LAST, session_epoch=0)])

@@ -52,7 +52,7 @@ def learned(*frames: bytearray) -> ProduceRequestPatterns[str]:
         learn(requests, frame)
         pattern = learn(requests, frame)
         if pattern is not None:
-            pattern.answers = "somebody"
+            pattern.handler = "somebody"
     return requests
 
 

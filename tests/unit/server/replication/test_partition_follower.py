@@ -45,19 +45,19 @@ def test_a_fetch_has_the_end_of_the_log_and_the_epoch_of_the_last_record() -> No
 def test_records_are_appended_and_then_committed_up_to_the_leaders_high_watermark() -> None:
     log = Log(10, (3, 0))
     f = follower(log, hw=4)
-    assert f.answered(f.position, partition_data(b"batches", hw=12)) == (Append(b"batches"),)
+    assert f.on_fetch_response(f.position, partition_data(b"batches", hw=12)) == (Append(b"batches"),)
     log.leo = 15
     assert f.appended() == (HwAdvanced(12),)
 
 
 def test_follower_high_watermark_never_exceeds_its_log_end_offset() -> None:
     f = follower(Log(10, (3, 0)), hw=4)
-    assert f.answered(f.position, partition_data(hw=12)) == (HwAdvanced(10),)
+    assert f.on_fetch_response(f.position, partition_data(hw=12)) == (HwAdvanced(10),)
 
 
 def test_the_high_watermark_does_not_decrease_with_a_new_leader() -> None:
     f = follower(Log(10, (3, 0)), hw=8)
-    assert f.answered(f.position, partition_data(hw=5)) == ()
+    assert f.on_fetch_response(f.position, partition_data(hw=5)) == ()
     assert f.hw == 8
 
 
@@ -66,45 +66,45 @@ def test_a_response_to_an_earlier_fetch_changes_nothing() -> None:
     f = follower(log)
     position = f.position
     log.leo = 11
-    assert f.answered(position, partition_data(b"batches", hw=10)) == ()
-    assert f.answered(position._replace(leader_epoch=6, offset=11), partition_data(b"batches")) == ()
+    assert f.on_fetch_response(position, partition_data(b"batches", hw=10)) == ()
+    assert f.on_fetch_response(position._replace(leader_epoch=6, offset=11), partition_data(b"batches")) == ()
 
 
 def test_a_diverging_log_is_truncated_where_the_leader_has_the_same_epoch() -> None:
     """KIP-101: epoch 5 ends at 9 on the leader, and at 12 here."""
     f = follower(Log(12, (3, 0), (5, 6)))
-    assert f.answered(f.position, diverging(5, 9)) == (Truncate(9),)
+    assert f.on_fetch_response(f.position, diverging(5, 9)) == (Truncate(9),)
 
 
 def test_a_log_without_the_leaders_epoch_is_truncated_to_the_epoch_before_it() -> None:
     """KIP-279: the leader has epoch 4, this log has 3 and 5: epoch 5 is removed, and the next fetch has epoch 3."""
     f = follower(Log(12, (3, 0), (5, 6)))
-    assert f.answered(f.position, diverging(4, 8)) == (Truncate(6),)
+    assert f.on_fetch_response(f.position, diverging(4, 8)) == (Truncate(6),)
 
 
 def test_a_log_without_a_common_epoch_is_truncated_to_its_start() -> None:
     f = follower(Log(12, (3, 4), (5, 6), start=4))
-    assert f.answered(f.position, diverging(2, 3)) == (Truncate(3),)
+    assert f.on_fetch_response(f.position, diverging(2, 3)) == (Truncate(3),)
 
 
 def test_diverging_epoch_response_does_not_advance_the_high_watermark() -> None:
     """At the leader's high watermark this log may have other records."""
     log = Log(12, (3, 0), (5, 6))
     f = follower(log, hw=6)
-    assert f.answered(f.position, diverging(3, 8, hw=11)) == (Truncate(6),)
+    assert f.on_fetch_response(f.position, diverging(3, 8, hw=11)) == (Truncate(6),)
     assert f.hw == 6
 
 
 def test_records_above_the_high_watermark_are_kept_while_the_leader_has_them() -> None:
     """KIP-101: the records may be committed, and this follower may be the next leader."""
     f = follower(Log(12, (3, 0)), hw=2)
-    assert f.answered(f.position, partition_data(hw=2)) == ()
+    assert f.on_fetch_response(f.position, partition_data(hw=2)) == ()
 
 
 def test_the_high_watermark_decreases_when_an_unclean_election_loses_records() -> None:
     log = Log(12, (3, 0), (5, 6))
     f = follower(log, hw=10)
-    assert f.answered(f.position, diverging(3, 6)) == (Truncate(6),)
+    assert f.on_fetch_response(f.position, diverging(3, 6)) == (Truncate(6),)
     log.leo = 6
     log.epochs.truncate_end(6)
     f.truncated()
@@ -113,7 +113,7 @@ def test_the_high_watermark_decreases_when_an_unclean_election_loses_records() -
 
 def test_a_diverging_epoch_where_the_logs_agree_causes_a_backoff() -> None:
     f = follower(Log(12, (3, 0)))
-    assert f.answered(f.position, diverging(3, 12)) == (BackOff(),)
+    assert f.on_fetch_response(f.position, diverging(3, 12)) == (BackOff(),)
 
 
 def test_leadership_and_storage_errors_make_the_follower_back_off() -> None:
@@ -125,12 +125,12 @@ def test_leadership_and_storage_errors_make_the_follower_back_off() -> None:
         ErrorCode.KAFKA_STORAGE_ERROR,
     ):
         f = follower(Log(3, (1, 0)))
-        assert f.answered(f.position, partition_data(error=code)) == (BackOff(),), code
+        assert f.on_fetch_response(f.position, partition_data(error=code)) == (BackOff(),), code
 
 
 def test_an_offset_out_of_range_causes_a_request_for_the_leaders_offsets() -> None:
     f = follower(Log(3, (1, 0)))
-    assert f.answered(f.position, partition_data(error=ErrorCode.OFFSET_OUT_OF_RANGE)) == (Locate(),)
+    assert f.on_fetch_response(f.position, partition_data(error=ErrorCode.OFFSET_OUT_OF_RANGE)) == (Locate(),)
 
 
 def test_a_log_that_ends_before_the_leaders_start_is_restarted_there() -> None:
@@ -160,7 +160,7 @@ def test_the_leaders_offsets_are_ignored_once_the_log_has_changed() -> None:
 
 def test_the_log_start_follows_the_leaders_but_not_beyond_the_end_of_the_log() -> None:
     f = follower(Log(10, (3, 0)), hw=4)
-    assert f.answered(f.position, partition_data(hw=10, start=6)) == (HwAdvanced(10), LogStartAdvanced(6))
+    assert f.on_fetch_response(f.position, partition_data(hw=10, start=6)) == (HwAdvanced(10), LogStartAdvanced(6))
     f = follower(Log(10, (3, 0)), hw=10)
-    assert f.answered(f.position, partition_data(hw=40, start=30)) == (LogStartAdvanced(10),)
-    assert f.answered(f.position, partition_data(hw=40, start=0)) == ()
+    assert f.on_fetch_response(f.position, partition_data(hw=40, start=30)) == (LogStartAdvanced(10),)
+    assert f.on_fetch_response(f.position, partition_data(hw=40, start=0)) == ()

@@ -14,7 +14,7 @@ import tarfile
 from collections.abc import Iterator
 from typing import IO
 
-from kcli.commands.hosts.ssh.remote.messages import Answer, Rejection, Request
+from kcli.commands.hosts.ssh.remote.messages import Rejection, Request, Response
 
 CHUNK = 1 << 20
 
@@ -55,7 +55,7 @@ def mount_point(path: str) -> str:
     return path
 
 
-def write(request: Request) -> Answer:
+def write(request: Request) -> Response:
     """Write the request's `files`, a mapping of path to (content, mode)."""
     with locked(request["home"]):
         for path, (text, mode) in request["files"].items():
@@ -101,7 +101,7 @@ class Attachment:
             pass
 
 
-def unpack(request: Request) -> Answer:
+def unpack(request: Request) -> Response:
     """Unpack the archive that follows the request into the directory `into`.
 
     whole  create the directory only once the whole archive is unpacked; keep an existing directory

@@ -14,13 +14,13 @@ from typing import Any
 from kcli.commands.hosts.ssh.remote import processes
 from kcli.commands.hosts.ssh.remote.cluster_home import former_home
 from kcli.commands.hosts.ssh.remote.files import read_text
-from kcli.commands.hosts.ssh.remote.messages import Answer, Request
+from kcli.commands.hosts.ssh.remote.messages import Request, Response
 
 IGNORED = frozenset({"lost+found"})  # on an empty disk
 METADATA = "__cluster_metadata-0"
 
 
-def describe(request: Request) -> Answer:
+def describe(request: Request) -> Response:
     """Return the state of this host: its system, disks, files and running nodes. Fields of the request:
 
     files, directories  the paths to report

@@ -6,12 +6,12 @@ import sys
 from collections.abc import Callable
 
 from kcli.commands.hosts.ssh.remote import files, host_state, operator_lock, ports, service
-from kcli.commands.hosts.ssh.remote.messages import MARK, Answer, Rejection, Request
+from kcli.commands.hosts.ssh.remote.messages import MARK, Rejection, Request, Response
 
 
 def main() -> None:
     open_ports, lock = ports.OpenPorts(), operator_lock.OperatorLock()
-    handlers: dict[str, Callable[[Request], Answer]] = {
+    handlers: dict[str, Callable[[Request], Response]] = {
         "ping": lambda request: {},
         "lock": lock.acquire,
         "describe": host_state.describe,

@@ -5,7 +5,7 @@ from typing import Any
 MARK = "kcli> "  # prefixes each response, since a login shell may have printed something before it
 
 Request = dict[str, Any]
-Answer = dict[str, Any]
+Response = dict[str, Any]
 
 
 class Rejection(Exception):

@@ -9,7 +9,7 @@ import json
 import os
 
 from kcli.commands.hosts.ssh.remote.files import read_text
-from kcli.commands.hosts.ssh.remote.messages import Answer, Request
+from kcli.commands.hosts.ssh.remote.messages import Request, Response
 from kcli.commands.hosts.ssh.remote.processes import wait_for
 
 PATIENCE_S = 20.0  # after an interrupt, the other operator's agent still finishes its current request
@@ -19,7 +19,7 @@ class OperatorLock:
     def __init__(self) -> None:
         self._directory: int | None = None
 
-    def acquire(self, request: Request) -> Answer:
+    def acquire(self, request: Request) -> Response:
         """Lock the cluster's directory, and record the request's `operator` there for other operators to see.
 
         taken_by, pid  in the response: the operator who holds the lock (None on success), and their agent's pid

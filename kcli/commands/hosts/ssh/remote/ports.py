@@ -6,7 +6,7 @@ import socket
 import threading
 
 from kcli.commands.hosts.ssh.remote import processes
-from kcli.commands.hosts.ssh.remote.messages import Answer, Request
+from kcli.commands.hosts.ssh.remote.messages import Request, Response
 
 CONNECT_S = 3.0
 GREETING_S = 1.0
@@ -19,7 +19,7 @@ class OpenPorts:
     def __init__(self) -> None:
         self._sockets: list[socket.socket] = []
 
-    def open(self, request: Request) -> Answer:
+    def open(self, request: Request) -> Response:
         """Listen on `ports`, unless a node is starting: the node would exit if its port were in use.
 
         greeting  the string to send to each client
@@ -44,7 +44,7 @@ class OpenPorts:
             threading.Thread(target=_greet, args=(listener, request["greeting"].encode()), daemon=True).start()
         return {"taken": taken, "closed": []}
 
-    def close(self, request: Request) -> Answer:
+    def close(self, request: Request) -> Response:
         """Close the ports, since nodes need them."""
         for listener in self._sockets:
             listener.shutdown(socket.SHUT_RDWR)  # ends `accept`
@@ -61,9 +61,9 @@ def _greet(listener: socket.socket, greeting: bytes) -> None:
                 client.sendall(greeting)
 
 
-def reach(request: Request) -> Answer:
+def reach(request: Request) -> Response:
     """Connect to each (host, port) in the request's `places`, and return the greeting or the error for each."""
-    results: list[Answer] = [{} for _ in request["places"]]
+    results: list[Response] = [{} for _ in request["places"]]
 
     def connect(index: int, host: str, port: int) -> None:
         try:

@@ -20,7 +20,7 @@ from typing import Any
 from kcli.commands.hosts.ssh.remote import processes
 from kcli.commands.hosts.ssh.remote.cluster_home import forget_home, note_home
 from kcli.commands.hosts.ssh.remote.files import locked, mount_point, read_text
-from kcli.commands.hosts.ssh.remote.messages import Answer, Rejection, Request
+from kcli.commands.hosts.ssh.remote.messages import Rejection, Request, Response
 from kcli.commands.hosts.ssh.remote.processes import has_ended, send_signal, wait_for
 
 FAILED = "kcli hosts: the node has ended with"  # as kcli.commands.hosts.ssh.keeper writes it
@@ -39,7 +39,7 @@ FULL_DISK_BYTES = 1 << 20  # a disk with less free space counts as full
 _started: list[tuple[str, dict[str, Any], int]] = []
 
 
-def call(request: Request) -> Answer:
+def call(request: Request) -> Response:
     """Run a command of the program installed on this host, and return its output. Raises Refusal if it fails."""
     with locked(request["home"]):
         return {"output": _run(request["words"])}
@@ -52,7 +52,7 @@ def _run(words: list[str]) -> str:
     return result.stdout
 
 
-def serve(request: Request) -> Answer:
+def serve(request: Request) -> Response:
     """Stop this host's nodes, start them, or both, according to `steps`. A restart runs the start even if the stop
     fails.
 
@@ -73,7 +73,7 @@ def serve(request: Request) -> Answer:
     return {}
 
 
-def retire(request: Request) -> Answer:
+def retire(request: Request) -> Response:
     """Stop this host's nodes permanently, so that they do not start at boot either.
 
     The files in `forget` are removed.
@@ -93,7 +93,7 @@ def retire(request: Request) -> Answer:
     return {}
 
 
-def failure(request: Request) -> Answer:
+def failure(request: Request) -> Response:
     """Return the reason if a node that this agent started has since exited; otherwise the reason is None."""
     for home, node, log_end in _started:
         if any(line.startswith(FAILED) for line in _log_lines(_log(node), log_end)):

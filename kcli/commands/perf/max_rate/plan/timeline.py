@@ -51,7 +51,7 @@ class Timeline:
         self._gap_ms = self.pace.moment_ms(1)
         self.planned = self._firsts[-1]
         self.latencies = [Latencies() for _ in range(SLICES + 1)]
-        self.unanswered = 0
+        self.unacknowledged = 0
 
     def overdue_ms(self, elapsed_ms: float) -> float:
         """How long the oldest record has waited, if records are acknowledged in their order."""
@@ -73,7 +73,7 @@ class Timeline:
             missing = min(stop, due) - first - latencies.records
             if missing > 0:
                 latencies.add(elapsed_ms - (min(stop, due) - 1) * self._gap_ms, missing)
-                self.unanswered += missing
+                self.unacknowledged += missing
 
 
 class ProducerReport(NamedTuple):
@@ -142,7 +142,7 @@ def join_reports(producers: Sequence[ProducerReport], consumers: Sequence[Consum
     is_throttled = any(report.is_throttled for report in producers) or any(report.is_throttled for report in consumers)
     return Measurement(
         latencies,
-        unanswered=sum(producer.timeline.unanswered for producer in producers),
+        unacknowledged=sum(producer.timeline.unacknowledged for producer in producers),
         slices_ms=[part.average_ms for part in slices if part.records],
         lags=[total - min(read) for total, *read in zip(written, *read_by_group, strict=True)] if groups else [],
         written=sum(producer.written for producer in producers),

@@ -10,9 +10,9 @@ from kcli.doctor import plan as doctor
 from kcli.doctor import processes, render
 from kcli.doctor.model import (
     CRITICAL,
-    NO_ANSWER,
     NO_LOGIN,
     NO_NAME,
+    NO_RESPONSE,
     TOO_SLOW,
     WARNING,
     BrokerProcess,
@@ -55,7 +55,7 @@ def test_unresolvable_advertised_host_suggests_the_working_address() -> None:
 
 
 def test_a_broker_must_not_advertise_localhost_to_other_machines() -> None:
-    away = {2: ConnectionProblem(NO_ANSWER, "refused")}
+    away = {2: ConnectionProblem(NO_RESPONSE, "refused")}
     assert findings("listeners", addresses={"kafka1:9092": None}, cluster=TWO, contact_problems=away) == [
         "critical: Broker 2 advertises localhost:9093, but does not respond there.",
         "This is a loopback address. Set advertised.listeners in its server.properties to the broker's hostname.",
@@ -66,7 +66,7 @@ def test_one_bad_bootstrap_address_among_several_is_a_warning() -> None:
     addresses = {
         "a:9092": None,
         "b:9092": ConnectionProblem(NO_NAME, "unknown host"),
-        "c:9092": ConnectionProblem(NO_ANSWER, "refused"),
+        "c:9092": ConnectionProblem(NO_RESPONSE, "refused"),
     }
     assert findings("names", addresses=addresses, cluster=TWO)[0].startswith(
         "warning: The hostname of bootstrap server b:9092"
@@ -82,7 +82,7 @@ def test_bootstrap_addresses_of_different_clusters_are_reported() -> None:
 
 
 def test_every_check_reports_the_cause_if_no_broker_responds() -> None:
-    trouble = ConnectionProblem(NO_ANSWER, "No broker answers at a:9092", "Start it.")
+    trouble = ConnectionProblem(NO_RESPONSE, "No broker answers at a:9092", "Start it.")
     assert findings("disks", addresses={"a:9092": trouble}) == ["critical: No broker answers at a:9092.", "Start it."]
 
 
@@ -252,7 +252,7 @@ def test_partitions_of_a_slow_broker_are_not_offline() -> None:
         check.severity for check in doctor.run_checks(Snapshot(NOW, cluster=TWO, contact_problems=slow), ["listeners"])
     ] == [WARNING]
     assert findings("offline", cluster=TWO, contact_problems=slow, topics=(topic,)) == []
-    gone = {2: ConnectionProblem(NO_ANSWER, "refused")}
+    gone = {2: ConnectionProblem(NO_RESPONSE, "refused")}
     assert findings("offline", cluster=TWO, contact_problems=gone, topics=(topic,))[0].startswith(
         "critical: The leader, broker 2, is unreachable"
     )

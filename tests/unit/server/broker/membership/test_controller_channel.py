@@ -150,7 +150,7 @@ def test_response_timeout_may_exceed_the_controller_lookup_timeout() -> None:
 
     async def main() -> None:
         beat = BrokerHeartbeatRequest()
-        await world.channel.request(ApiKey.BROKER_HEARTBEAT, beat, timeout_ms=1000, answer_ms=10_000)
+        await world.channel.request(ApiKey.BROKER_HEARTBEAT, beat, timeout_ms=1000, response_ms=10_000)
         with pytest.raises(Rejected):
             await world.channel.request(ApiKey.BROKER_HEARTBEAT, beat, timeout_ms=1000)
 

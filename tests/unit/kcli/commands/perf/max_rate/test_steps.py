@@ -114,7 +114,7 @@ def test_unacknowledged_records_count_with_their_minimum_wait() -> None:
     timeline = Timeline(PLAN)
     timeline.close(stopped_ms=1055, elapsed_ms=3000)
     assert [part.counts for part in timeline.latencies[:3]] == [{2_009_984: 100}, {1_949_952: 6}, {}]
-    assert timeline.unanswered == 106
+    assert timeline.unacknowledged == 106
 
 
 def cause_of(outcome: Outcome, evidence: Evidence, *, runs_here: bool = False, lacks_producers: bool = False) -> Cause:
