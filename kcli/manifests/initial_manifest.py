@@ -24,7 +24,7 @@ from kcli.report import Report
 class Consent(Enum):
     """How the changes of a manifest are confirmed."""
 
-    ASK = auto()
+    PROMPT = auto()
     AGREE = auto()
     # Without a prompt, and only if no change loses records.
     ONLY_HARMLESS = auto()
@@ -76,7 +76,7 @@ class InitialManifest:
     def apply_to_hosts(self, report: Report, connection: Connection, *, yes: bool) -> Report:
         """Apply the manifest to a cluster on remote hosts, and add the result to the report of `kcli hosts up`."""
         use_cluster(connection.named, None)
-        return self._apply(report, connection, self._manifest, Consent.AGREE if yes else Consent.ASK)
+        return self._apply(report, connection, self._manifest, Consent.AGREE if yes else Consent.PROMPT)
 
     def _apply(self, report: Report, connection: Connection, manifest: Manifest, consent: Consent) -> Report:
         # The guard and the journal must refer to this cluster, not to the current context's.
@@ -88,7 +88,7 @@ class InitialManifest:
                 job = applying.prepare(target, manifest, self._paths, Mode())
                 if consent is Consent.ONLY_HARMLESS and (losses := render.losses(job.plan)):
                     raise Failure("\n".join(losses), "To apply it:", command=("manifest", "apply", *self._paths))
-                result = applying.apply_manifest(target, job, Mode(yes=consent is not Consent.ASK))
+                result = applying.apply_manifest(target, job, Mode(yes=consent is not Consent.PROMPT))
         except Failure as failure:
             failure.message = f"The cluster is up, but the manifest has not been applied.\n{failure.message}"
             raise

@@ -2,7 +2,7 @@
 
 - the disk of a new replica is filling up,
 - a broker that the move needs has been gone for the whole timeout,
-- the user has asked for it with --abort-on, `rollback` or `stop`.
+- the user has requested the cancellation with --abort-on, `rollback` or `stop`.
 
 By itself, a run never cancels a move if that would take the partition below min.insync.replicas.
 """

@@ -1,4 +1,4 @@
-"""BrokerHeartbeat (key 63): a broker reports to the active controller, and may ask to be unfenced or to shut down.
+"""BrokerHeartbeat (key 63): a broker reports to the active controller, and may request unfencing or a shutdown.
 
 Errors: BROKER_ID_NOT_REGISTERED, NOT_CONTROLLER, STALE_BROKER_EPOCH.
 Source: KIP-631, KIP-841 (shutdown), KIP-858 (v1), KIP-1066 (v2).

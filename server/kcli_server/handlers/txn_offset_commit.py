@@ -64,7 +64,7 @@ async def _commit(broker: Broker, request: TxnOffsetCommitRequest, api_version: 
         verification = broker.txn_verification.begin(shard.partition, producer, NO_SEQUENCE, support)
     if verification is not None:
         offsets_partition = TopicPartition(OFFSETS_TOPIC, shard.index)
-        codes = await broker.txn_verification.ask(request.transactional_id, producer, [offsets_partition], support)
+        codes = await broker.txn_verification.verify(request.transactional_id, producer, [offsets_partition], support)
         if offsets_partition in codes:
             raise Rejected(_to_client_error(codes[offsets_partition]))
 

@@ -92,7 +92,7 @@ class TxnVerification:
             return None
         return producers.verifications.add(*producer, sequence, starts_at_zero=support is TxnSupport.ADDS)
 
-    async def ask(
+    async def verify(
         self, transactional_id: str, producer: Producer, partitions: Collection[TopicPartition], support: TxnSupport
     ) -> Mapping[TopicPartition, ErrorCode]:
         """Have the coordinator verify the partitions, or add them (transactions v2).

@@ -37,7 +37,7 @@ class BatchCheck:
     """A partition that gets the first batch of a transaction."""
 
     partition: Partition
-    asked: PendingVerification
+    verification: PendingVerification
     rejected: Rejected | None = None
 
 
@@ -83,7 +83,7 @@ class TxnBatchChecks:
         """Have the coordinator verify or add the partitions that this broker does not know to be in the transaction."""
         assert self._producer is not None
         checks = {TopicPartition(partition.topic, partition.index): check for partition, check in self._checks.items()}
-        rejected = await self._broker.txn_verification.ask(
+        rejected = await self._broker.txn_verification.verify(
             self._transactional_id, self._producer, list(checks), self._support
         )
         for tp, code in rejected.items():
@@ -99,7 +99,7 @@ class TxnBatchChecks:
         check = self._checks.get(partition)
         if check is not None and check.rejected is not None:
             raise check.rejected
-        verification = None if check is None else check.asked
+        verification = None if check is None else check.verification
         producers = partition.log.producers
         if self._verifies and not producers.is_verified(head.producer_id, head.producer_epoch, verification):
             raise Rejected(ErrorCode.INVALID_TXN_STATE, "Record was not part of an ongoing transaction")

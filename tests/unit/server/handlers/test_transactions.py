@@ -110,14 +110,14 @@ async def test_marker_during_transaction_verification_invalidates_the_result() -
 
     p = coordinating(a=1)
     client = await begun(p, V1)
-    verify = p.broker.txn_verification.ask
+    verify = p.broker.txn_verification.verify
 
     async def slowly(*args: object) -> object:
         codes = await verify(*args)  # type: ignore[arg-type]
         assert await mark(p, client.producer, commit=False) == ErrorCode.NONE
         return codes
 
-    p.broker.txn_verification.ask = slowly  # type: ignore[method-assign, assignment]
+    p.broker.txn_verification.verify = slowly  # type: ignore[method-assign, assignment]
     assert (await client.send(b"x")).error_code == ErrorCode.INVALID_TXN_STATE
 
 
@@ -134,7 +134,7 @@ async def test_transactional_produce_to_a_follower_gets_not_leader_or_follower()
 async def test_losing_leadership_during_txn_verification_gets_not_leader() -> None:
     p = coordinating(a=1)
     client = await begun(p)
-    verify = p.broker.txn_verification.ask
+    verify = p.broker.txn_verification.verify
 
     async def slowly(*args: object) -> object:
         codes = await verify(*args)  # type: ignore[arg-type]
@@ -142,7 +142,7 @@ async def test_losing_leadership_during_txn_verification_gets_not_leader() -> No
         p.publish(p.registration("a", leader=2, epoch=1, replicas=(1, 2), isr=(1, 2), partition_epoch=1))
         return codes
 
-    p.broker.txn_verification.ask = slowly  # type: ignore[method-assign, assignment]
+    p.broker.txn_verification.verify = slowly  # type: ignore[method-assign, assignment]
     assert (await client.send(b"x")).error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
