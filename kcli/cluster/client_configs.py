@@ -18,7 +18,7 @@ def librdkafka_config(
     """
     nodes = [read_node(directory) for directory in cluster.directories()]
     config = {"bootstrap.servers": node_configs.bootstrap_servers(nodes)}
-    if not nodes[0].login:
+    if not nodes[0].credentials:
         return config
     if password is None:
         password = security_configs.password_of(properties.load(stored_properties(cluster, user)))

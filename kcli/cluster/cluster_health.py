@@ -29,7 +29,7 @@ def connection_to(nodes: Sequence[LocalNode]) -> Connection:
 
 
 def _connection(nodes: Sequence[LocalNode], timeouts: Mapping[str, str]) -> Connection:
-    configs = {**nodes[0].login, **timeouts, "client.id": CONTROL_CLIENT_ID}
+    configs = {**nodes[0].credentials, **timeouts, "client.id": CONTROL_CLIENT_ID}
     return Connection(tuple(node_configs.address(node) for node in nodes), configs)
 
 

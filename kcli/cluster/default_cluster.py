@@ -29,7 +29,7 @@ def bootstrap_advice(message: str) -> str | None:
     message  the command's error message, which includes the addresses that it tried
     """
     nodes = _nodes(running=True)
-    if not any(node.port for node in nodes) or any(node.login for node in nodes):
+    if not any(node.port for node in nodes) or any(node.credentials for node in nodes):
         return None
     address = node_configs.bootstrap_servers(nodes)
     if address in message:

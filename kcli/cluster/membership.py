@@ -49,7 +49,7 @@ def create_cluster(
         common_configs = {**node_security(secrets), **common_configs}
         credentials = cluster_secrets.scram_credentials(secrets)
         auth_properties = client_properties(secrets.authority, NODE, secrets.passwords[NODE])
-        nodes = [node._replace(login=auth_properties) for node in nodes]
+        nodes = [node._replace(credentials=auth_properties) for node in nodes]
     configs = [
         node_configs.server_properties(nodes, node, cluster.directory(node.id).data, common_configs) for node in nodes
     ]
@@ -63,7 +63,7 @@ def create_cluster(
 def add_registry_to_client_properties(cluster: LocalCluster) -> None:
     """Add the schema registry of a secured cluster to the client.properties of its users. Raises Failure."""
     nodes = [read_node(directory) for directory in cluster.directories()]
-    if nodes[0].login and (urls := node_configs.registry_urls(nodes).values()):
+    if nodes[0].credentials and (urls := node_configs.registry_urls(nodes).values()):
         for user in cluster.users():
             if os.path.exists(path := cluster.client_properties(user)):
                 configs = properties.load(path)
@@ -110,7 +110,7 @@ def change_addresses(cluster: LocalCluster, addresses: NodeAddresses) -> None:
         addresses = addresses._replace(port=None)  # any port is fine, so the nodes keep theirs
     if not _is_change(before, addresses):
         return
-    if before[0].login and {addresses.host, addresses.advertised} - {None, before[0].host, before[0].advertised}:
+    if before[0].credentials and {addresses.host, addresses.advertised} - {None, before[0].host, before[0].advertised}:
         raise Failure(
             "The certificate of a secured cluster is only valid for the host names that it was created with.",
             "Wipe and recreate the cluster, or configure a keystore for the new name in each node's ssl.keystore.*.",
@@ -267,7 +267,7 @@ def _create_nodes(
         storage.parse_node(format_properties(own_configs), directory.configs, config)
     levels = features.new_cluster_levels(None, {}, unstable=False, dynamic_quorum=False)
     first_metadata = storage.FirstMetadata(levels, credentials)
-    secret = bool(nodes[0].login)
+    secret = bool(nodes[0].credentials)
     try:
         # The highest id first: after a crash, the missing ids show that the cluster is incomplete.
         for directory, own_configs in reversed([*zip(directories, configs, strict=True)]):

@@ -275,7 +275,7 @@ def replication_defaults(failure_domains: int) -> dict[str, str]:
 def listener_configs(nodes: Sequence[Node], node: Node) -> dict[str, str]:
     """The configs with the node's own addresses and those of the controllers."""
     voters = [peer for peer in nodes if peer.controller_port is not None]
-    client_listener = security_configs.CLIENTS if node.login else security_configs.PLAIN
+    client_listener = security_configs.CLIENTS if node.credentials else security_configs.PLAIN
     listeners = [listener(client_listener, node.host, node.port)] if node.port is not None else []
     if node.controller_port is not None:
         listeners.append(listener("CONTROLLER", connect_host(node.host), node.controller_port))
@@ -326,7 +326,7 @@ def node_of(configs: Mapping[str, str]) -> Node:
         controller_port=controller_port,
         host=controller_host if host is None else host,
         advertised=advertised_listeners.get(client_listener, (None, None))[0],
-        login=auth_properties,
+        credentials=auth_properties,
         registry_port=int(configs[REGISTRY].rpartition(":")[2]) if configs.get(REGISTRY) else None,
     )
 
@@ -349,7 +349,7 @@ def bootstrap_servers(nodes: Sequence[Node]) -> str:
 def registry_urls(nodes: Sequence[Node]) -> dict[int, str]:
     """The address of each broker's schema registry, for clients. They all have the same schemas."""
     return {
-        node.id: ("https://" if node.login else "http://")
+        node.id: ("https://" if node.credentials else "http://")
         + _host_and_port(node.advertised or node.host, node.registry_port)
         for node in nodes
         if node.registry_port is not None

@@ -128,7 +128,10 @@ def _check_identity(directory: NodeDirectory) -> None:
     node = read_node(directory)
     if node.port is None:
         return
-    if ports.broker_identity(*node_configs.address(node), node.login) not in (None, (directory.cluster_id, node.id)):
+    if ports.broker_identity(*node_configs.address(node), node.credentials) not in (
+        None,
+        (directory.cluster_id, node.id),
+    ):
         raise PortTaken(
             f"Node {node.id} is up, but another server responds at {node_configs.bootstrap_servers([node])}.",
             "Something else is receiving connections on that port, such as a container that publishes it.",
@@ -247,8 +250,8 @@ def responding_nodes(directories: Sequence[NodeDirectory]) -> list[LocalNode]:
 
 def _responds(directory: NodeDirectory, node: LocalNode) -> bool:
     if node.port is None:
-        return ports.responds_to_api_versions(*node_configs.address(node), node.login)
-    return ports.broker_identity(*node_configs.address(node), node.login) == (directory.cluster_id, node.id)
+        return ports.responds_to_api_versions(*node_configs.address(node), node.credentials)
+    return ports.broker_identity(*node_configs.address(node), node.credentials) == (directory.cluster_id, node.id)
 
 
 def set_partition(cluster: LocalCluster, sides: Sequence[Sequence[int]], nodes: Sequence[LocalNode]) -> None:

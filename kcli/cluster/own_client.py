@@ -27,7 +27,7 @@ def own_connection(cluster: LocalCluster, configs: Mapping[str, str] = {}) -> Co
     if not brokers:
         raise not_running(cluster)
     addresses = tuple(map(node_configs.address, brokers))
-    own_configs = {**brokers[0].login, **configs, "client.id": CONTROL_CLIENT_ID}
+    own_configs = {**brokers[0].credentials, **configs, "client.id": CONTROL_CLIENT_ID}
     if routes := ",".join(filter(None, map(_route, running))):
         own_configs[ROUTES] = routes
     return Connection(addresses, own_configs)

@@ -50,7 +50,7 @@ def _reset_metadata(cluster: LocalCluster, timeout_s: float) -> None:
     """Have the active controller reset the metadata, retrying because there may briefly be none after a fault."""
     directories = cluster.directories()
     polling = Polling(timeout_s, POLL_S)
-    kept_users = [NODE] if local.read_node(directories[0]).login else []
+    kept_users = [NODE] if local.read_node(directories[0]).credentials else []
     arguments = {"kept_users": kept_users, "credentials": [*_first_credentials(cluster)]}
     with Wait("an active controller"):
         while not any(send_command(directories, RESET_METADATA, arguments, timeout_s=timeout_s).values()):

@@ -23,7 +23,7 @@ def add_user(cluster: LocalCluster, user: str, *, renew: bool, dry_run: bool = F
     """
     security_configs.check_user(user)
     directories = cluster.directories()
-    if not read_node(directories[0]).login:
+    if not read_node(directories[0]).credentials:
         raise Failure(
             "The cluster is not secured, so it has no users.", "To create a secured one: kcli cluster up --secure"
         )

@@ -39,7 +39,7 @@ class RejectionListener:
         self.cluster: tuple[str, ...] = ()
         self._assigned: dict[object, tuple[tuple[str, ...], Mapping[str, str]]] = {}
 
-    def on_login(self, configs: Mapping[str, str]) -> None:
+    def on_authentication(self, configs: Mapping[str, str]) -> None:
         self._configs = configs
 
     def assign(self, findings: Sequence[object], cluster: tuple[str, ...], configs: Mapping[str, str]) -> None:

@@ -23,7 +23,7 @@ SEVERITIES = (CRITICAL, WARNING, NOTE)  # the most serious first
 # the response does not arrive in time.
 NO_NAME = "no name"
 NO_RESPONSE = "no answer"
-NO_LOGIN = "no login"
+NOT_AUTHENTICATED = "no login"
 TOO_SLOW = "too slow"
 
 
@@ -51,7 +51,7 @@ Fact = Union[str, int, ByteSize, Count, Duration, Timestamp, Sequence[str], Sequ
 
 
 class ConnectionProblem(NamedTuple):
-    """Why an address or a broker could not be contacted. `kind` is NO_NAME, NO_RESPONSE, NO_LOGIN or TOO_SLOW."""
+    """Why an address or a broker could not be contacted. `kind` is NO_NAME, NO_RESPONSE, NOT_AUTHENTICATED or TOO_SLOW."""
 
     kind: str
     message: str

@@ -15,7 +15,7 @@ from kcli.client.connection import Address, Connection
 from kcli.client.connection.broker_wait import is_unknown_host
 from kcli.client.model import Broker, Cluster
 from kcli.client.transport import parallel, sockets
-from kcli.doctor.model import NO_LOGIN, NO_NAME, NO_RESPONSE, TOO_SLOW, ConnectionProblem, Snapshot
+from kcli.doctor.model import NO_NAME, NO_RESPONSE, NOT_AUTHENTICATED, TOO_SLOW, ConnectionProblem, Snapshot
 from kcli.errors import ClusterChanged, ConfigurationError, Failure, HungUp
 
 RESPONSE_TIMEOUT_MS = 3_000
@@ -145,5 +145,5 @@ def _kind(failure: Failure) -> str:
     if any(isinstance(cause, ConfigurationError | HungUp) for cause in causes) and not isinstance(
         failure, ClusterChanged
     ):
-        return NO_LOGIN
+        return NOT_AUTHENTICATED
     return TOO_SLOW if any(isinstance(cause, TimeoutError) for cause in causes) else NO_RESPONSE

@@ -50,7 +50,7 @@ class Target(NamedTuple):
     admin: Admin
     cluster_id: str | None
     address: str
-    login: Authentication
+    authentication: Authentication
 
     @property
     def description(self) -> str:
@@ -72,8 +72,8 @@ def plan_for(target: Target, manifest: Manifest, mode: Mode, *, is_applied: bool
     plan = diff.make_plan(manifest, state, prune=mode.prune, set_passwords=mode.set_passwords)
     plan = plan._replace(warnings=warnings)
     if mode.prune:
-        plan = pruning.with_safeguards(plan, manifest, target.login, _broker_identity(target.admin, plan))
-    return preview.with_effects(target.admin, plan, target.login.principal)
+        plan = pruning.with_safeguards(plan, manifest, target.authentication, _broker_identity(target.admin, plan))
+    return preview.with_effects(target.admin, plan, target.authentication.principal)
 
 
 def _has_result(manifest: Manifest, state: State, mode: Mode, resource: Resource, field: str) -> bool:

@@ -27,7 +27,7 @@ MAX_ROWS, MAX_OUTPUT_BYTES, MAX_CELL_CHARACTERS, MAX_MESSAGE_BYTES = 1_000, 16 <
 LIMITS = ("--read-only", "--max-size", "1GB", "--memory", "256MB", "--max-temp-size", "2GB")
 # A query inherits only the environment variables that Python needs to start, and that authentication needs, if used.
 PYTHON_VARIABLES = re.compile(r"PYTHON(PATH|HOME)|(DY)?LD_LIBRARY_PATH")
-LOGIN_VARIABLES = re.compile(r"HOME|PATH|KAFKA_OPTS|AWS_\w+|KRB5\w+|SSL_CERT_(FILE|DIR)|(?i:(https?|no)_proxy)")
+CREDENTIAL_VARIABLES = re.compile(r"HOME|PATH|KAFKA_OPTS|AWS_\w+|KRB5\w+|SSL_CERT_(FILE|DIR)|(?i:(https?|no)_proxy)")
 # Libraries would otherwise reserve memory in advance, some of it per CPU.
 SMALL_LIBRARIES = {"ARROW_DEFAULT_MEMORY_POOL": "system", "OPENBLAS_NUM_THREADS": "1", "OMP_NUM_THREADS": "2"}
 NARROW_IT = "Narrow it by timestamp, partition or offset, or run it in a terminal."
@@ -96,7 +96,7 @@ def query_environment(environment: Mapping[str, str], configs: Mapping[str, str]
         | {
             name: value
             for name, value in environment.items()
-            if PYTHON_VARIABLES.fullmatch(name) or (is_secured and LOGIN_VARIABLES.fullmatch(name))
+            if PYTHON_VARIABLES.fullmatch(name) or (is_secured and CREDENTIAL_VARIABLES.fullmatch(name))
         }
     )
 

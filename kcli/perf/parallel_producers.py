@@ -173,7 +173,7 @@ class _ProcessMessages:
             self._notice(content)
         elif kind == "findings" and request_trace.tracer:
             configs, findings = content
-            request_trace.tracer.on_login(configs)
+            request_trace.tracer.on_authentication(configs)
             request_trace.tracer.findings |= findings
         elif kind == "failure":
             raise Failure(*content)

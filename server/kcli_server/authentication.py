@@ -60,7 +60,7 @@ def service(
     if access is None:
         return session
     if access.mechanisms:
-        return LogIn(broker, access, peer, client, session)
+        return SaslAuthenticator(broker, access, peer, client, session)
     if peer.certificate is None:
         return session
     name = certificate_names.name(peer.certificate)
@@ -77,7 +77,7 @@ def _reject_all(_: memoryview) -> None:
     raise Disconnect
 
 
-class LogIn:
+class SaslAuthenticator:
     """Runs SASL authentication and re-authentication on a connection, and passes other requests to the session."""
 
     def __init__(
@@ -97,7 +97,7 @@ class LogIn:
         self._rng = broker.rng
         self._has_requested_versions = self.without_headers = False
         self._current: tuple[str, Mechanism] | None = None
-        self._logged_in_as: tuple[str, str] | None = None  # mechanism and principal, once authenticated
+        self._authenticated_as: tuple[str, str] | None = None  # mechanism and principal, once authenticated
         self._expires_ms = 0  # when the SASL session expires; 0: never
         self._last_start_ms = -MIN_REPEAT_MS  # when the client last started to re-authenticate
         peer.limit_frames(access.max_receive_bytes)
@@ -106,19 +106,19 @@ class LogIn:
         self._timer = timer
 
     def serve_repeated(self, received: memoryview, start: int, end: int) -> ServedFrames | None:
-        if self._logged_in_as is None or self._current is not None:
+        if self._authenticated_as is None or self._current is not None:
             return None
         if self._expires_ms and self._clock.now_ms() >= self._expires_ms:
             return None
         return self._session.serve_repeated(received, start, end)
 
     def reserve_turn(self, frame: memoryview) -> asyncio.Future[None] | None:
-        is_served = self._logged_in_as is not None and self._current is None
+        is_served = self._authenticated_as is not None and self._current is None
         return self._session.reserve_turn(frame) if is_served else None
 
     def __call__(self, frame: memoryview) -> ServiceResult:
         """Handle a frame as an authentication step, or pass it on if the client is authenticated. Raises Disconnect."""
-        if self._logged_in_as is not None and self._current is None and not self._starts_reauthentication(frame):
+        if self._authenticated_as is not None and self._current is None and not self._starts_reauthentication(frame):
             if self._expires_ms and self._clock.now_ms() >= self._expires_ms:
                 raise Disconnect(f"the SASL session of {self.client.principal} expired without re-authentication")
             return self._session(frame)
@@ -144,7 +144,7 @@ class LogIn:
 
     def _negotiate(self, frame: memoryview) -> ServiceResult:
         key = dispatch.START.unpack_from(frame)[0] if len(frame) >= dispatch.START.size else -1
-        is_new = self._current is None and self._logged_in_as is None
+        is_new = self._current is None and self._authenticated_as is None
         if key == ApiKey.API_VERSIONS and is_new and not self._has_requested_versions:
             self._has_requested_versions = dispatch.START.unpack_from(frame)[1] <= apis.TABLE[key].versions[1]
             return self._session(frame)
@@ -191,7 +191,7 @@ class LogIn:
     def _receive(self, message: bytes, encode: EncodeResponse) -> ServiceResult:
         """Pass a message of the client to its mechanism."""
         name, mechanism = self._mechanism
-        if self._logged_in_as is not None and self._logged_in_as[0] != name:
+        if self._authenticated_as is not None and self._authenticated_as[0] != name:
             return self._fail(f"{self.client.principal} re-authenticates with a different mechanism, {name}", [])
         try:
             reply = mechanism.respond(message)
@@ -213,15 +213,15 @@ class LogIn:
         if isinstance(reply, bytes):
             return encode(reply, None, 0)
         name, _ = self._mechanism
-        if self._logged_in_as is not None and self._logged_in_as[1] != reply.name:
-            previous = self._logged_in_as[1]
+        if self._authenticated_as is not None and self._authenticated_as[1] != reply.name:
+            previous = self._authenticated_as[1]
             message = f"Cannot change principals during re-authentication from User.{previous}: User.{reply.name}"
             return self._reject(message, message, encode)
         return encode(reply.last_message, None, self._complete_authentication(name, reply))
 
     def _reject(self, reason: str, message: str, encode: EncodeResponse) -> Awaitable[Bytes]:
         """Fail the authentication, with a reason for the log and a message for the client."""
-        if self._logged_in_as is not None:
+        if self._authenticated_as is not None:
             message = message.replace(FIRST_TIME, REPEATED)
         last_response = [] if self.without_headers else encode(b"", message, 0)
         return self._fail(f"{self._mechanism[0]} authentication failed: {reason}", last_response)
@@ -240,13 +240,13 @@ class LogIn:
 
     def _complete_authentication(self, mechanism: str, user: AuthenticatedUser) -> int:
         """Mark the client as authenticated. Return the SASL session's lifetime in ms, or 0 if it does not expire."""
-        self._count(Outcome.SUCCEEDED if self._logged_in_as is None else Outcome.REPEATED)
+        self._count(Outcome.SUCCEEDED if self._authenticated_as is None else Outcome.REPEATED)
         self._timer.cancel()
         self._peer.limit_frames(None)
         self.client.principal = f"User:{user.name}"
         self.client.authenticated_by_token = user.by_token
         self._session.forget()
-        self._logged_in_as = (mechanism, user.name)
+        self._authenticated_as = (mechanism, user.name)
         self._current = None
         self.without_headers = False
         remaining_ms = max(user.expires_ms - self._clock.timestamp_ms(), 1) if user.expires_ms else 0
@@ -255,11 +255,11 @@ class LogIn:
         return lifetime_ms
 
     def _count(self, outcome: Outcome) -> None:
-        self._broker.request_metrics.log_ins[self.client.listener, outcome] += 1
+        self._broker.request_metrics.authentications[self.client.listener, outcome] += 1
 
     def _fail(self, reason: str, last_response: Bytes) -> Awaitable[Bytes]:
         """Send the last response after a delay, which makes guessing passwords slow, and close the connection."""
-        self._count(Outcome.FAILED if self._logged_in_as is None else Outcome.FAILED_AGAIN)
+        self._count(Outcome.FAILED if self._authenticated_as is None else Outcome.FAILED_AGAIN)
 
         async def later() -> Bytes:
             await asyncio.sleep(self._access.failure_delay_ms / 1000)

@@ -57,7 +57,7 @@ class ScramCredentials:
         if await run_in_thread(self._broker.logs.workers, QUEUE, is_empty):
             raise scram.AuthenticationFailed("its password is empty: set a new one for the user")
 
-    def logged_in_user(self, name: str, token: bool) -> AuthenticatedUser:
+    def authenticated_user(self, name: str, token: bool) -> AuthenticatedUser:
         """Return the user for an authenticated SCRAM name.
 
         Raises AuthenticationFailed if its token was removed or has expired.

@@ -158,8 +158,8 @@ PROTECTION = (
     GuardBug(
         name="registries-are-not-asked-for-their-cluster",
         file="kcli/records/registry/client.py",
-        old="RegistryIdentity(self._login.urls, self.kafka_cluster_id)",
-        new="RegistryIdentity(self._login.urls, lambda: None)",
+        old="RegistryIdentity(self._connection.urls, self.kafka_cluster_id)",
+        new="RegistryIdentity(self._connection.urls, lambda: None)",
         harm="the registry of another broker changes a read-only cluster",
         tests=(f"{PROTECTION_TESTS}::test_a_registry_is_guarded_by_the_cluster_that_stores_its_schemas",),
     ),

@@ -6,7 +6,7 @@ from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.sasl_authenticate import SaslAuthenticateRequest
 from kcli_protocol.messages.sasl_handshake import SaslHandshakeRequest
-from kcli_security import login
+from kcli_security import sasl_client
 from tests.sim.client import Connection
 from tests.support.one_node import OneNode
 
@@ -34,7 +34,7 @@ class World(OneNode):
         there = connection or await self.connect()
         begun = await there.send(ApiKey.SASL_HANDSHAKE, 1, SaslHandshakeRequest(mechanism))
         assert begun.error_code == ErrorCode.NONE
-        conversation = login.conversation(mechanism, {"username": user, "password": password}, {}, "broker")
+        conversation = sasl_client.conversation(mechanism, {"username": user, "password": password}, {}, "broker")
         response, message = None, next(conversation)
         while True:
             response = await there.send(ApiKey.SASL_AUTHENTICATE, 2, SaslAuthenticateRequest(message))

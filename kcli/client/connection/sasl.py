@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from kcli.client.connection.properties import advice_on_value
 from kcli.errors import ConfigurationError
-from kcli_security import jaas, login, oauthbearer, scram
+from kcli_security import jaas, oauthbearer, sasl_client, scram
 from kcli_security.scram import Conversation
 
 SCRAM = scram.MECHANISMS
@@ -16,8 +16,8 @@ KEYS = "ssl.keystore."
 PLUGINS = ("sasl.client.callback.handler.class", "sasl.login.class", HANDLER)
 
 
-class LogIn(NamedTuple):
-    """A SASL mechanism's name on the wire, and the client side of its exchange (see `login.conversation`)."""
+class SaslExchange(NamedTuple):
+    """A SASL mechanism's name on the wire, and the client side of its exchange (see `sasl_client.conversation`)."""
 
     mechanism: str
     talk: Conversation
@@ -50,21 +50,23 @@ def msk_configs(configs: Mapping[str, str], host: str) -> dict[str, str] | None:
     return {**configs, HANDLER: configs.get(HANDLER) or "IAMClientCallbackHandler", "bootstrap.servers": host}
 
 
-def start_authentication(configs: Mapping[str, str], host: str) -> LogIn:
+def start_authentication(configs: Mapping[str, str], host: str) -> SaslExchange:
     """Return the SASL mechanism and exchange that the configs select for a broker. Raises ConfigurationError."""
     mechanism = configs.get("sasl.mechanism", "GSSAPI")
     options = jaas_options(configs, mechanism)
     if bearer_configs := msk_configs(configs, host):
-        return LogIn(oauthbearer.MECHANISM, login.conversation(oauthbearer.MECHANISM, options, bearer_configs, host))
+        return SaslExchange(
+            oauthbearer.MECHANISM, sasl_client.conversation(oauthbearer.MECHANISM, options, bearer_configs, host)
+        )
     if "sasl.mechanism" not in configs and "sasl.kerberos.service.name" not in configs:
         raise ConfigurationError(
             "sasl.mechanism is not set, and Kafka's default is GSSAPI, which needs sasl.kerberos.service.name",
-            f"Set sasl.mechanism to one of {', '.join((*login.MECHANISMS, MSK))}.",
+            f"Set sasl.mechanism to one of {', '.join((*sasl_client.MECHANISMS, MSK))}.",
         )
-    if mechanism not in login.MECHANISMS:
-        advice = advice_on_value(mechanism) or f"Choose from {', '.join((*login.MECHANISMS, MSK))}."
+    if mechanism not in sasl_client.MECHANISMS:
+        advice = advice_on_value(mechanism) or f"Choose from {', '.join((*sasl_client.MECHANISMS, MSK))}."
         raise ConfigurationError(f"sasl.mechanism: {mechanism} is not supported", advice)
     for key in PLUGINS:
         if configs.get(key) and not (key == HANDLER and mechanism == oauthbearer.MECHANISM):
             raise ConfigurationError(f"{key} is not supported", "Put the username and password in sasl.jaas.config.")
-    return LogIn(mechanism, login.conversation(mechanism, options, configs, host))
+    return SaslExchange(mechanism, sasl_client.conversation(mechanism, options, configs, host))

@@ -268,7 +268,7 @@ class LocalNode(NamedTuple):
 
     host           the address on which it listens; 0.0.0.0: all addresses of this machine
     advertised     the host name for clients, if it differs from `host`
-    login          client configs to authenticate as the cluster itself; empty: no authentication is required
+    credentials    client configs to authenticate as the cluster itself; empty: no authentication is required
     registry_port  the port of the broker's schema registry; None: it serves no registry
     """
 
@@ -278,5 +278,5 @@ class LocalNode(NamedTuple):
     controller_port: int | None
     host: str = "localhost"
     advertised: str | None = None
-    login: Mapping[str, str] = {}
+    credentials: Mapping[str, str] = {}
     registry_port: int | None = None

@@ -114,7 +114,7 @@ class Network:
         self._next_metadata_ms = 0.0
         self.metadata_at = float("-inf")  # when the newest metadata arrived; -inf: never
         # Given once, if a broker hangs up before any metadata has arrived
-        self._login_advice = sockets.sasl_advice(connection.configs)
+        self._sasl_advice = sockets.sasl_advice(connection.configs)
 
     def __enter__(self) -> Self:
         return self
@@ -596,9 +596,9 @@ class Network:
         self._retry_at[node, connection.address] = self.now_ms() + self.configs.reconnect_ms
         if message and not was_idle:  # brokers close idle connections: that is not reported
             self.notice(message)
-            if hung_up and self._login_advice and self.metadata_at == float("-inf"):
-                self.notice(self._login_advice)
-                self._login_advice = None
+            if hung_up and self._sasl_advice and self.metadata_at == float("-inf"):
+                self.notice(self._sasl_advice)
+                self._sasl_advice = None
         connection.drop()
 
     def _select_timeout(self, timeout_ms: float) -> float:

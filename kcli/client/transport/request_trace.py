@@ -23,7 +23,7 @@ class RequestTracer(Protocol):
     findings: dict[Any, None]
     cluster: tuple[str, ...]
 
-    def on_login(self, configs: Mapping[str, str]) -> None:
+    def on_authentication(self, configs: Mapping[str, str]) -> None:
         """Record that a connection was opened with these configs."""
 
     def assign(self, findings: Sequence[Any], cluster: tuple[str, ...], configs: Mapping[str, str]) -> None:

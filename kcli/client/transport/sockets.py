@@ -25,7 +25,7 @@ from kcli_protocol.primitives import MAX_STRING_BYTES, Malformed
 if TYPE_CHECKING:
     import ssl
 
-    from kcli.client.connection.sasl import LogIn
+    from kcli.client.connection.sasl import SaslExchange
 
 PROTOCOLS = ("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")
 ADDRESS_TIMEOUT_S = 0.5  # per address, if a name has several: longer than any round trip on earth
@@ -67,7 +67,7 @@ def open_session(address: Address, configs: Mapping[str, str], timeout_s: float)
             raise ConfigurationError(error.message, error.advice) from error
     session.socket.settimeout(timeout_s)
     if request_trace.tracer:
-        request_trace.tracer.on_login(configs)
+        request_trace.tracer.on_authentication(configs)
     return session
 
 
@@ -134,7 +134,7 @@ def sasl_advice(configs: Mapping[str, str]) -> str | None:
     return f"This port may require SASL: set security.protocol=SASL_{protocol}, sasl.mechanism and sasl.jaas.config."
 
 
-def _start_sasl(configs: Mapping[str, str], address: Address) -> "LogIn":
+def _start_sasl(configs: Mapping[str, str], address: Address) -> "SaslExchange":
     from kcli.client.connection import sasl  # as below
 
     return sasl.start_authentication(configs, address[0])
@@ -240,7 +240,11 @@ def _tls_failure(message: str, advice: str) -> NotAuthenticated:
 
 
 def _authenticate(
-    connected: socket.socket, configs: Mapping[str, str], sasl_exchange: "LogIn", address: Address, deadline: Deadline
+    connected: socket.socket,
+    configs: Mapping[str, str],
+    sasl_exchange: "SaslExchange",
+    address: Address,
+    deadline: Deadline,
 ) -> int:
     """Authenticate with SASL, and return the session lifetime in ms (0: unlimited)."""
     from kcli_protocol.messages.sasl_authenticate import SaslAuthenticateRequest, SaslAuthenticateResponse

@@ -186,7 +186,7 @@ def _change(
     changes_release = requested.api_versions is not None and release != offered_versions.offered_release(cluster)
     if requested.clone_request or configs or changes_release or missing_brokers > 0:
         cluster_directory.approve_change(cluster)
-    if requested.secure and not nodes[0].login:
+    if requested.secure and not nodes[0].credentials:
         raise Failure(
             "--secure: the existing cluster is not secured.", "Create another one with --dir, or wipe this one."
         )

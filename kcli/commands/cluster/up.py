@@ -54,7 +54,7 @@ def up(path: str | None, requested: ClusterOptions) -> Report:
     paused = [str(directory.node) for directory in directories if directory.state().status == PAUSED]
     if paused:
         text += f" Paused: {', '.join(paused)} (kcli cluster resume NODE)."
-    admin_properties = cluster.client_properties(ADMIN) if nodes[0].login else None
+    admin_properties = cluster.client_properties(ADMIN) if nodes[0].credentials else None
     text = status_text.up(
         cluster.path,
         bootstrap,

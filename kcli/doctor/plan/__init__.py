@@ -66,7 +66,9 @@ CHECKS = {
     "names": Check("Broker hostnames that do not resolve.", (BROKERS,), reachability.names),
     "listeners": Check("Brokers that are unreachable at their advertised address.", (BROKERS,), reachability.listeners),
     "login": Check(
-        "TLS and SASL authentication failures, and expiring certificates.", (BROKERS, CERTIFICATES), reachability.login
+        "TLS and SASL authentication failures, and expiring certificates.",
+        (BROKERS, CERTIFICATES),
+        reachability.authentication,
     ),
     "disks": Check("Disks that have failed, are full or are filling up.", (DIRECTORIES,), capacity.disks),
     "machine": Check("File descriptors, memory and stray logs of local brokers.", (MACHINE,), capacity.machine),

@@ -6,9 +6,9 @@ from kcli.client.connection import Connection
 from kcli.client.model import Broker
 from kcli.doctor.model import (
     CRITICAL,
-    NO_LOGIN,
     NO_NAME,
     NO_RESPONSE,
+    NOT_AUTHENTICATED,
     NOTE,
     TOO_SLOW,
     WARNING,
@@ -87,12 +87,12 @@ def _wrong_advertised_address(check: str, message: str, broker: Broker, snapshot
     return Finding(check, CRITICAL, message, facts, advice)
 
 
-def login(snapshot: Snapshot) -> Iterator[Finding]:
+def authentication(snapshot: Snapshot) -> Iterator[Finding]:
     problems = {address: problem for address, problem in snapshot.addresses.items() if problem}
     problems |= {f"broker {broker}": problem for broker, problem in snapshot.contact_problems.items()}
     places_by_problem: dict[ConnectionProblem, list[str]] = {}
     for place, problem in problems.items():
-        if problem.kind == NO_LOGIN:
+        if problem.kind == NOT_AUTHENTICATED:
             places_by_problem.setdefault(problem, []).append(place)
     for problem, places in places_by_problem.items():
         message = "Authentication fails at {places} but succeeds on other brokers: {reason}."

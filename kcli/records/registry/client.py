@@ -16,7 +16,7 @@ from urllib.request import Request
 
 from kcli.client.connection.registry_configs import RegistryIdentity
 from kcli.records.registry import LATEST, NOT_FOUND, RegistryError, RegistryUnreachable, Schema, SchemaVersion
-from kcli.records.registry.login import USER_INFO, RegistryLogin
+from kcli.records.registry.connection import USER_INFO, RegistryConnection
 from kcli.records.registry.subjects import DEFAULT_CONTEXT, context_of, qualified
 from kcli.waits import Wait
 from kcli_security import http_exchange
@@ -35,7 +35,7 @@ SCHEMA_NOT_FOUND = 40403
 CONFIG_NOT_FOUND = 40408
 # The read-only requests: every GET, the lookup of a schema in a subject, and the compatibility check.
 READING = re.compile(r"GET .*|POST /subjects/[^/]+|POST /compatibility/.*")
-_LOGIN_ADVICE = f"Check {USER_INFO} or bearer.auth.* in the client properties, and the user's permissions."
+_CREDENTIALS_ADVICE = f"Check {USER_INFO} or bearer.auth.* in the client properties, and the user's permissions."
 Value = TypeVar("Value")
 
 
@@ -54,9 +54,9 @@ class RegistryClient:
     def __init__(
         self, configs: Mapping[str, str], approve_change: Callable[[RegistryIdentity], None] = lambda identity: None
     ) -> None:
-        self._login = RegistryLogin(configs)
+        self._connection = RegistryConnection(configs)
         self._approve_change = approve_change
-        self.url = self._login.urls[0]  # the instance that responded last
+        self.url = self._connection.urls[0]  # the instance that responded last
 
     def schema_by_id(self, schema_id: int, subject: str = "") -> Schema:
         """See SchemaSource."""
@@ -176,7 +176,7 @@ class RegistryClient:
 
     def approve_change(self) -> None:
         """Raise ChangeNotAllowed unless this registry may be changed."""
-        self._approve_change(RegistryIdentity(self._login.urls, self.kafka_cluster_id))
+        self._approve_change(RegistryIdentity(self._connection.urls, self.kafka_cluster_id))
 
     def kafka_cluster_id(self) -> str | None:
         """Return the id of the Kafka cluster that stores the schemas, or None if the registry does not reveal it."""
@@ -236,10 +236,10 @@ class RegistryClient:
 
     def _exchange(self, method: str, target: str, data: bytes | None) -> http_exchange.Response:
         """Send a request to each registry instance until one works; if none does, return the last response received."""
-        auth_headers = self._login.headers()
+        auth_headers = self._connection.headers()
         problems = []
         response = None
-        for url in sorted(self._login.urls, key=lambda url: url != self.url):
+        for url in sorted(self._connection.urls, key=lambda url: url != self.url):
             headers = {"Accept": f"{MEDIA_TYPE}, application/json", "Content-Type": MEDIA_TYPE}
             request = Request(url + target, data, headers, method=method)
             for name, value in auth_headers.items():
@@ -248,10 +248,10 @@ class RegistryClient:
             try:
                 with Wait(f"the schema registry at {url}"):
                     response = http_exchange.send_request(
-                        request, self._login.timeout_s, tls_context, MAX_RESPONSE_BYTES, self._login.proxy
+                        request, self._connection.timeout_s, tls_context, MAX_RESPONSE_BYTES, self._connection.proxy
                     )
             except http_exchange.RequestFailed as error:
-                route = f" through the proxy {self._login.proxy}" if self._login.proxy else ""
+                route = f" through the proxy {self._connection.proxy}" if self._connection.proxy else ""
                 problems.append(f"{url} cannot be reached{route}: {error}")
             else:
                 self.url = url
@@ -269,7 +269,7 @@ class RegistryClient:
 
     @functools.cached_property
     def _tls_context(self) -> ssl.SSLContext:
-        return self._login.tls_context()
+        return self._connection.tls_context()
 
     def _rejection(self, response: http_exchange.Response) -> RegistryError | RegistryUnreachable:
         status = response.status
@@ -282,7 +282,7 @@ class RegistryClient:
             message = ""
         if status in (401, FORBIDDEN):
             rejected = f"The schema registry at {self.url} denied access: {message or f'HTTP status {status}'}"
-            return RegistryError(status, code, rejected[:MAX_MESSAGE_CHARACTERS], _LOGIN_ADVICE)
+            return RegistryError(status, code, rejected[:MAX_MESSAGE_CHARACTERS], _CREDENTIALS_ADVICE)
         if status in BUSY:
             return RegistryUnreachable(f"The schema registry at {self.url} is not available: HTTP status {status}")
         if not message:

@@ -68,7 +68,7 @@ class RequestMetrics:
     """
 
     def __init__(self) -> None:
-        self.log_ins: Counter[tuple[str, AuthenticationOutcome]] = Counter()
+        self.authentications: Counter[tuple[str, AuthenticationOutcome]] = Counter()
         self._apis: dict[tuple[str, int], ApiMetrics] = {}
 
     def of_api(self, name: str, version: int) -> ApiMetrics:

@@ -7,7 +7,7 @@ from kcli_protocol import api as wire
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import Rejected
 from kcli_protocol.frames import RequestHeader, decode_request_header
-from kcli_server.authentication import LogIn
+from kcli_server.authentication import SaslAuthenticator
 from kcli_server.dispatch import ClientSession
 from kcli_server.interception.selector import is_exempt
 
@@ -20,10 +20,10 @@ class ClientRequest(NamedTuple):
     is_exempt: bool
 
 
-def read_client_request(service: ClientSession | LogIn, frame: memoryview) -> ClientRequest | None:
+def read_client_request(service: ClientSession | SaslAuthenticator, frame: memoryview) -> ClientRequest | None:
     """Decode a request frame's header and classify its sender. Returns None if the frame has no readable header."""
     # After an old handshake, a frame has no header, and may begin with a password.
-    if isinstance(service, LogIn) and service.without_headers:
+    if isinstance(service, SaslAuthenticator) and service.without_headers:
         return None
     try:
         header, body_at = decode_request_header(frame)

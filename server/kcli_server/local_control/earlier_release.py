@@ -4,7 +4,7 @@ from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.api_versions import ApiVersion, ApiVersionsResponse
 from kcli_server import apis
-from kcli_server.authentication import LogIn
+from kcli_server.authentication import SaslAuthenticator
 from kcli_server.broker.broker import Broker
 from kcli_server.dispatch import ClientSession
 from kcli_server.interception import releases
@@ -22,7 +22,7 @@ class EarlierRelease:
     Nodes and `kcli cluster` are exempt.
     """
 
-    def __init__(self, broker: Broker, service: ClientSession | LogIn, release: str) -> None:
+    def __init__(self, broker: Broker, service: ClientSession | SaslAuthenticator, release: str) -> None:
         self._broker = broker
         self._service = service
         self._release = release

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Protocol
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.codec import Malformed
 from kcli_server import apis
-from kcli_server.authentication import LogIn
+from kcli_server.authentication import SaslAuthenticator
 from kcli_server.broker.broker import Broker
 from kcli_server.broker.partitions.purgatory import DelayedFetch
 from kcli_server.dispatch import ClientSession
@@ -57,7 +57,7 @@ class Interceptor:
 
     def intercept(self, service: Service) -> Service:
         """Wrap a new connection's service, so that fault rules and recordings apply to its requests."""
-        if not isinstance(service, ClientSession | LogIn):
+        if not isinstance(service, ClientSession | SaslAuthenticator):
             return service
         serve = service if self._release is None else EarlierRelease(self.broker, service, self._release)
         return InterceptedService(self, service, serve)
@@ -110,7 +110,7 @@ class Interceptor:
 class InterceptedService:
     """The service of one connection, with fault rules and recordings applied."""
 
-    def __init__(self, interceptor: Interceptor, service: ClientSession | LogIn, serve: Service) -> None:
+    def __init__(self, interceptor: Interceptor, service: ClientSession | SaslAuthenticator, serve: Service) -> None:
         """`serve` is `service` itself, or a wrapper around it."""
         self._interceptor = interceptor
         self._service = service

@@ -35,7 +35,7 @@ def of_authentications(
         samples: list[tuple[Tags, int]] = []
         for listener in listeners:
             name = listener.name
-            count = broker.request_metrics.log_ins[listener.name, outcome]
+            count = broker.request_metrics.authentications[listener.name, outcome]
             if outcome is AuthenticationOutcome.FAILED:
                 count += sum(registry.failed_handshakes[name] for registry in registries)
             elif outcome is AuthenticationOutcome.SUCCEEDED and listener.protocol == "SSL":

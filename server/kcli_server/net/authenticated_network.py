@@ -11,7 +11,7 @@ from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.sasl_authenticate import SaslAuthenticateRequest, SaslAuthenticateResponse
 from kcli_protocol.messages.sasl_handshake import SaslHandshakeRequest, SaslHandshakeResponse
-from kcli_security import login
+from kcli_security import sasl_client
 from kcli_security.scram import Conversation
 from kcli_security.security_error import SecurityError
 from kcli_server.net.node_client import NodeConnection, Unreachable
@@ -66,7 +66,7 @@ class AuthenticatedNetwork:
         assert isinstance(handshake, SaslHandshakeResponse)
         if handshake.error_code != ErrorCode.NONE:
             raise SecurityError(f"it supports {', '.join(handshake.mechanisms) or 'no mechanism'}, but not {mechanism}")
-        conversation = login.conversation(mechanism, self._way.options, self._way.configs, host)
+        conversation = sasl_client.conversation(mechanism, self._way.options, self._way.configs, host)
         challenge = b""
         while True:
             # In a thread, as salting a password is deliberately slow.

@@ -55,7 +55,7 @@ class RegistryAccess:
         self.tls = None if context is None else Tls(context, partial(logger.info, "schema registry: %s"))
         # Hashing a password takes milliseconds, so each credential that matched is cached with a quick hash of its
         # password.
-        self._logins: dict[scram.Credential, bytes] = {}
+        self._verified_passwords: dict[scram.Credential, bytes] = {}
 
     def check_host(self, request: HttpRequest) -> None:
         """Reject a foreign Host header if only the loopback address protects the registry. Raises RegistryError.
@@ -130,7 +130,7 @@ class RegistryAccess:
         credential = credentials.credential(mechanism, user, token=False)
         quick_hash = hmac.digest(credential.salt, password, "sha256")
         algorithm = scram.MECHANISMS[mechanism]
-        if hmac.compare_digest(self._logins.get(credential, b""), quick_hash):
+        if hmac.compare_digest(self._verified_passwords.get(credential, b""), quick_hash):
             return True
         salting = partial(hashlib.pbkdf2_hmac, algorithm, password, credential.salt, credential.iterations)
         salted = await run_in_thread(self._broker.logs.workers, PASSWORD_QUEUE, salting)
@@ -138,9 +138,9 @@ class RegistryAccess:
         if not hmac.compare_digest(computed.stored_key, credential.stored_key):
             return False
         await credentials.reject_empty_password(mechanism, credential)
-        if len(self._logins) >= MAX_CACHED_PASSWORDS:
-            self._logins.clear()
-        self._logins[credential] = quick_hash
+        if len(self._verified_passwords) >= MAX_CACHED_PASSWORDS:
+            self._verified_passwords.clear()
+        self._verified_passwords[credential] = quick_hash
         return True
 
 

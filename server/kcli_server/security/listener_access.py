@@ -12,7 +12,7 @@ from dataclasses import field
 
 from kcli_protocol.errors import Rejected
 from kcli_protocol.values import value_class
-from kcli_security import jaas, kerberos, login, oauthbearer, tls
+from kcli_security import jaas, kerberos, oauthbearer, sasl_client, tls
 from kcli_security.security_error import SecurityError
 from kcli_server.model.configs.broker import BROKER
 from kcli_server.model.configs.definition import Value, parse
@@ -271,8 +271,10 @@ def _reject_plugins(configs: Texts, listener: Listener) -> None:
 
 
 def _check_mechanism(mechanism: str, config: str) -> None:
-    if mechanism not in login.MECHANISMS:
-        raise SecurityError(f"{config}: {mechanism} is not supported", f"Choose from {', '.join(login.MECHANISMS)}.")
+    if mechanism not in sasl_client.MECHANISMS:
+        raise SecurityError(
+            f"{config}: {mechanism} is not supported", f"Choose from {', '.join(sasl_client.MECHANISMS)}."
+        )
 
 
 def _entry(configs: Texts, listener: Listener, mechanism: str) -> str | None:

@@ -85,7 +85,7 @@ class Passwords(Protocol):
         """Raise AuthenticationFailed if this is the credential of an empty password."""
         ...
 
-    def logged_in_user(self, name: str, token: bool) -> AuthenticatedUser:
+    def authenticated_user(self, name: str, token: bool) -> AuthenticatedUser:
         """Return the user for an authenticated name. Raises AuthenticationFailed if the password is no longer valid."""
         ...
 
@@ -108,7 +108,7 @@ class Scram:
     async def _finish(self, challenge: scram.Challenge, server_final: bytes) -> AuthenticatedUser:
         if not challenge.token:
             await self._passwords.reject_empty_password(self._mechanism, challenge.credential)
-        return self._passwords.logged_in_user(challenge.user, challenge.token)._replace(last_message=server_final)
+        return self._passwords.authenticated_user(challenge.user, challenge.token)._replace(last_message=server_final)
 
 
 class KerberosAccess(NamedTuple):

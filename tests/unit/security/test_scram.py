@@ -6,7 +6,7 @@ import hmac
 
 import pytest
 
-from kcli_security import jaas, login, scram
+from kcli_security import jaas, sasl_client, scram
 from kcli_security.security_error import SecurityError
 
 
@@ -61,7 +61,7 @@ def test_special_characters_in_user_names_are_escaped() -> None:
 def test_delegation_token_authentication_sends_tokenauth_extension() -> None:
     """KIP-48: an extension of the first message, which the proof covers."""
     entry = 'ScramLoginModule required username="token" password="hmac" tokenauth="true";'
-    first_message = next(login.conversation("SCRAM-SHA-256", jaas.options(entry), {}, "broker"))
+    first_message = next(sasl_client.conversation("SCRAM-SHA-256", jaas.options(entry), {}, "broker"))
     assert first_message.startswith(b"n,,n=token,r=")
     assert first_message.endswith(b",tokenauth=true")
 

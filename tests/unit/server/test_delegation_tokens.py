@@ -15,7 +15,7 @@ from kcli_protocol.messages.expire_delegation_token import ExpireDelegationToken
 from kcli_protocol.messages.renew_delegation_token import RenewDelegationTokenRequest
 from kcli_protocol.messages.sasl_authenticate import SaslAuthenticateRequest
 from kcli_protocol.messages.sasl_handshake import SaslHandshakeRequest
-from kcli_security import login
+from kcli_security import sasl_client
 from tests.sim.client import Connection
 from tests.support.one_node import OneNode
 
@@ -43,7 +43,7 @@ class World(OneNode):
         mechanism = "SCRAM-SHA-256" if token else "PLAIN"
         await connection.send(ApiKey.SASL_HANDSHAKE, 1, SaslHandshakeRequest(mechanism))
         options = {"username": user, "password": password} | ({"tokenauth": "true"} if token else {})
-        exchange = login.conversation(mechanism, options, {}, "node")
+        exchange = sasl_client.conversation(mechanism, options, {}, "node")
         message = next(exchange)
         while True:
             response = await connection.send(ApiKey.SASL_AUTHENTICATE, 2, SaslAuthenticateRequest(message))

@@ -24,7 +24,7 @@ from kcli.records.registry.directory import SchemaDirectory
 def import_schemas(cluster: LocalCluster) -> None:
     """Import the cloned schemas that a running cluster's registry lacks. Raises Failure."""
     nodes = [read_node(node) for node in cluster.directories()]
-    credentials = properties.load(cluster.client_properties(ADMIN)) if nodes[0].login else {}
+    credentials = properties.load(cluster.client_properties(ADMIN)) if nodes[0].credentials else {}
     registry = RegistryClient(credentials | {URL: ",".join(node_configs.registry_urls(nodes).values())})
     rejected: dict[str, str] = {}
     for version in _versions(SchemaDirectory(os.path.join(cluster.path, CLONE_SCHEMAS))):

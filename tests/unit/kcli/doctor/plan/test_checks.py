@@ -10,9 +10,9 @@ from kcli.doctor import plan as doctor
 from kcli.doctor import processes, render
 from kcli.doctor.model import (
     CRITICAL,
-    NO_LOGIN,
     NO_NAME,
     NO_RESPONSE,
+    NOT_AUTHENTICATED,
     TOO_SLOW,
     WARNING,
     BrokerProcess,
@@ -87,7 +87,9 @@ def test_every_check_reports_the_cause_if_no_broker_responds() -> None:
 
 
 def test_authentication_failure_is_reported_with_its_reason() -> None:
-    trouble = ConnectionProblem(NO_LOGIN, "Authentication at a:9092 failed: invalid {credentials}", "Change ${it}.")
+    trouble = ConnectionProblem(
+        NOT_AUTHENTICATED, "Authentication at a:9092 failed: invalid {credentials}", "Change ${it}."
+    )
     assert findings("login", addresses={"a:9092": trouble}) == [
         "critical: Authentication fails: Authentication at a:9092 failed: invalid {credentials}.",
         "Change ${it}.",

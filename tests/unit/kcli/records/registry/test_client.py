@@ -12,7 +12,7 @@ import pytest
 from kcli.errors import ConfigurationError
 from kcli.records.registry import RegistryError, RegistryUnreachable, Schema
 from kcli.records.registry.client import RegistryClient
-from kcli.records.registry.login import RegistryLogin
+from kcli.records.registry.connection import RegistryConnection
 from kcli.records.registry.references import referenced_schemas
 
 URL = "schema.registry.url"
@@ -69,7 +69,7 @@ def basic(user_info):
     ],
 )
 def test_authorization_header_is_built_from_confluent_client_configs(configs, authorization):
-    credentials = RegistryLogin({URL: "https://registry/"} | configs)
+    credentials = RegistryConnection({URL: "https://registry/"} | configs)
     assert (credentials.urls, credentials.headers().get("Authorization")) == (("https://registry",), authorization)
 
 
@@ -88,7 +88,7 @@ def test_authorization_header_is_built_from_confluent_client_configs(configs, au
 )
 def test_invalid_registry_client_configs_are_rejected(configs, message):
     with pytest.raises(ConfigurationError) as error:
-        RegistryLogin({URL: "http://registry"} | configs)
+        RegistryConnection({URL: "http://registry"} | configs)
     assert error.value.message == message
 
 

@@ -38,7 +38,7 @@ _OAUTH_CONFIGS = {
 }
 
 
-class RegistryLogin:
+class RegistryConnection:
     """How to reach a schema registry and authenticate to it. Raises ConfigurationError if a config is missing or
     invalid.
 
