@@ -38,7 +38,7 @@ MAX_CONNECTIONS = 4
 MAX_SEARCHES = 10
 MAX_SQL_QUERIES = 2
 
-MAX_LETTER_READS = 4
+MAX_DEAD_LETTER_READS = 4
 QUOTA_ENTITIES = ((USER,), (USER, CLIENT), (CLIENT,), (IP,))
 CONFIG_OPTIONS = {"topic": "--topic", "broker": "--broker", "broker-logger": "--broker-logger"}
 
@@ -59,7 +59,7 @@ class ClusterQueries:
         self._connections = threading.BoundedSemaphore(MAX_CONNECTIONS)
         self._searches = threading.Semaphore(MAX_SEARCHES)
         self._sql_queries = threading.Semaphore(MAX_SQL_QUERIES)
-        self._letter_reads = threading.Semaphore(MAX_LETTER_READS)
+        self._dead_letter_reads = threading.Semaphore(MAX_DEAD_LETTER_READS)
 
     def configs(self, fields: Fields) -> Row:
         """All configs of a topic or broker, or the log levels of a broker."""
@@ -143,8 +143,8 @@ class ClusterQueries:
         return {"rows": [row for lag in lags for row in partitions_data(lag)]}
 
     def dead_letters(self, fields: Fields) -> Events:
-        rejection = Failure(f"{MAX_LETTER_READS} dead letter topics are being read", "Wait for one of them.")
-        return limited(dead_letter_events(self._cluster, fields), self._letter_reads, rejection)
+        rejection = Failure(f"{MAX_DEAD_LETTER_READS} dead letter topics are being read", "Wait for one of them.")
+        return limited(dead_letter_events(self._cluster, fields), self._dead_letter_reads, rejection)
 
     def require_topic(self, name: str) -> None:
         """Check that the cluster has this topic now; it may be newer than the last poll. Raises NotFound."""

@@ -13,7 +13,7 @@ from kcli.client.connection import Connection
 from kcli.command_line import options
 from kcli.command_line.options import GivenOptions
 from kcli.commands.dead_letters import plan, render
-from kcli.commands.dead_letters.letters import DeadLetterTopic, Selection
+from kcli.commands.dead_letters.dead_letter_topic import DeadLetterTopic, Selection
 from kcli.commands.dead_letters.replay import Replay, ReplayRules
 from kcli.errors import UsageError
 from kcli.printing import print_message

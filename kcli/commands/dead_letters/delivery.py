@@ -30,7 +30,7 @@ TOPIC_ERRORS = (ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.INVALID_TOPIC_EX
 class Outgoing(NamedTuple):
     """A dead-letter record to replay, with its target partition and compression codec."""
 
-    letter: Position
+    position: Position
     target: TopicPartition
     record: Record
     codec: int
@@ -76,7 +76,7 @@ class Delivery:
             while waiting and origin not in self._closed_origins:
                 waiting = self._write(origin, waiting, result)
             for outgoing in waiting:
-                result.leave(outgoing.letter, self._closed_origins[origin])
+                result.leave(outgoing.position, self._closed_origins[origin])
 
     def _write(self, origin: str, records: list[Outgoing], result: ReplayResult) -> list[Outgoing]:
         """Write each partition up to its first rejected record. Returns the records that are still to be sent."""
@@ -85,7 +85,7 @@ class Delivery:
             queues[outgoing.target].append(outgoing)
         starts = self._writer.starts(queues)
         self._journal.pending = {
-            partition: PendingWrite(starts[partition], [outgoing.letter for outgoing in queues[partition]])
+            partition: PendingWrite(starts[partition], [outgoing.position for outgoing in queues[partition]])
             for partition in queues
         }
         self._journal.save()
@@ -109,7 +109,7 @@ class Delivery:
                 waiting += _after_rejection(queue, rejections[partition], result) if partition in rejections else ()
         result.sent.update(outgoing.target.topic for outgoing in arrived)
         result.unconfirmed = 0
-        self._journal.end_write(outgoing.letter for outgoing in arrived)
+        self._journal.end_write(outgoing.position for outgoing in arrived)
         self._journal.save()
         return waiting
 
@@ -123,7 +123,7 @@ def _after_rejection(queue: Sequence[Outgoing], rejection: RejectedRecords, resu
         elif rejection.code in TOO_LARGE and further_codecs:
             yield outgoing._replace(codec=further_codecs[0])
         else:
-            result.leave(outgoing.letter, render.rejected(outgoing.target.topic, rejection.reasons[index]))
+            result.leave(outgoing.position, render.rejected(outgoing.target.topic, rejection.reasons[index]))
 
 
 def _batches(records: Sequence[Outgoing]) -> list[Batch]:

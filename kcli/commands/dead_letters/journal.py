@@ -14,7 +14,7 @@ class PendingWrite(NamedTuple):
     """The dead-letter records that are being sent to one partition of their origin topic, in order."""
 
     start: WriteStart
-    letters: Sequence[Position]
+    positions: Sequence[Position]
 
 
 class ReplayJournal:
@@ -43,7 +43,7 @@ class ReplayJournal:
     def save(self) -> None:
         replayed = [{"partition": index, "bounds": offsets.bounds} for index, offsets in self._replayed.items()]
         pending = [
-            {"topic": topic, "partition": partition, "start": write.start, "letters": write.letters}
+            {"topic": topic, "partition": partition, "start": write.start, "letters": write.positions}
             for (topic, partition), write in self.pending.items()
         ]
         self.file.save({"replayed": replayed, "pending": pending})

@@ -75,16 +75,16 @@ class DeadLetterGroup:
     def newest_ms(self) -> int | None:
         return self.example.record.timestamp if self.example.record.timestamp >= 0 else None
 
-    def add(self, letter: DeadLetter, *, is_replayed: bool) -> None:
-        timestamp = letter.record.timestamp
+    def add(self, dead_letter: DeadLetter, *, is_replayed: bool) -> None:
+        timestamp = dead_letter.record.timestamp
         self.count += 1
         self.replayed += is_replayed
         if timestamp >= self.example.record.timestamp:
-            self.example = letter
+            self.example = dead_letter
         if timestamp >= 0 and (self.oldest_ms is None or timestamp < self.oldest_ms):
             self.oldest_ms = timestamp
-        if letter.cause.consumer and len(self.consumers) < MAX_CONSUMERS:
-            self.consumers.add(letter.cause.consumer)
+        if dead_letter.cause.consumer and len(self.consumers) < MAX_CONSUMERS:
+            self.consumers.add(dead_letter.cause.consumer)
 
 
 def group_dead_letters(dead_letters: Iterable[tuple[DeadLetter, bool]]) -> list[DeadLetterGroup]:

@@ -10,8 +10,8 @@ from kcli.client.model import TopicPartition
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import confirmation, options, protection, suggestions
 from kcli.commands.dead_letters import plan, render
+from kcli.commands.dead_letters.dead_letter_topic import DeadLetterTopic, Selection
 from kcli.commands.dead_letters.delivery import Delivery, Outgoing
-from kcli.commands.dead_letters.letters import DeadLetterTopic, Selection
 from kcli.commands.dead_letters.newer_values import NewerValues
 from kcli.commands.dead_letters.origins import Origins
 from kcli.commands.dead_letters.plan import DeadLetter
@@ -57,8 +57,8 @@ class Replay:
         cluster = stack.enter_context(
             RangeSource(connection, committed=False, notice=print_message, identity=source.identity)
         )
-        self._letters = DeadLetterTopic(source, selection, bar, yes=yes)
-        self._journal = self._letters.journal(admin)
+        self._dead_letters = DeadLetterTopic(source, selection, bar, yes=yes)
+        self._journal = self._dead_letters.journal(admin)
         self._origins = Origins(cluster, admin, print_message)
         self._newer_values = NewerValues(cluster, self._origins, bar, self._records_for_compacted_origins)
         self._delivery = stack.enter_context(
@@ -124,7 +124,7 @@ class Replay:
                 raise
             arrived = {}
         self._journal.end_write(
-            position for partition in arrived for position in pending[partition].letters[: arrived[partition].count]
+            position for partition in arrived for position in pending[partition].positions[: arrived[partition].count]
         )
         return True
 
@@ -142,8 +142,8 @@ class Replay:
             else:
                 count += 1
                 yield outgoing
-        result.unmatched = self._letters.unmatched
-        for part, problem in self._letters.unreadable.items():
+        result.unmatched = self._dead_letters.unmatched
+        for part, problem in self._dead_letters.unreadable.items():
             for offset in range(part.start, part.end):
                 result.leave((part.partition, offset), render.unreadable(problem))
 
@@ -153,7 +153,7 @@ class Replay:
             yield from self._origins.with_originals(chunk)
 
     def _not_replayed(self, result: ReplayResult) -> Iterator[DeadLetter]:
-        for dead_letter in self._letters:
+        for dead_letter in self._dead_letters:
             if not self._rules.again and self._journal.is_replayed(*dead_letter.position):
                 result.replayed_before += 1
             else:
