@@ -106,7 +106,7 @@ class Life:
             self.clock,
             _Rng(self.rng),
             [DATA],
-            config=LogManagerConfig(directories_a_tick=self.seed % 2),
+            config=LogManagerConfig(directories_per_tick=self.seed % 2),
             workers=self,
             on_offline=_never,
         )

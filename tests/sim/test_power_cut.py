@@ -61,6 +61,6 @@ def test_isr_recovery_after_a_power_cut_scales_linearly_with_partitions(monkeypa
     """Regression: each fetch once checked all ISR changes waiting to be proposed, so recovery grew faster than
     linearly.
     """
-    monkeypatch.setattr(isr_changes, "PARTITIONS_A_REQUEST", 10)
+    monkeypatch.setattr(isr_changes, "PARTITIONS_PER_REQUEST", 10)
     few, many = _steps(60), _steps(240)
     assert many < 5 * few

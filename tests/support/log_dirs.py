@@ -35,7 +35,7 @@ class Node:
         for at, path in enumerate(self.paths):
             formatted(self.disk, path, DirectoryId(UUID(int=1 << (80 + at))))
 
-    def made(self, metadata_dir: str | None = None, directories_a_tick: int = 100) -> LogManager:
+    def made(self, metadata_dir: str | None = None, directories_per_tick: int = 100) -> LogManager:
         def went_offline(directory: LogDir) -> None:
             self.offline.append(directory.path)
 
@@ -45,12 +45,12 @@ class Node:
             CountingRng(),
             self.paths,
             metadata_dir=metadata_dir,
-            config=LogManagerConfig(directories_a_tick=directories_a_tick),
+            config=LogManagerConfig(directories_per_tick=directories_per_tick),
             on_offline=went_offline,
         )
 
-    def started(self, directories_a_tick: int = 100) -> LogManager:
-        dirs = self.made(directories_a_tick=directories_a_tick)
+    def started(self, directories_per_tick: int = 100) -> LogManager:
+        dirs = self.made(directories_per_tick=directories_per_tick)
         assert dirs.claim(1) == "c"
         dirs.load(lambda topic: CONFIGS)
         return dirs

@@ -35,8 +35,8 @@ logger = logging.getLogger(__name__)
 R = TypeVar("R")
 Request = TypeVar("Request")
 FRAMES = (BeginTransactionRecord, EndTransactionRecord)
-ROWS_A_PIECE = 100
-RECORDS_A_TURN = 500  # records encoded per event loop iteration
+ROWS_PER_PIECE = 100
+RECORDS_PER_TURN = 500  # records encoded per event loop iteration
 
 
 class ActiveController:
@@ -178,7 +178,7 @@ class ActiveController:
         request_field: str,
         response_field: str,
         key: Callable[[Any], Hashable],
-        max_entries: int = ROWS_A_PIECE,
+        max_entries: int = ROWS_PER_PIECE,
     ) -> R:
         """Process a request whose entries succeed or fail independently, in batches, using `decide_in_turns`.
 
@@ -216,10 +216,10 @@ class ActiveController:
         tail = self.image
         delta = Delta(tail)
         values = list[bytes]()
-        for at in range(0, len(records), RECORDS_A_TURN):
+        for at in range(0, len(records), RECORDS_PER_TURN):
             if at:
                 await self._loop_turns.next_turn()
-            for record in records[at : at + RECORDS_A_TURN]:
+            for record in records[at : at + RECORDS_PER_TURN]:
                 if not isinstance(record, FRAMES):
                     delta.replay(record)
                 values.append(encode(record, tail.metadata_version))

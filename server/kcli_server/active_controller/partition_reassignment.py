@@ -19,17 +19,17 @@ from kcli_protocol.messages.alter_partition_reassignments import AlterPartitionR
 from kcli_server.active_controller.controller import ActiveController
 from kcli_server.metadata import configs_lookup
 from kcli_server.metadata.controller import reassignments
-from kcli_server.metadata.controller.controller_result import MAX_RECORDS_A_REQUEST, ControllerResult
+from kcli_server.metadata.controller.controller_result import MAX_RECORDS_PER_REQUEST, ControllerResult
 from kcli_server.metadata.image import Image
 
-PARTITIONS_A_PIECE = 200
+PARTITIONS_PER_PIECE = 200
 
 
 async def reassign_partitions(
     controller: ActiveController, static: configs_lookup.StaticConfigs, request: AlterPartitionReassignmentsRequest
 ) -> Response:
     """Process an AlterPartitionReassignments request, and wait for the commit. Raises Rejected(NOT_CONTROLLER)."""
-    remaining_records = MAX_RECORDS_A_REQUEST
+    remaining_records = MAX_RECORDS_PER_REQUEST
 
     def decide(piece: AlterPartitionReassignmentsRequest, image: Image) -> ControllerResult[Response]:
         nonlocal remaining_records
@@ -55,13 +55,13 @@ def _pieces(
     """Split the request into batches, each with the request indexes of its topics. A large topic spans batches."""
     indexes: list[int] = []
     topics: list[ReassignableTopic] = []
-    room = PARTITIONS_A_PIECE
+    room = PARTITIONS_PER_PIECE
     for index, topic in enumerate(request.topics):
-        for at in range(0, len(topic.partitions) or 1, PARTITIONS_A_PIECE):
-            partitions = topic.partitions[at : at + PARTITIONS_A_PIECE]
+        for at in range(0, len(topic.partitions) or 1, PARTITIONS_PER_PIECE):
+            partitions = topic.partitions[at : at + PARTITIONS_PER_PIECE]
             if len(partitions) > room:
                 yield indexes, replace(request, topics=topics)
-                indexes, topics, room = [], [], PARTITIONS_A_PIECE
+                indexes, topics, room = [], [], PARTITIONS_PER_PIECE
             indexes.append(index)
             topics.append(ReassignableTopic(topic.name, partitions))
             room -= len(partitions)

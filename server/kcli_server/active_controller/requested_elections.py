@@ -19,10 +19,10 @@ from kcli_server.active_controller.controller import ActiveController
 from kcli_server.background.loop_turns import split_topics
 from kcli_server.metadata import configs_lookup
 from kcli_server.metadata.controller import elect_leaders
-from kcli_server.metadata.controller.controller_result import MAX_RECORDS_A_REQUEST, ControllerResult
+from kcli_server.metadata.controller.controller_result import MAX_RECORDS_PER_REQUEST, ControllerResult
 from kcli_server.metadata.image import Image
 
-PARTITIONS_A_PIECE = 200
+PARTITIONS_PER_PIECE = 200
 
 
 async def run_elections(
@@ -34,16 +34,16 @@ async def run_elections(
         elect_leaders.partitions_to_elect(controller.image, request) if is_for_all else request.topic_partitions or ()
     )
     count = sum(len(topic.partitions) for topic in topics)
-    if not is_for_all and count <= PARTITIONS_A_PIECE:
+    if not is_for_all and count <= PARTITIONS_PER_PIECE:
         return await controller.decide(lambda image: elect_leaders.elect_leaders(image, static, request))
-    if is_for_all and count > MAX_RECORDS_A_REQUEST:
+    if is_for_all and count > MAX_RECORDS_PER_REQUEST:
         raise Rejected(ErrorCode.POLICY_VIOLATION, "Unable to perform excessively large batch operation.")
 
     def decide(piece: list[TopicPartitions], image: Image) -> ControllerResult[ElectLeadersResponse]:
         return elect_leaders.elect_leaders(image, static, replace(request, topic_partitions=piece))
 
     responses = await controller.decide_in_turns(
-        partial(decide, piece) for piece in split_topics(topics, PARTITIONS_A_PIECE)
+        partial(decide, piece) for piece in split_topics(topics, PARTITIONS_PER_PIECE)
     )
     results = {topic.topic: ReplicaElectionResult(topic.topic, []) for topic in topics}
     for result in (topic for response in responses for topic in response.replica_election_results):

@@ -12,7 +12,7 @@ from kcli_server.metadata.controller.controller_result import ChargeQuota, Contr
 from kcli_server.metadata.image import Image
 from kcli_server.ports import Rng
 
-TOPICS_A_PIECE = 50
+TOPICS_PER_PIECE = 50
 
 
 async def create_topics(
@@ -27,7 +27,7 @@ async def create_topics(
     A request for many topics is processed in batches: a controller that does nothing else for a second loses the quorum
     leadership. Each topic succeeds or fails independently; after a failure, earlier topics may already exist.
     """
-    remaining_partitions = topics.MAX_PARTITIONS_A_REQUEST
+    remaining_partitions = topics.MAX_PARTITIONS_PER_REQUEST
 
     def decide(image: Image, part: CreateTopicsRequest) -> ControllerResult[CreateTopicsResponse]:
         nonlocal remaining_partitions
@@ -48,5 +48,5 @@ async def create_topics(
         return topic.name.replace(".", "_").lower()  # names that may collide have the same key
 
     return await controller.decide_by_entries(
-        decide, request, request_field="topics", response_field="topics", key=key, max_entries=TOPICS_A_PIECE
+        decide, request, request_field="topics", response_field="topics", key=key, max_entries=TOPICS_PER_PIECE
     )

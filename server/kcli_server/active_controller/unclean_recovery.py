@@ -39,8 +39,8 @@ logger = logging.getLogger(__name__)
 
 CHECK_MS = 100
 REQUEST_TIMEOUT_MS = 2_000
-PARTITIONS_A_REQUEST = 1_000
-PARTITIONS_A_TURN = 500  # about 10 ms
+PARTITIONS_PER_REQUEST = 1_000
+PARTITIONS_PER_TURN = 500  # about 10 ms
 
 LogInfos = dict[PartitionKey, PartitionLogInfo] | None  # None: the broker does not support the request
 
@@ -123,7 +123,7 @@ class UncleanRecovery:
         responses = await self._request_all(image, replicas)
         chosen_leaders: dict[PartitionKey, ChosenLeader] = {}
         for at, (tp, (partition, late)) in enumerate(due.items(), 1):
-            if at % PARTITIONS_A_TURN == 0:
+            if at % PARTITIONS_PER_TURN == 0:
                 await asyncio.sleep(0)
             log_ends = _log_ends(tp, partition, replicas[tp], responses)
             leader = unclean_recovery.choose_leader(partition, log_ends, late=late)
@@ -147,7 +147,7 @@ class UncleanRecovery:
         """Yield decisions that each elect a batch of the chosen leaders."""
         static = self._config.static
         remaining = iter(choices.items())
-        while piece := dict(islice(remaining, PARTITIONS_A_TURN)):
+        while piece := dict(islice(remaining, PARTITIONS_PER_TURN)):
             yield partial(unclean_recovery.elect_chosen_leaders, static=static, choices=piece)
 
     async def _due_partitions(self, image: Image, now_ms: int) -> dict[PartitionKey, tuple[Partition, bool]]:
@@ -157,7 +157,7 @@ class UncleanRecovery:
         timeout_ms = self._config.number("unclean.recovery.timeout.ms")
         due: dict[PartitionKey, tuple[Partition, bool]] = {}
         for at, tp in enumerate(list(self._lost), 1):
-            if at % PARTITIONS_A_TURN == 0:
+            if at % PARTITIONS_PER_TURN == 0:
                 await asyncio.sleep(0)
             if tp not in self._lost:
                 continue
@@ -192,8 +192,8 @@ class UncleanRecovery:
 
         async def request_from(node: NodeId, partitions: list[PartitionKey]) -> None:
             with suppress(Unreachable):
-                for at in range(0, len(partitions), PARTITIONS_A_REQUEST):
-                    response = await self._request(image.brokers[node], partitions[at : at + PARTITIONS_A_REQUEST])
+                for at in range(0, len(partitions), PARTITIONS_PER_REQUEST):
+                    response = await self._request(image.brokers[node], partitions[at : at + PARTITIONS_PER_REQUEST])
                     previous_responses = responses.setdefault(node, response)
                     if response is None or previous_responses is None:
                         return

@@ -21,7 +21,7 @@ from kcli_server.ports import Clock
 
 logger = logging.getLogger(__name__)
 
-PARTITIONS_A_TURN = 50
+PARTITIONS_PER_TURN = 50
 TURN_MS = 20
 
 
@@ -96,7 +96,7 @@ class PartitionChangeQueue:
         self._next_turn = None
         had_urgent = self.has_urgent
         until_ms = self._clock.now_ms() + TURN_MS
-        for _ in range(PARTITIONS_A_TURN):
+        for _ in range(PARTITIONS_PER_TURN):
             queue = self._urgent or self._others
             if not queue or self._clock.now_ms() > until_ms:
                 break

@@ -15,7 +15,7 @@ from kcli_server.broker.broker import Broker
 from kcli_server.metadata.controller import scram_credentials
 from kcli_server.request_context import RequestContext
 
-USERS_A_TURN = 200
+USERS_PER_TURN = 200
 
 
 async def handle(
@@ -23,6 +23,6 @@ async def handle(
 ) -> AlterUserScramCredentialsResponse:
     responses = await broker.controller.decide_in_turns(
         partial(scram_credentials.alter_scram_credentials, request=sub_request)
-        for sub_request in scram_credentials.split_by_user(request, USERS_A_TURN)
+        for sub_request in scram_credentials.split_by_user(request, USERS_PER_TURN)
     )
     return AlterUserScramCredentialsResponse(results=[result for response in responses for result in response.results])

@@ -57,7 +57,7 @@ FIRST_RACK_VERSION = 11
 FIRST_ID_VERSION = 13
 FIRST_STATE_VERSION = 15
 FIRST_HINTS_VERSION = 16
-PARTITIONS_A_TURN = 500  # how many partitions of a consumer are read in one turn of the event loop
+PARTITIONS_PER_TURN = 500  # how many partitions of a consumer are read in one turn of the event loop
 CONSUMER = -1  # the replica id of consumers
 DEBUGGER = -2  # the replica id of tools that compare replicas
 
@@ -89,7 +89,7 @@ def handle(broker: Broker, ctx: RequestContext, request: FetchRequest) -> FetchR
         plan = plan.without(rejected, by_id=by_id)
     reader = FetchReader(broker, request, limit, by_id=by_id, name_leaders=ctx.api_version >= FIRST_HINTS_VERSION)
     fetch = _Fetch(broker, ctx, request, plan, reader, limit, by_id, any_replica, meter)
-    if not follows and len(plan.partitions) > PARTITIONS_A_TURN:
+    if not follows and len(plan.partitions) > PARTITIONS_PER_TURN:
         return fetch.run_in_turns(now_ms + request.max_wait_ms)
     result = fetch.read(follower)
     if result.uncached:
@@ -208,9 +208,9 @@ class _Fetch:
     async def _read_in_turns(self, *, is_last_try: bool) -> FetchResult:
         self.plan = plan = self.plan.after_wait()
         result = FetchResult(self.request, None, any_replica=self.any_replica, is_last_try=is_last_try)
-        for at in range(0, len(plan.partitions), PARTITIONS_A_TURN):
+        for at in range(0, len(plan.partitions), PARTITIONS_PER_TURN):
             await self.broker.loop_turns.next_turn()
-            self.reader.read(result, plan.partitions[at : at + PARTITIONS_A_TURN], plan.resting_session)
+            self.reader.read(result, plan.partitions[at : at + PARTITIONS_PER_TURN], plan.resting_session)
         return result
 
 

@@ -26,7 +26,7 @@ class RoundLimits(NamedTuple):
     """The memory and I/O rate limits of one round of compaction."""
 
     buffer_bytes: int
-    bytes_a_second: float
+    bytes_per_second: float
 
 
 class CompactionRound:
@@ -90,7 +90,7 @@ class CompactionRound:
         """
         self._workers, self._on_ended = workers, on_end
         self._stop_work = workers.start_in_process(
-            self._work, self._limits.bytes_a_second, self._on_result, self._worker_ended
+            self._work, self._limits.bytes_per_second, self._on_result, self._worker_ended
         )
 
     def stop(self) -> None:

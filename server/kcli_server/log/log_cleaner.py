@@ -27,12 +27,12 @@ class CleanerLimits(NamedTuple):
 
     threads: int = 1
     buffer_bytes: int = 128 << 20
-    bytes_a_second: float = float("inf")
+    bytes_per_second: float = float("inf")
     backoff_ms: int = 15_000
 
     @property
     def share(self) -> RoundLimits:
-        return RoundLimits(self.buffer_bytes // self.threads, self.bytes_a_second / self.threads)
+        return RoundLimits(self.buffer_bytes // self.threads, self.bytes_per_second / self.threads)
 
 
 DEFAULT = CleanerLimits()

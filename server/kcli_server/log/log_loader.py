@@ -34,7 +34,7 @@ from kcli_server.ports import Workers
 log = logging.getLogger(__name__)
 
 READ_IN_PROCESS_BYTES = 16 << 20  # a larger segment is read in a worker process
-SEGMENTS_A_TURN = 100  # the number of segments whose files are looked up in one step
+SEGMENTS_PER_TURN = 100  # the number of segments whose files are looked up in one step
 
 
 class LogCheckpoint(NamedTuple):
@@ -146,7 +146,7 @@ class _Loader:
         for number, base in enumerate(bases, 1):
             size = self.disk.size(f"{self.directory}/{file_names.stem(base)}{file_names.LOG}")
             self.segments.append(self.segment(base, size))
-            if number % SEGMENTS_A_TURN == 0:
+            if number % SEGMENTS_PER_TURN == 0:
                 yield
 
     def segment(self, base: int, size: int) -> LogSegment:
@@ -271,7 +271,7 @@ class _Loader:
         for number, segment in enumerate(self.segments[:count], 1):
             if segment.size and not _is_indexed(segment, existing):
                 unindexed.append(segment)
-            if number % SEGMENTS_A_TURN == 0:
+            if number % SEGMENTS_PER_TURN == 0:
                 yield None
         if unindexed:
             log.warning(

@@ -33,7 +33,7 @@ from kcli_server.model.duration_histogram import DurationHistogram
 from kcli_server.model.log_configs import LONG_MAX, LogConfig
 from kcli_server.ports import Clock, Disk, Rng, ThreadJob, Workers
 
-CHECKED_A_TICK = 2_000  # logs checked for retention per tick; about 15 ms
+CHECKED_PER_TICK = 2_000  # logs checked for retention per tick; about 15 ms
 EVERY_DIR = "*"
 
 
@@ -68,14 +68,14 @@ class DirDescription(NamedTuple):
 class LogManagerConfig:
     """The limits and intervals of a node's logs.
 
-    In each tick, only `directories_a_tick` new logs get their directories at once; the rest get them with their first
+    In each tick, only `directories_per_tick` new logs get their directories at once; the rest get them with their first
     records.
     """
 
     max_open_files: int = MAX_OPEN_FILES
     checkpoint_ms: int = 5_000
     retention_check_ms: int = 300_000
-    directories_a_tick: int = 100
+    directories_per_tick: int = 100
 
 
 DEFAULT_CONFIGS = LogManagerConfig()
@@ -118,7 +118,7 @@ class LogManager:
         self.metadata_dir = matching[0] if matching else self._directory(metadata_dir)
         self._logs: dict[PartitionName, PartitionLog] = {}
         self.future_logs = FutureLogs(self._logs, self._times)
-        self._directories_left = config.directories_a_tick
+        self._directories_left = config.directories_per_tick
         self.cleaner = LogCleaner(lambda: self._logs.values(), self.dir_of, self.workers, rng, self._times)
         self.compaction = DEFAULT  # the limits of the cleaner, which may change
 
@@ -303,15 +303,15 @@ class LogManager:
     def tick(self) -> None:
         """Do what is due: maintenance of logs, checkpoints, deletions. Call it every second."""
         self.sync_names()
-        self._directories_left = self._config.directories_a_tick
+        self._directories_left = self._config.directories_per_tick
         now_ms, timestamp_ms = self._times()
         if now_ms >= self._next_retention_ms:
             self._next_retention_ms = now_ms + self._config.retention_check_ms
             self._unchecked = [
                 log for directory in self._all_directories if directory.offline is None for log in directory
             ]
-        checked = self._unchecked[:CHECKED_A_TICK]
-        self._unchecked = self._unchecked[CHECKED_A_TICK:]
+        checked = self._unchecked[:CHECKED_PER_TICK]
+        self._unchecked = self._unchecked[CHECKED_PER_TICK:]
         for directory in self._all_directories:
             if directory.offline is None:
                 self._tick_logs(directory, now_ms, timestamp_ms, [log for log in checked if log.owner is directory])

@@ -22,7 +22,7 @@ from kcli_protocol.ids import TopicIdPartition
 from kcli_protocol.messages.fetch import FetchPartition, FetchResponse, FetchTopic, ForgottenTopic
 from kcli_server.replication.fetch_sessions import FIRST_EPOCH, INT_MAX, NO_SESSION
 
-NEW_A_REQUEST = 200  # a leader takes about 8 ms for this many new partitions
+NEW_PER_REQUEST = 200  # a leader takes about 8 ms for this many new partitions
 
 
 class SessionRequest(NamedTuple):
@@ -78,7 +78,7 @@ class FetchSessionHandler:
             self._new = dict.fromkeys(self.partitions)
             self._changed = {}
             self._forgotten = {}
-        added = list(islice(self._new, NEW_A_REQUEST if self._has_session else None))
+        added = list(islice(self._new, NEW_PER_REQUEST if self._has_session else None))
         for partition in added:
             del self._new[partition]
         changed = [*self._changed, *added]

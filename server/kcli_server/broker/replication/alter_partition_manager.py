@@ -34,7 +34,7 @@ logger = logging.getLogger(__name__)
 
 RETRY_MS = 50
 RETRY_MAX_MS = 1_000
-PARTITIONS_A_REQUEST = 250  # so that the controller is not blocked for long
+PARTITIONS_PER_REQUEST = 250  # so that the controller is not blocked for long
 REJECTED = (ErrorCode.INELIGIBLE_REPLICA, ErrorCode.OPERATION_NOT_ATTEMPTED)
 Send = Callable[[AlterPartitionRequest], Awaitable[AlterPartitionResponse]]
 Proposal = tuple[Partition, PartitionLeader, ProposeIsr]
@@ -72,7 +72,7 @@ class AlterPartitionManager:
         try:
             while True:
                 await asyncio.sleep(0)  # one event makes many partitions propose, one after the other
-                sent = dict(islice(self._due_proposals(), PARTITIONS_A_REQUEST))
+                sent = dict(islice(self._due_proposals(), PARTITIONS_PER_REQUEST))
                 if not sent:
                     return
                 failures = 0 if await self._send(sent) else min(failures + 1, 16)

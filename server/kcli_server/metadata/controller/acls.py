@@ -19,7 +19,7 @@ from kcli_protocol.messages.delete_acls import (
     DeleteAclsResponse,
 )
 from kcli_protocol.values import value_class
-from kcli_server.metadata.controller.controller_result import MAX_RECORDS_A_REQUEST, ControllerResult
+from kcli_server.metadata.controller.controller_result import MAX_RECORDS_PER_REQUEST, ControllerResult
 from kcli_server.metadata.image import Image
 from kcli_server.metadata.metadata_records import AccessControlEntryRecord, Record, RemoveAccessControlEntryRecord
 from kcli_server.model.features import ACL_RANGES_SINCE, NAMES
@@ -76,8 +76,8 @@ def matching_acls(image: Image, acl_filter: AclFilter) -> Iterator[AccessControl
 
 def check_acl_count(request: CreateAclsRequest) -> None:
     """Check that a request does not create too many ACLs. Raises Rejected."""
-    if len(request.creations) > MAX_RECORDS_A_REQUEST:
-        raise Rejected(ErrorCode.INVALID_REQUEST, f"At most {MAX_RECORDS_A_REQUEST} ACLs can be created at once")
+    if len(request.creations) > MAX_RECORDS_PER_REQUEST:
+        raise Rejected(ErrorCode.INVALID_REQUEST, f"At most {MAX_RECORDS_PER_REQUEST} ACLs can be created at once")
 
 
 def create_acls(
@@ -129,8 +129,8 @@ def delete_acls(image: Image, request: DeleteAclsRequest) -> ControllerResult[De
         matching = [acl for acl in candidates if acl.id not in deleted and acl_filter.matches(acl)]
         deleted |= dict.fromkeys(acl.id for acl in matching)
         results.append(DeleteAclsFilterResult(ErrorCode.NONE, None, _to_matching_acls(matching)))
-    if len(deleted) > MAX_RECORDS_A_REQUEST:
-        raise Rejected(ErrorCode.INVALID_REQUEST, f"At most {MAX_RECORDS_A_REQUEST} ACLs can be deleted at once")
+    if len(deleted) > MAX_RECORDS_PER_REQUEST:
+        raise Rejected(ErrorCode.INVALID_REQUEST, f"At most {MAX_RECORDS_PER_REQUEST} ACLs can be deleted at once")
     return ControllerResult(
         tuple(map(RemoveAccessControlEntryRecord, deleted)), DeleteAclsResponse(filter_results=results)
     )

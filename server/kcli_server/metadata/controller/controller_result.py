@@ -10,7 +10,7 @@ from typing import Generic, TypeVar
 from kcli_protocol.values import value_class
 from kcli_server.metadata.metadata_records import Record
 
-MAX_RECORDS_A_REQUEST = 10_000
+MAX_RECORDS_PER_REQUEST = 10_000
 
 ChargeQuota = Callable[[int], None]  # for the partitions that a client creates or deletes; raises Rejected
 

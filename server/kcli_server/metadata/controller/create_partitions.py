@@ -18,7 +18,7 @@ from kcli_server.metadata.controller.replica_placement import RandomBelow
 from kcli_server.metadata.image import Image
 from kcli_server.metadata.metadata_records import PartitionRecord
 
-MAX_PARTITIONS_A_REQUEST = 10_000
+MAX_PARTITIONS_PER_REQUEST = 10_000
 
 
 def add_partitions(
@@ -33,7 +33,7 @@ def add_partitions(
     """
     existing = (topic for topic in request.topics if topic.name in image.topics)
     added = sum(max(0, topic.count - len(image.topics[topic.name].partitions)) for topic in existing)
-    if added > MAX_PARTITIONS_A_REQUEST:
+    if added > MAX_PARTITIONS_PER_REQUEST:
         raise Rejected(ErrorCode.POLICY_VIOLATION, "Excessively large number of additional partitions per request.")
     records: list[PartitionRecord] = []
     results = []

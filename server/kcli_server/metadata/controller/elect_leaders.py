@@ -22,7 +22,7 @@ from kcli_protocol.messages.elect_leaders import (
     TopicPartitions,
 )
 from kcli_server.metadata.configs_lookup import StaticConfigs
-from kcli_server.metadata.controller.controller_result import MAX_RECORDS_A_REQUEST, ControllerResult
+from kcli_server.metadata.controller.controller_result import MAX_RECORDS_PER_REQUEST, ControllerResult
 from kcli_server.metadata.controller.leader_election import (
     Election,
     ElectionRules,
@@ -34,7 +34,7 @@ from kcli_server.metadata.controller.leader_election import (
 from kcli_server.metadata.image import Image, PartitionRow
 from kcli_server.metadata.metadata_records import PartitionChangeRecord
 
-ELECTIONS_A_BATCH = 200
+ELECTIONS_PER_BATCH = 200
 
 ELECTION_TYPES = {0: Election.PREFERRED, 1: Election.UNCLEAN}
 NOT_AVAILABLE = {
@@ -70,7 +70,7 @@ def elect_leaders(
                 continue
             partition_results.append(PartitionResult(index, ErrorCode.NONE, None))
         results.append(ReplicaElectionResult(name, partition_results))
-    if len(records) > MAX_RECORDS_A_REQUEST:
+    if len(records) > MAX_RECORDS_PER_REQUEST:
         raise Rejected(ErrorCode.POLICY_VIOLATION, "Unable to perform excessively large batch operation.")
     return ControllerResult(tuple(records), ElectLeadersResponse(replica_election_results=results))
 
@@ -151,7 +151,7 @@ def elect_next_leaders(image: Image, static: StaticConfigs, name: str) -> Contro
         return ControllerResult((), 0)
     topic, rules = image.topics[name], election_rules(image, static, name)
     records = []
-    for index, partition in islice(topic.partitions.items(), ELECTIONS_A_BATCH):
+    for index, partition in islice(topic.partitions.items(), ELECTIONS_PER_BATCH):
         others = set(filter(leadership_check(image, partition), partition.isr)) - {partition.leader}
         if others:
             next_leader = min((node for node in others if node > partition.leader), default=min(others))
@@ -178,9 +178,9 @@ def _elect_batch(
             record = _restart_with_empty_log(image, entry, rules)
         if record is not None:
             records.append(record)
-            if len(records) == ELECTIONS_A_BATCH:
+            if len(records) == ELECTIONS_PER_BATCH:
                 break
-    return ControllerResult(tuple(records), len(records) == ELECTIONS_A_BATCH)
+    return ControllerResult(tuple(records), len(records) == ELECTIONS_PER_BATCH)
 
 
 def _election_record(image: Image, entry: PartitionRow, rules: ElectionRules) -> PartitionChangeRecord | None:

@@ -31,7 +31,7 @@ from kcli_protocol.messages.list_partition_reassignments import (
     OngoingTopicReassignment,
 )
 from kcli_server.metadata.configs_lookup import StaticConfigs
-from kcli_server.metadata.controller.controller_result import MAX_RECORDS_A_REQUEST, ControllerResult
+from kcli_server.metadata.controller.controller_result import MAX_RECORDS_PER_REQUEST, ControllerResult
 from kcli_server.metadata.controller.leader_election import (
     Election,
     ElectionRules,
@@ -52,7 +52,7 @@ def alter_reassignments(
     image: Image,
     static: StaticConfigs,
     request: AlterPartitionReassignmentsRequest,
-    max_changes: int = MAX_RECORDS_A_REQUEST,
+    max_changes: int = MAX_RECORDS_PER_REQUEST,
 ) -> ControllerResult[AlterPartitionReassignmentsResponse]:
     """Start, replace or (replicas null) cancel reassignments; each partition succeeds or fails independently.
 

@@ -39,7 +39,7 @@ from kcli_server.metadata.image import Image
 from kcli_server.metadata.metadata_records import ConfigRecord, PartitionRecord, Record, RemoveTopicRecord, TopicRecord
 from kcli_server.model import topic_names
 
-MAX_PARTITIONS_A_REQUEST = 10_000
+MAX_PARTITIONS_PER_REQUEST = 10_000
 DEFAULT = -1
 
 TOO_MANY = "Excessively large number of partitions per request."
@@ -53,7 +53,7 @@ def create_topics(
     request: CreateTopicsRequest,
     new_id: NewId,
     random_below: RandomBelow,
-    max_partitions: int = MAX_PARTITIONS_A_REQUEST,
+    max_partitions: int = MAX_PARTITIONS_PER_REQUEST,
     charge_quota: ChargeQuota = no_quota,
     *,
     ignores_case: bool = False,

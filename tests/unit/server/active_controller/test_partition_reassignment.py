@@ -8,10 +8,10 @@ from kcli_protocol.messages.alter_partition_reassignments import (
     ReassignableTopic,
 )
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
-from kcli_server.active_controller.partition_reassignment import PARTITIONS_A_PIECE
+from kcli_server.active_controller.partition_reassignment import PARTITIONS_PER_PIECE
 from tests.support.one_node import OneNode
 
-MANY = 2 * PARTITIONS_A_PIECE + 1
+MANY = 2 * PARTITIONS_PER_PIECE + 1
 HERE, NOWHERE = (0,), (9,)
 
 

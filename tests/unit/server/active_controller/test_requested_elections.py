@@ -6,10 +6,10 @@ from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
 from kcli_protocol.messages.elect_leaders import ElectLeadersRequest, ElectLeadersResponse, TopicPartitions
-from kcli_server.active_controller.requested_elections import PARTITIONS_A_PIECE
+from kcli_server.active_controller.requested_elections import PARTITIONS_PER_PIECE
 from tests.support.one_node import OneNode
 
-MANY = 2 * PARTITIONS_A_PIECE + 1
+MANY = 2 * PARTITIONS_PER_PIECE + 1
 PREFERRED, NONSENSE = 0, 7
 NEEDLESS, UNKNOWN = ErrorCode.ELECTION_NOT_NEEDED, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 

@@ -5,11 +5,11 @@ from typing import Any
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
-from kcli_server.active_controller.topic_creation import TOPICS_A_PIECE
-from kcli_server.metadata.controller.topics import MAX_PARTITIONS_A_REQUEST
+from kcli_server.active_controller.topic_creation import TOPICS_PER_PIECE
+from kcli_server.metadata.controller.topics import MAX_PARTITIONS_PER_REQUEST
 from tests.support.one_node import OneNode
 
-MANY = 2 * TOPICS_A_PIECE + 1
+MANY = 2 * TOPICS_PER_PIECE + 1
 
 
 def new_topics(count: int = MANY) -> list[CreatableTopic]:
@@ -32,7 +32,7 @@ async def test_create_topics_creates_all_and_responds_in_request_order() -> None
 async def test_create_topics_partition_limit_applies_to_the_whole_request() -> None:
     world = OneNode()
     await world.start()
-    last = CreatableTopic("last", MAX_PARTITIONS_A_REQUEST - MANY + 1, 1)
+    last = CreatableTopic("last", MAX_PARTITIONS_PER_REQUEST - MANY + 1, 1)
     assert (await create(world, [*new_topics(), last]))["last"] == ErrorCode.POLICY_VIOLATION
     await world.node.stop()
 

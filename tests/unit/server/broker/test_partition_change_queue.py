@@ -6,13 +6,13 @@ from uuid import UUID
 import pytest
 
 from kcli_protocol.errors import ErrorCode, Rejected
-from kcli_server.broker.partition_change_queue import PARTITIONS_A_TURN, PartitionChangeQueue
+from kcli_server.broker.partition_change_queue import PARTITIONS_PER_TURN, PartitionChangeQueue
 from kcli_server.metadata.metadata_records import RemoveTopicRecord
 from tests.sim.doors import SimClock
 from tests.support.data_plane import DataPlane, topic_id
 from tests.unit.server.handlers.worlds import plane, run
 
-MANY = 2 * PARTITIONS_A_TURN + 1
+MANY = 2 * PARTITIONS_PER_TURN + 1
 
 
 def opened(p: DataPlane, topic: str) -> int:
@@ -21,20 +21,20 @@ def opened(p: DataPlane, topic: str) -> int:
 
 async def test_small_metadata_change_is_applied_immediately() -> None:
     p = plane()
-    p.create("a", PARTITIONS_A_TURN)
-    assert (opened(p, "a"), p.broker.applied_offset) == (PARTITIONS_A_TURN, p.broker.image.offset)
+    p.create("a", PARTITIONS_PER_TURN)
+    assert (opened(p, "a"), p.broker.applied_offset) == (PARTITIONS_PER_TURN, p.broker.image.offset)
 
 
 async def test_large_metadata_change_opens_partitions_over_several_loop_turns() -> None:
     p = plane()
     before = p.broker.image.offset
     p.create("a", MANY)
-    assert (opened(p, "a"), p.broker.applied_offset) == (PARTITIONS_A_TURN, before)
+    assert (opened(p, "a"), p.broker.applied_offset) == (PARTITIONS_PER_TURN, before)
     with pytest.raises(Rejected) as rejected:
         p.broker.partition("a", MANY - 1)
     assert rejected.value.code == ErrorCode.NOT_LEADER_OR_FOLLOWER
     await asyncio.sleep(0)
-    assert (opened(p, "a"), p.broker.applied_offset) == (2 * PARTITIONS_A_TURN, before)
+    assert (opened(p, "a"), p.broker.applied_offset) == (2 * PARTITIONS_PER_TURN, before)
     await p.broker.replica_manager.wait_until_applied()
     assert (opened(p, "a"), p.broker.applied_offset) == (MANY, p.broker.image.offset)
 
@@ -57,7 +57,7 @@ async def test_closing_the_broker_stops_applying_queued_partition_changes() -> N
     p.create("a", MANY)
     p.broker.close()
     await asyncio.sleep(0)
-    assert opened(p, "a") == PARTITIONS_A_TURN
+    assert opened(p, "a") == PARTITIONS_PER_TURN
 
 
 async def test_urgent_partition_changes_go_first_and_are_reported_when_done() -> None:
@@ -70,13 +70,13 @@ async def test_urgent_partition_changes_go_first_and_are_reported_when_done() ->
         finished.set,
     )
     for index in range(MANY):
-        backlog.add(UUID(int=1), index, new=False, urgent=index >= PARTITIONS_A_TURN)
+        backlog.add(UUID(int=1), index, new=False, urgent=index >= PARTITIONS_PER_TURN)
     backlog.add(UUID(int=1), 7, new=True, urgent=True)
     backlog.add(UUID(int=1), MANY - 1, new=True)  # it stays urgent
     backlog.start()
     await finished.wait()
-    urgent = [(index, False) for index in range(PARTITIONS_A_TURN, MANY - 1)]
-    others = [(index, False) for index in range(PARTITIONS_A_TURN) if index != 7]
+    urgent = [(index, False) for index in range(PARTITIONS_PER_TURN, MANY - 1)]
+    others = [(index, False) for index in range(PARTITIONS_PER_TURN) if index != 7]
     assert [event for event in events if type(event) is tuple] == [*urgent, (MANY - 1, True), (7, True), *others]
     assert [at for at, event in enumerate(events) if event == "turn"] == [50, 101, 104]
     assert events.index("relieved") == 102

@@ -10,7 +10,7 @@ import pytest
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.control import EndTxn, batch_of
 from kcli_server.authorization.request_authorizer import RequestAuthorizer
-from kcli_server.handlers.fetch import PARTITIONS_A_TURN, handle
+from kcli_server.handlers.fetch import PARTITIONS_PER_TURN, handle
 from kcli_server.log.partition_log import AppendOrigin
 from kcli_server.metadata.metadata_records import RemoveAccessControlEntryRecord, RemoveTopicRecord
 from kcli_server.model.configs.broker_replication import LEADER_SELECTOR
@@ -248,7 +248,7 @@ async def test_high_watermark_and_truncation_wake_idle_partitions_on_a_follower(
 
 
 async def test_append_between_loop_turns_of_a_large_fetch_is_noticed():
-    count = PARTITIONS_A_TURN + 1
+    count = PARTITIONS_PER_TURN + 1
     p = plane(a=count)
     await p.broker.replica_manager.wait_until_applied()
     consumer = Consumer(p)

@@ -250,7 +250,7 @@ def test_without_an_online_directory_no_log_is_created() -> None:
 
 def test_eager_log_directory_creation_is_limited_per_tick() -> None:
     node = Node(ONE)
-    dirs = node.started(directories_a_tick=2)
+    dirs = node.started(directories_per_tick=2)
     before = node.disk.list(ONE)
     for index in range(3):
         dirs.create_log("t", index, TOPIC, CONFIGS)
@@ -263,7 +263,7 @@ def test_eager_log_directory_creation_is_limited_per_tick() -> None:
 def test_deferred_log_directory_is_created_with_the_first_record() -> None:
     """A node may have many partitions without records."""
     node = Node(ONE)
-    dirs = node.started(directories_a_tick=0)
+    dirs = node.started(directories_per_tick=0)
     log = dirs.create_log("t", 0, TOPIC, CONFIGS)
     log.epochs.assign(3, 0)
     assert (log.read(0, 100, 0).data, log.largest_timestamp(), log.batch_by_timestamp(0, 0)) == (b"", -1, None)
@@ -280,7 +280,7 @@ def test_deferred_log_directory_is_created_with_the_first_record() -> None:
 
 def test_a_deleted_log_without_records_has_no_files() -> None:
     node = Node(ONE)
-    dirs = node.started(directories_a_tick=0)
+    dirs = node.started(directories_per_tick=0)
     before = node.disk.list(ONE)
     for index, end in enumerate((dirs.delete_log, dirs.set_aside)):
         dirs.create_log("t", index, TOPIC, CONFIGS)
@@ -288,7 +288,7 @@ def test_a_deleted_log_without_records_has_no_files() -> None:
     dirs.create_log("t", 2, TOPIC, CONFIGS).hw = 0
     dirs.close()
     assert [name for name in node.disk.list(ONE) if name not in before] == [".kafka_cleanshutdown"]
-    assert list(node.started(directories_a_tick=0)) == []
+    assert list(node.started(directories_per_tick=0)) == []
 
 
 def test_many_logs_are_deleted_with_one_sync() -> None:
@@ -344,7 +344,7 @@ def test_corrupt_checkpoint_files_are_ignored() -> None:
 
 def test_the_retention_check_of_many_logs_is_spread_over_several_ticks(monkeypatch: pytest.MonkeyPatch) -> None:
     """Checking ten thousand logs takes longer than a client should wait. Logs deleted meanwhile are skipped."""
-    monkeypatch.setattr(log_dirs, "CHECKED_A_TICK", 2)
+    monkeypatch.setattr(log_dirs, "CHECKED_PER_TICK", 2)
     node, configs = Node(ONE), LogConfig(retention_ms=1)
     dirs = node.started()
     logs = [dirs.create_log("t", index, TOPIC, configs) for index in range(5)]

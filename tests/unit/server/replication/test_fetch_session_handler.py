@@ -3,7 +3,7 @@
 from uuid import UUID
 
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchResponse, FetchTopic, ForgottenTopic
-from kcli_server.replication.fetch_session_handler import NEW_A_REQUEST, FetchSessionHandler
+from kcli_server.replication.fetch_session_handler import NEW_PER_REQUEST, FetchSessionHandler
 from kcli_server.replication.fetch_sessions import FetchSessions
 
 ONE, TWO = UUID(int=501), UUID(int=502)
@@ -35,27 +35,27 @@ def test_first_fetch_of_a_session_lists_all_partitions() -> None:
 def test_thousands_of_new_partitions_are_spread_over_several_fetches() -> None:
     """Changes to partitions already in the session are sent at once, or the leader would repeat its records."""
     session = FetchSessionHandler()
-    for number in range(NEW_A_REQUEST + 3):
+    for number in range(NEW_PER_REQUEST + 3):
         session.add_partition(ONE, at(number, 5))
-    assert len(session.request().topics[0].partitions) == NEW_A_REQUEST
+    assert len(session.request().topics[0].partitions) == NEW_PER_REQUEST
     assert session.has_changes
-    assert session.requested((ONE, NEW_A_REQUEST)) is None, "nobody was asked yet"
+    assert session.requested((ONE, NEW_PER_REQUEST)) is None, "nobody was asked yet"
     assert session.on_response(FetchResponse(session_id=77))
     session.add_partition(ONE, at(0, 6))
-    session.add_partition(ONE, at(NEW_A_REQUEST, 7))
-    session.forget((ONE, NEW_A_REQUEST + 1))
-    remaining = [at(0, 6), at(NEW_A_REQUEST, 7), at(NEW_A_REQUEST + 2, 5)]
+    session.add_partition(ONE, at(NEW_PER_REQUEST, 7))
+    session.forget((ONE, NEW_PER_REQUEST + 1))
+    remaining = [at(0, 6), at(NEW_PER_REQUEST, 7), at(NEW_PER_REQUEST + 2, 5)]
     assert session.request() == (77, 1, [FetchTopic("", ONE, remaining)], [])
     assert not session.has_changes
 
 
 def test_sessionless_fetch_lists_all_partitions_in_one_request() -> None:
     session = FetchSessionHandler()
-    for number in range(NEW_A_REQUEST + 3):
+    for number in range(NEW_PER_REQUEST + 3):
         session.add_partition(ONE, at(number, 5))
     session.request()
     assert session.on_response(FetchResponse(session_id=0))
-    assert len(session.request().topics[0].partitions) == NEW_A_REQUEST + 3
+    assert len(session.request().topics[0].partitions) == NEW_PER_REQUEST + 3
 
 
 def test_later_requests_contain_only_changes() -> None:

@@ -24,7 +24,7 @@ def test_leaders_move_back_to_preferred_replicas_that_can_lead() -> None:
 
 
 def test_preferred_leader_elections_are_limited_per_batch(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("kcli_server.metadata.controller.elect_leaders.ELECTIONS_A_BATCH", 2)
+    monkeypatch.setattr("kcli_server.metadata.controller.elect_leaders.ELECTIONS_PER_BATCH", 2)
     before = image(*[partition((ZERO, ONE), leader=ONE)] * 3)
     first = elect_preferred_leaders(before, {})
     assert (len(first.records), first.response) == (2, True)

@@ -15,7 +15,7 @@ from kcli_protocol.messages.create_partitions import (
 )
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
 from kcli_server.metadata.controller import create_partitions, topics
-from kcli_server.metadata.controller.create_partitions import MAX_PARTITIONS_A_REQUEST
+from kcli_server.metadata.controller.create_partitions import MAX_PARTITIONS_PER_REQUEST
 from tests.unit.server.metadata.random_controller import RandomController
 
 
@@ -119,7 +119,7 @@ def test_invalid_create_partitions_requests_are_rejected(
 
 def test_a_request_for_too_many_partitions_is_rejected_as_a_whole(controller: RandomController) -> None:
     with pytest.raises(Rejected, match="Excessively large number of additional partitions per request") as rejected:
-        grow(controller, CreatePartitionsTopic("first", MAX_PARTITIONS_A_REQUEST + 4, None))
+        grow(controller, CreatePartitionsTopic("first", MAX_PARTITIONS_PER_REQUEST + 4, None))
     assert rejected.value.code is ErrorCode.POLICY_VIOLATION
 
 

@@ -173,7 +173,7 @@ def test_an_unknown_election_type_is_rejected() -> None:
 
 
 def test_too_many_elections_at_once_are_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("kcli_server.metadata.controller.elect_leaders.MAX_RECORDS_A_REQUEST", 1)
+    monkeypatch.setattr("kcli_server.metadata.controller.elect_leaders.MAX_RECORDS_PER_REQUEST", 1)
     before = image(partition((ZERO, ONE), leader=ONE), partition((ZERO, ONE), leader=ONE))
     with pytest.raises(Rejected) as caught:
         elect(before, PREFERRED, every=True)

@@ -17,7 +17,7 @@ from kcli_protocol.messages.create_topics import (
 from kcli_protocol.messages.delete_topics import DeletableTopicResult, DeleteTopicsRequest, DeleteTopicState
 from kcli_server.metadata import metadata_records as r
 from kcli_server.metadata.controller import topics
-from kcli_server.metadata.controller.topics import MAX_PARTITIONS_A_REQUEST
+from kcli_server.metadata.controller.topics import MAX_PARTITIONS_PER_REQUEST
 from kcli_server.model.configs.definition import ResourceType
 from tests.unit.server.metadata.random_controller import RandomController
 
@@ -173,7 +173,7 @@ BAD = ErrorCode.INVALID_REPLICA_ASSIGNMENT
             "Number of partitions was set to an invalid non-positive value.",
         ),
         (
-            wanted("x", MAX_PARTITIONS_A_REQUEST + 1),
+            wanted("x", MAX_PARTITIONS_PER_REQUEST + 1),
             ErrorCode.POLICY_VIOLATION,
             "Excessively large number of partitions per request.",
         ),
@@ -239,7 +239,7 @@ def test_a_new_partition_needs_an_online_replica(controller: RandomController) -
 
 
 def test_the_partition_limit_applies_to_the_whole_request(controller: RandomController) -> None:
-    results = create(controller, wanted("a", MAX_PARTITIONS_A_REQUEST), wanted("b"))
+    results = create(controller, wanted("a", MAX_PARTITIONS_PER_REQUEST), wanted("b"))
     assert [ErrorCode(result.error_code).name for result in results] == ["NONE", "POLICY_VIOLATION"]
 
 
