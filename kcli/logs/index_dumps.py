@@ -83,7 +83,7 @@ class IndexFindings:
 def dump_offset_index(
     path: str, base: int, mode: DumpMode, max_message_size: int, add_line: AddLine, findings: IndexFindings
 ) -> None:
-    """Dump an `.index` file. Raises ConfigurationError, Damaged."""
+    """Dump an `.index` file. Raises ConfigurationError, CorruptFile."""
     full_path = os.path.abspath(path)
     with open_file(_sibling(full_path, LOG)) as log:
         data = _index_content(full_path)
@@ -105,7 +105,7 @@ def dump_offset_index(
 
 
 def dump_time_index(path: str, base: int, mode: DumpMode, add_line: AddLine, findings: IndexFindings) -> None:
-    """Dump a `.timeindex` file. Raises ConfigurationError, Damaged."""
+    """Dump a `.timeindex` file. Raises ConfigurationError, CorruptFile."""
     full_path = os.path.abspath(path)
     with open_file(_sibling(full_path, LOG)) as log:
         offsets = list(
@@ -167,7 +167,7 @@ class _BatchSearch:
 
 
 def dump_transaction_index(path: str, add_line: AddLine) -> None:
-    """Dump a `.txnindex` file. Raises ConfigurationError, Damaged."""
+    """Dump a `.txnindex` file. Raises ConfigurationError, CorruptFile."""
     entry_count = 0
     try:
         for transaction in indexes.read_aborted_transactions(read_file(path)):

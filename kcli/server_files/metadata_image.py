@@ -221,7 +221,7 @@ class _Replayer:
 
 
 def _batches(file: BinaryIO) -> Iterator[tuple[int, batch.Header, bytes]]:
-    """Yield (position, header, bytes) of each batch, up to the current end of the file. Raises _Damage."""
+    """Yield (position, header, bytes) of each batch, up to the current end of the file. Raises _Corruption."""
     at = 0
     size = os.fstat(file.fileno()).st_size
     while at < size:

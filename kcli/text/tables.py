@@ -105,7 +105,7 @@ def _tabulated_lines(headings: Sequence[str], rows: Rows, right: Container[int],
     import tabulate
 
     alignment = ["right" if column in right else "left" for column in range(len(headings))]
-    # The padding after a heading is a process-wide setting of tabulate.
+    # The padding after a heading is a process-wide option of tabulate.
     default_padding, tabulate.MIN_PADDING = tabulate.MIN_PADDING, len(GAP) if spacious else 0
     try:
         text = tabulate.tabulate(rows, headings, "plain", disable_numparse=True, colalign=alignment if rows else None)

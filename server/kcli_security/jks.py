@@ -48,7 +48,7 @@ class Store(NamedTuple):
 
 
 def read(data: bytes, password: str | None) -> Store:
-    """Read a store. Without a password its digest is not checked, as in Java. Raises Damaged, WrongPassword."""
+    """Read a store. Without a password its digest is not checked, as in Java. Raises Corrupt, WrongPassword."""
     body = data[:-_DIGEST]
     digest = data[-_DIGEST:]
     if password is not None:
@@ -62,7 +62,7 @@ def read(data: bytes, password: str | None) -> Store:
 
 
 def private_key(key: Key, password: str) -> bytes:
-    """The private key in PKCS #8 (DER). Raises Damaged, WrongPassword."""
+    """The private key in PKCS #8 (DER). Raises Corrupt, WrongPassword."""
     try:
         ((_, (algorithm, content)),) = ((tag, tuple(_der_values(value))) for tag, value in _der_values(key.protected))
         name, *parameters = _der_values(algorithm[1])

@@ -1,7 +1,7 @@
 """The interface through which commands use a cluster, in kcli.client.model values. Tests implement it in memory.
 
 Methods about several things return a result for each: a value, or the broker's error as a BrokerError (not raised). If
-the only broker that knows a result does not respond, it is Refused(NETWORK_EXCEPTION). All other failures are raised:
+the only broker that knows a result does not respond, it is BrokerError(NETWORK_EXCEPTION). All other failures are raised:
 Unreachable (none of the needed brokers responds), BrokerError (the whole call), Failure.
 """
 
@@ -201,7 +201,7 @@ class Admin(Protocol):
         """
 
     def describe_groups(self, groups: Collection[str]) -> Mapping[str, Group | BrokerError]:
-        """Consumer groups with their members. Refused(GROUP_ID_NOT_FOUND): there is no such group."""
+        """Consumer groups with their members. BrokerError(GROUP_ID_NOT_FOUND): there is no such group."""
 
     def list_group_offsets(
         self, groups: Collection[str]

@@ -124,7 +124,7 @@ class BlockingConnection:
     def request(self, requests: Sequence[Any], timeout_s: float) -> list[Any]:
         """Send requests of one API together, then read their responses.
 
-        raises  Refused(UNSUPPORTED_VERSION): the broker does not know the API
+        raises  BrokerError(UNSUPPORTED_VERSION): the broker does not know the API
                 NoResponse, ConnectionBroken: no response in time, or none at all
         """
         api_codec = codec_of(requests[0])

@@ -67,7 +67,7 @@ class RetryingRequests(BrokerConnections):
         split          distributes the keys of one broker over several requests
         find_results   looks up in the cluster which changes without a response took effect; the rest are repeated
         unreachable_s  how long to wait for a broker that cannot be reached, or for another one that takes its place
-        raises         Refused if a whole request fails; Unreachable if none of the brokers can be reached
+        raises         BrokerError if a whole request fails; Unreachable if none of the brokers can be reached
         """
         results: dict[Key, Result | BrokerError | Unreachable] = {}
         without_response: dict[Key, None] = {}  # keys whose change may have been made

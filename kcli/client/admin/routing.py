@@ -212,7 +212,7 @@ class Routing(RetryingRequests):
         """Query every live broker for the groups or transactions that it coordinates.
 
         missing  receives the errors of brokers, and of leaderless partitions of the coordinators' topic
-        raises   Refused if a broker fails and `missing` is None, or if all brokers fail
+        raises   BrokerError if a broker fails and `missing` is None, or if all brokers fail
         """
 
         def find(brokers: list[int]) -> Mapping[int, int | BrokerError]:

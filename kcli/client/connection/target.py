@@ -46,23 +46,21 @@ def connection(
         source = contexts.cluster_source(context)
         # $KCLI_COMMAND_CONFIG is only the default of --command-config.
         uses_source_config = source.context is not None or config is None
-        context_settings = _of_context(source.config) if source.config and uses_source_config else {}
+        context_configs = _of_context(source.config) if source.config and uses_source_config else {}
         if source.schema_registry:
-            context_settings = registry_configs.override(
-                context_settings, {registry_configs.URL: source.schema_registry}
-            )
-        if _has_credentials(file) and _has_credentials(context_settings):
+            context_configs = registry_configs.override(context_configs, {registry_configs.URL: source.schema_registry})
+        if _has_credentials(file) and _has_credentials(context_configs):
             if context is None:
                 conflict = f"{source.description} has different credentials"
                 raise ConfigurationError(
                     f"{config} has credentials but no {BOOTSTRAP}, and {conflict}",
                     "Choose the cluster: --bootstrap-server HOST:PORT, or --context NAME.",
                 )
-            context_settings = {
-                name: value for name, value in context_settings.items() if not name.startswith(CREDENTIAL_PREFIXES)
+            context_configs = {
+                name: value for name, value in context_configs.items() if not name.startswith(CREDENTIAL_PREFIXES)
             }
-        address = source.bootstrap or context_settings.get(BOOTSTRAP) or contexts.DEFAULT_BOOTSTRAP
-        configs = registry_configs.override(context_settings, configs)
+        address = source.bootstrap or context_configs.get(BOOTSTRAP) or contexts.DEFAULT_BOOTSTRAP
+        configs = registry_configs.override(context_configs, configs)
         context = source.context
     return Connection(properties.parse_addresses(address), configs, context, ClusterPin())
 

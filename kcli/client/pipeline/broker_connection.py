@@ -198,7 +198,7 @@ class BrokerConnection:
         """Queue a request; `on_response` gets the response message, or None if none will come.
 
         newest  the newest version that may be used
-        raises  Refused: the broker does not support this API
+        raises  BrokerError: the broker does not support this API
         """
         self.approve_request(api_name(api), message)
         version = self.version(api) if newest is None else min(self.version(api), newest)

@@ -96,7 +96,7 @@ class Registration(_OfRegistry[bool]):
 
 
 class Compatibility(_OfRegistry[str | None]):
-    """A subject's compatibility level. The value is the effective level; setting None reverts to the default."""
+    """A subject's compatibility level. The value is the effective level; a new value of None reverts to the default."""
 
     def read(self, keys: Collection[str]) -> dict[str, str | None]:
         return {subject: self.registry.compatibility(subject or None) for subject in keys}

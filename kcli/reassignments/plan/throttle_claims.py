@@ -290,7 +290,7 @@ def left_behind(entries: Iterable[RecordedReassignment], configs: ThrottleConfig
 
 
 def claim_values(values: ThrottleConfigs, configs: ThrottleConfigs, earlier: Claims, others: OtherThrottles) -> Claims:
-    """Return the claims for setting these throttle values directly, as --execute and `throttle` do."""
+    """Return the claims needed to set these throttle values directly, as --execute and `throttle` do."""
     claims = {}
     for key in values.keys() & configs.keys():
         previous = configs[key]

@@ -14,7 +14,7 @@ MAX_DIRECTORY_NAME = 255  # of most filesystems
 
 
 class Directory(NamedTuple):
-    """The parts of a partition directory's name. `mark` is "", or one of the FOLDER_ suffixes."""
+    """The parts of a partition directory's name. `mark` is "", or one of DIRECTORY_MARKS."""
 
     topic: str
     partition: int

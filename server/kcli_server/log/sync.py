@@ -167,7 +167,7 @@ class UnsyncedFiles:
 
 
 def write_whole(disk: Disk, path: str, data: bytes) -> None:
-    """Replace the content of a file, without a sync: a crash may damage it."""
+    """Replace the content of a file, without a sync: a crash may corrupt the file."""
     file = disk.open(path, create=True)
     try:
         file.pwritev([data], 0)

@@ -1,6 +1,6 @@
 """promised-end: the file that stores how far this node has acknowledged the metadata log to other nodes.
 
-It is in the log's directory, and is written before each fetch that acknowledges more, so that damage to the log is
+It is in the log's directory, and is written before each fetch that acknowledges more, so that log corruption is
 detected at the next start. It is one line of fixed length, written in place and not synced: after a process crash it
 has the latest value; after a power cut it may have an older value, which is lower but still true. A corrupt line is
 ignored.

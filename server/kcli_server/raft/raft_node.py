@@ -1,6 +1,6 @@
 """RaftNode: one node's part in the consensus on the metadata log (KRaft). The entry of this package.
 
-    node = RaftNode(me, state, log, history, settings=..., jitter=..., bootstrap=..., endpoints=...)
+    node = RaftNode(me, state, log, history, config=..., jitter=..., bootstrap=..., endpoints=...)
     effects = node.step(event, now_ms)       # execute them in order, each completely, before the next step
     node.next_deadline_ms                    # step with Ticked at this time, if nothing happens before
 

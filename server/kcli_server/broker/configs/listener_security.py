@@ -73,7 +73,7 @@ class ListenerSecurity:
         return access is None or not (access.mechanisms or with_certificate)
 
     def check_token_claims(self, metadata_version: int) -> None:
-        """Refuse to start if a listener would not check audience and issuer of signed tokens. Raises SecurityError.
+        """Fail the startup if a listener would not check audience and issuer of signed tokens. Raises SecurityError.
 
         Older clusters ran with such configs, and must be able to update their nodes: they only get a warning.
         """

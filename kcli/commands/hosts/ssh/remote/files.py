@@ -39,7 +39,7 @@ def locked(home: str) -> Iterator[None]:
 
 @contextlib.contextmanager
 def _writing(path: str) -> Iterator[None]:
-    """Turn a disk-full error while writing `path` into a Refusal that includes the mount point."""
+    """Turn a disk-full error while writing `path` into a Rejection that includes the mount point."""
     try:
         yield
     except OSError as error:
@@ -135,7 +135,7 @@ def _unpack_whole(request: Request, attachment: Attachment) -> None:
 
 
 def _make_directory(path: str) -> None:
-    """Create a directory with its parents. Raises Refusal if there is a file with this name."""
+    """Create a directory with its parents. Raises Rejection if there is a file with this name."""
     if os.path.lexists(path) and not os.path.isdir(path):
         raise Rejection(f"{path} is a file, not a directory.")
     with _writing(path):

@@ -40,7 +40,7 @@ _started: list[tuple[str, dict[str, Any], int]] = []
 
 
 def call(request: Request) -> Response:
-    """Run a command of the program installed on this host, and return its output. Raises Refusal if it fails."""
+    """Run a command of the program installed on this host, and return its output. Raises Rejection if it fails."""
     with locked(request["home"]):
         return {"output": _run(request["words"])}
 
@@ -106,7 +106,7 @@ def _has_unit(unit: str | None) -> bool:
 
 
 def _stop(home: str, unit: str | None) -> None:
-    """Stop this host's nodes, by force if necessary. Raises Refusal if a process survives SIGKILL."""
+    """Stop this host's nodes, by force if necessary. Raises Rejection if a process survives SIGKILL."""
     if _has_unit(unit):
         _run(["systemctl", "stop", str(unit)])
     if (keeper := processes.keeper(home)) is not None and not _signal_and_wait([keeper], signal.SIGTERM, STOP_S):
@@ -124,7 +124,7 @@ def _signal_and_wait(pids: list[int], number: int, seconds: float) -> bool:
 
 
 def _kill(pids: list[int]) -> None:
-    """Kill processes. Raises Refusal if a process does not exit, usually because it is blocked on a disk."""
+    """Kill processes. Raises Rejection if a process does not exit, usually because it is blocked on a disk."""
     if not _signal_and_wait(pids, signal.SIGKILL, KILL_S):
         left = next(pid for pid in pids if not has_ended(pid))
         raise Rejection(f"Process {left} is still running after it was killed. Check for a hung disk.")
@@ -133,7 +133,7 @@ def _kill(pids: list[int]) -> None:
 def _start(home: str, unit: str | None) -> None:
     """Start the nodes that are not running, and wait until each listens on its port.
 
-    Raises Refusal if a node exits or takes too long. If no node was running before, none is left running.
+    Raises Rejection if a node exits or takes too long. If no node was running before, none is left running.
     """
     with open(os.path.join(home, "nodes.json"), encoding="utf-8") as file:
         nodes = json.load(file)
@@ -218,7 +218,7 @@ class _Ended(Exception):
 def _wait_until_listening(home: str, node: dict[str, Any], log_end: int) -> None:
     """Wait until the node's own process listens on its port, which another program might be using.
 
-    Raises _Ended if the node exits, and Refusal on timeout.
+    Raises _Ended if the node exits, and Rejection on timeout.
     """
     began = time.monotonic()
     first_pid = None
