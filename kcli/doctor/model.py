@@ -51,7 +51,10 @@ Fact = Union[str, int, ByteSize, Count, Duration, Timestamp, Sequence[str], Sequ
 
 
 class ConnectionProblem(NamedTuple):
-    """Why an address or a broker could not be contacted. `kind` is NO_NAME, NO_RESPONSE, NOT_AUTHENTICATED or TOO_SLOW."""
+    """Why an address or a broker could not be contacted.
+
+    kind  NO_NAME, NO_RESPONSE, NOT_AUTHENTICATED or TOO_SLOW
+    """
 
     kind: str
     message: str

@@ -38,7 +38,7 @@ OTHER_IDENTITY = "Authentication failed: Client requested an authorization id th
 class AuthenticationFailed(Exception):
     """SASL authentication failed because a message is invalid or the password is wrong.
 
-    The exception's message is for the log, and `client_message` is the error message for the client. If `client_message` is None, the
+    The exception's message is for the log, and `client_message` is for the client. If `client_message` is None, the
     client gets the message for a wrong password.
     """
 

@@ -1,8 +1,8 @@
 """The interface through which commands use a cluster, in kcli.client.model values. Tests implement it in memory.
 
 Methods about several things return a result for each: a value, or the broker's error as a BrokerError (not raised). If
-the only broker that knows a result does not respond, it is BrokerError(NETWORK_EXCEPTION). All other failures are raised:
-Unreachable (none of the needed brokers responds), BrokerError (the whole call), Failure.
+the only broker that knows a result does not respond, it is BrokerError(NETWORK_EXCEPTION). All other failures are
+raised: Unreachable (none of the needed brokers responds), BrokerError (the whole call), Failure.
 """
 
 from __future__ import annotations

@@ -122,7 +122,7 @@ def run_all(calls: Mapping[Key, Callable[[], Result]]) -> dict[Key, Result]:
     return running.results() if running else {key: call() for key, call in calls.items()}
 
 
-def start_all(calls: Mapping[Key, Callable[[], Result]]) -> "RunningCalls[Key, Answer] | None":
+def start_all(calls: Mapping[Key, Callable[[], Result]]) -> "RunningCalls[Key, Result] | None":
     """Start calls in threads, while the caller does something else. Returns None if no thread could be started."""
     running, threads = RunningCalls(calls), 0
     while threads < min(len(calls), MAX_THREADS) and _start_thread(running.run_remaining):

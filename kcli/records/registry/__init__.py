@@ -1,6 +1,7 @@
 """Schema registries with Confluent's REST API, which Karapace, Apicurio and kcli's server also offer.
 
-`discovery` finds the registry of a cluster, `client` sends requests to it, and `connection` has its URLs and credentials.
+`discovery` finds the registry of a cluster, `client` sends requests to it, and `connection` has its URLs and
+credentials.
 """
 
 import json

@@ -1,7 +1,7 @@
 """InitProducerId (key 22): give a producer its id and its epoch.
 
-Without a transactional id it gets a new id with epoch 0, and its previous id is ignored. With one, it fences the previous
-producer of that id.
+Without a transactional id it gets a new id with epoch 0, and its previous id is ignored. With one, it fences the
+previous producer of that id.
 
 Errors: CONCURRENT_TRANSACTIONS, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, INVALID_PRODUCER_EPOCH (for
 PRODUCER_FENCED before v4), INVALID_REQUEST, INVALID_TRANSACTION_TIMEOUT, NOT_COORDINATOR, NOT_CONTROLLER (no

@@ -8,7 +8,7 @@ from typing import NamedTuple, Protocol
 
 
 class TokenRejected(Exception):
-    """An OAUTHBEARER token is rejected. The exception's message is for the log, and `client_message` is for the client."""
+    """An OAUTHBEARER token is rejected. The exception's message is for the log, `client_message` for the client."""
 
     def __init__(self, why: str, status: str = "invalid_token", scope: str = "") -> None:
         super().__init__(why)

@@ -123,7 +123,7 @@ def _previous_incarnation(
     """Return the partitions whose ISR may still contain the broker's previous incarnation, and the keyword arguments
     for `partition_changes` that remove it.
 
-    former  the previous registration; None if it was unregistered, so the broker's disk may have changed
+    previous  the broker's last registration; None if it was unregistered, so the broker's disk may have changed
     """
     broker_id = NodeId(request.broker_id)
     stopped_cleanly = previous is not None and previous.epoch == request.previous_broker_epoch
