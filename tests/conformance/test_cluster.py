@@ -22,7 +22,7 @@ def test_three_nodes_agree_on_the_controller_and_topics(cluster: DescribedCluste
     assert len({cluster.leader(via) for via in range(NODES)}) == 1
     for via in range(NODES):  # two nodes are not the active controller, and forward the request
         cluster.kcli(
-            "topics", "--create", "--topic", f"t{via}", "--partitions", "3", "--replication-factor", "3", ask=via
+            "topics", "--create", "--topic", f"t{via}", "--partitions", "3", "--replication-factor", "3", via=via
         )
     for via in range(NODES):
         until(lambda via=via: cluster.leaders("t2", via) != [], 10, "the topic on all nodes")  # type: ignore[misc]
@@ -35,9 +35,9 @@ def test_cluster_survives_the_loss_of_any_one_node(cluster: DescribedCluster) ->
     for victim in (active, (active + 1) % NODES):
         via = (victim + 1) % NODES
         cluster.nodes[victim].kill()
-        cluster.kcli("topics", "--create", "--topic", f"without-{victim}", "--replication-factor", "2", ask=via)
+        cluster.kcli("topics", "--create", "--topic", f"without-{victim}", "--replication-factor", "2", via=via)
         until(lambda v=victim, a=via: v not in cluster.leaders("first", a), 20, "new leaders", SLOW_STEP_S)  # type: ignore[misc]
         assert -1 not in cluster.leaders("first", via)
         cluster.nodes[victim].start()
-        names = set(cluster.kcli("topics", "--list", ask=victim).split())
+        names = set(cluster.kcli("topics", "--list", via=victim).split())
         assert {"first", f"without-{victim}"} <= names

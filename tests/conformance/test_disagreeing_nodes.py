@@ -45,7 +45,7 @@ def test_mismatched_cluster_id_or_voters_are_logged_as_errors(cluster: Described
     third.start()
     until(lambda: errors(third), 30, "a line about the voters")
     assert "controller.quorum.voters of node 2 lists 1, 2, but the quorum leader, node " in errors(third)[0]
-    cluster.kcli("topics", "--create", "--topic", "still-there", ask=0)
+    cluster.kcli("topics", "--create", "--topic", "still-there", via=0)
 
 
 def test_node_waiting_for_its_quorum_stops_cleanly_on_a_signal(tmp_path: Path) -> None:

@@ -21,16 +21,16 @@ from tests.support.waiting import SLOW_STEP_S, until
 class Member(Broker):
     """A combined node of a dynamic quorum; the extra positional arguments are passed to the format command."""
 
-    def __init__(self, directory: Path, node_id: int, first_port: int, *asked: str, **properties: str) -> None:
+    def __init__(self, directory: Path, node_id: int, first_port: int, *format_options: str, **properties: str) -> None:
         super().__init__(
             directory, {name.replace("_", "."): value for name, value in properties.items()}, node_id=node_id
         )
-        self.asked = asked
+        self.format_options = format_options
         del self.properties["controller.quorum.voters"]
         self.properties["controller.quorum.bootstrap.servers"] = f"{HOST}:{first_port or self.controller_port}"
 
     def format_command(self) -> list[str]:
-        return [*super().format_command(), *self.asked]
+        return [*super().format_command(), *self.format_options]
 
     @property
     def directory_id(self) -> str:
@@ -71,8 +71,8 @@ def begin(stack: contextlib.ExitStack, *nodes: Member) -> None:
         node.wait_ready()
 
 
-def add(asked: Broker, new: Member) -> tuple[int, str, str]:
-    return run(asked, "metadata-quorum", "--command-config", str(new.config), "add-controller")
+def add(broker: Broker, new: Member) -> tuple[int, str, str]:
+    return run(broker, "metadata-quorum", "--command-config", str(new.config), "add-controller")
 
 
 def remove(via: Broker, node: int, directory_id: str) -> tuple[int, str, str]:
@@ -133,7 +133,7 @@ def test_reformatted_voter_is_an_observer_until_it_rejoins(tmp_path: Path, stack
     nodes = [Member(tmp_path / str(n), n, 0) for n in directories]
     voters = ",".join(f"{n.node_id}@{HOST}:{n.controller_port}:{directories[n.node_id]}" for n in nodes)
     for node in nodes:
-        node.asked = ("--initial-controllers", voters)
+        node.format_options = ("--initial-controllers", voters)
         node.properties["controller.quorum.bootstrap.servers"] = f"{HOST}:{nodes[0].controller_port}"
     begin(stack, *nodes)
     first, _, three = nodes
@@ -141,7 +141,7 @@ def test_reformatted_voter_is_an_observer_until_it_rejoins(tmp_path: Path, stack
 
     three.stop()
     shutil.rmtree(three.data)
-    three.asked = ("--no-initial-controllers",)
+    three.format_options = ("--no-initial-controllers",)
     three.format()
     three.start()
     until(lambda: "it was reformatted, and is only an observer" in three.log, 20, "what is wrong, in the log")

@@ -13,8 +13,8 @@ from confluent_kafka import KafkaError, KafkaException, TopicPartition
 from kcli.testing import Cluster
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
 from kcli_protocol.messages.list_groups import ListGroupsRequest
-from tests.support.asking import RawClient
 from tests.support.clients import WAIT_S, consume, create_topic, librdkafka_consumer, produce
+from tests.support.raw_client import RawClient
 from tests.support.schemas import validate
 from tests.support.waiting import until
 
@@ -169,14 +169,14 @@ def test_a_forwarded_request_fails_once_at_the_broker_that_receives_it(cluster) 
             cluster.fault("CreateTopics", topic="refused", error="POLICY_VIOLATION") as fault,
             RawClient(address) as client,
         ):
-            errors = {topic.name: topic.error_code for topic in client.ask(request).topics}
+            errors = {topic.name: topic.error_code for topic in client.call(request).topics}
         assert (errors, fault.fired) == ({"refused": 44, f"made-{node}": 0}, 1)
 
 
 def test_fault_counts_are_shared_by_nodes_and_survive_pause_and_kill(cluster) -> None:
     def failures(address, count=40):
         with RawClient(address) as client:
-            return sum(client.ask(ListGroupsRequest()).error_code == 44 for _ in range(count))
+            return sum(client.call(ListGroupsRequest()).error_code == 44 for _ in range(count))
 
     with cluster.fault("ListGroups", error="POLICY_VIOLATION", skip=25, times=50), ThreadPoolExecutor(3) as threads:
         assert sum(threads.map(failures, cluster.addresses.values())) == 50
@@ -226,10 +226,10 @@ def test_fault_list_shows_the_fired_count_and_doctor_warns_while_active(cluster,
     kcli("cluster fault --request list-groups --client-id tests --error policy_violation --delay 1ms --times 2")
     rule = "delay of 0.001 s, POLICY_VIOLATION for ListGroups, client id tests (2 times)"
     with RawClient(cluster.addresses[1]) as client:
-        client.ask(ListGroupsRequest())
+        client.call(ListGroupsRequest())
         report, _, exit_code = kcli("doctor faults")
         assert (f"is active: {rule}." in report, f"--dir {cluster.dir}" in report, exit_code) == (True, True, 2)
-        client.ask(ListGroupsRequest())
+        client.call(ListGroupsRequest())
     assert kcli("doctor faults")[2] == 0
     assert kcli("cluster fault")[0].split()[-3:] == ["2", "times", "2"]
     kcli("cluster fault --clear")
@@ -255,7 +255,7 @@ def test_cluster_requests_prints_requests_as_text_and_json(cluster, kcli) -> Non
     def watch(options):
         with ThreadPoolExecutor(1) as thread, RawClient(cluster.addresses[1], "two words") as client:
             output = thread.submit(kcli, f"cluster requests --request ListGroups --max-requests 1 {options}")
-            until(lambda: client.ask(ListGroupsRequest(["Stable"])) and output.done(), WAIT_S, "the command to end")
+            until(lambda: client.call(ListGroupsRequest(["Stable"])) and output.done(), WAIT_S, "the command to end")
         return output.result()[0]
 
     fields = r"states_filter=\[Stable\] types_filter=\[\]"

@@ -20,7 +20,7 @@ from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopi
 from kcli_protocol.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from kcli_protocol.records import batch
 from kcli_protocol.records.build import build
-from tests.support.asking import RawClient
+from tests.support.raw_client import RawClient
 from tests.support.waiting import until
 
 ROUNDING_S = 0.005
@@ -29,32 +29,34 @@ PRODUCE, FETCH = 12, 12  # the last versions that identify topics by name
 
 def limit(client, client_id, **quotas):
     entity, ops = [EntityData("client-id", client_id)], [OpData(name, value) for name, value in quotas.items()]
-    (result,) = client.ask(AlterClientQuotasRequest([RequestEntryData(entity, ops)])).entries
+    (result,) = client.call(AlterClientQuotasRequest([RequestEntryData(entity, ops)])).entries
     assert result.error_code == 0
 
 
 def new_topic(client):
     name = f"quotas-{uuid4()}"
-    (result,) = client.ask(CreateTopicsRequest([CreatableTopic(name, 1, 1)], timeout_ms=10_000)).topics
+    (result,) = client.call(CreateTopicsRequest([CreatableTopic(name, 1, 1)], timeout_ms=10_000)).topics
     assert result.error_code == 0
     until(partial(leads, client, name), 30, f"a leader of {name}")
     return name
 
 
 def leads(client, name):
-    (topic,) = client.ask(MetadataRequest([MetadataRequestTopic(name=name)])).topics
+    (topic,) = client.call(MetadataRequest([MetadataRequestTopic(name=name)])).topics
     return topic.error_code == 0 and topic.partitions[0].error_code == 0
 
 
 def produce(client, topic, size, acks=-1):
     records = build([batch.Record(0, 1_700_000_000_000, None, bytes(size), ())])
     topics = [TopicProduceData(topic, partition_data=[PartitionProduceData(0, records)])]
-    return client.ask(ProduceRequest(None, acks, 10_000, topics), PRODUCE)
+    return client.call(ProduceRequest(None, acks, 10_000, topics), PRODUCE)
 
 
 def fetch(client, topic, offset):
     topics = [FetchTopic(topic, partitions=[FetchPartition(0, fetch_offset=offset, partition_max_bytes=10**6)])]
-    return client.ask(FetchRequest(max_wait_ms=0, min_bytes=1, max_bytes=10**6, session_epoch=-1, topics=topics), FETCH)
+    return client.call(
+        FetchRequest(max_wait_ms=0, min_bytes=1, max_bytes=10**6, session_epoch=-1, topics=topics), FETCH
+    )
 
 
 @pytest.fixture
@@ -78,7 +80,7 @@ def test_producer_is_throttled_after_a_burst_of_ten_seconds_of_quota(broker, adm
         throttle_ms = produce(client, topic, 15_000).throttle_time_ms  # 105 KB where the quota allows 100 KB
         elapsed_ms = (monotonic() - began) * 1000
         assert 500 - elapsed_ms <= throttle_ms <= 550  # the request overhead counts too
-        assert client.ask(ListGroupsRequest()).throttle_time_ms == 0
+        assert client.call(ListGroupsRequest()).throttle_time_ms == 0
         assert monotonic() - sent >= throttle_ms / 1000 - ROUNDING_S
 
 
@@ -114,7 +116,7 @@ def test_controller_mutations_over_the_quota_are_rejected_per_topic(broker, admi
     names = [f"{client_id}-{number}" for number in range(3)]
     with RawClient(broker.bootstrap, client_id) as client:
         request = CreateTopicsRequest([CreatableTopic(name, 20, 1) for name in names], timeout_ms=10_000)
-        response = client.ask(request)
+        response = client.call(request)
         error_codes = {result.name: result.error_code for result in response.topics}
         assert sorted(error_codes.values()) == [
             0,
@@ -124,14 +126,14 @@ def test_controller_mutations_over_the_quota_are_rejected_per_topic(broker, admi
         assert 8_000 <= response.throttle_time_ms <= 9_000  # 20 partitions where the quota allows 11
     created_topic = next(name for name, code in error_codes.items() if not code)
     with RawClient(broker.bootstrap, client_id) as client:
-        (result,) = client.ask(
+        (result,) = client.call(
             CreatePartitionsRequest([CreatePartitionsTopic(created_topic, 25, None)], timeout_ms=10_000)
         ).results
         assert result.error_code == ErrorCode.THROTTLING_QUOTA_EXCEEDED
     with RawClient(broker.bootstrap, client_id) as client:
-        (result,) = client.ask(DeleteTopicsRequest(topic_names=[created_topic], timeout_ms=10_000), 5).responses
+        (result,) = client.call(DeleteTopicsRequest(topic_names=[created_topic], timeout_ms=10_000), 5).responses
         assert result.error_code == ErrorCode.THROTTLING_QUOTA_EXCEEDED
     with RawClient(broker.bootstrap, client_id) as client:  # DeleteTopics v4 has no THROTTLING_QUOTA_EXCEEDED
-        response = client.ask(DeleteTopicsRequest(topic_names=[created_topic], timeout_ms=10_000), 4)
+        response = client.call(DeleteTopicsRequest(topic_names=[created_topic], timeout_ms=10_000), 4)
         assert response.responses[0].error_code == 0
         assert response.throttle_time_ms > 20_000

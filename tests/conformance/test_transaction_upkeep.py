@@ -10,10 +10,10 @@ from confluent_kafka import KafkaError, KafkaException
 
 from kcli_protocol.ids import TRANSACTIONS_TOPIC
 from kcli_protocol.messages.list_transactions import ListTransactionsRequest, ListTransactionsResponse
-from tests.support.asking import RawClient
 from tests.support.clients import consume, create_topic
 from tests.support.librdkafka_transactions import CALL_S, producer, write
 from tests.support.nodes import Node
+from tests.support.raw_client import RawClient
 from tests.support.waiting import until
 
 EXPIRY = {
@@ -49,7 +49,7 @@ def values(node: Node, topic: str) -> list[bytes | None]:
 def listed(node: Node) -> Mapping[str, str]:
     """Return the transactional ids that the broker knows, each with its state."""
     with RawClient(node.bootstrap) as client:
-        response: ListTransactionsResponse = client.ask(ListTransactionsRequest())
+        response: ListTransactionsResponse = client.call(ListTransactionsRequest())
     assert response.error_code in (0, KafkaError.COORDINATOR_LOAD_IN_PROGRESS), response
     return {entry.transactional_id: entry.transaction_state for entry in response.transaction_states}
 

@@ -18,9 +18,9 @@ from kcli.errors import Failure
 from kcli.testing import Cluster
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic
 from tests.support import in_process
-from tests.support.asking import RawClient
 from tests.support.broker import RunningKcli
 from tests.support.clients import WAIT_S, consume, create_topic, produce
+from tests.support.raw_client import RawClient
 from tests.support.schemas import validate
 from tests.support.waiting import until
 
@@ -98,7 +98,7 @@ def open_transaction(cluster, topic):
 def leader_at(cluster, node, topic):
     """Return the leader and its epoch according to the metadata of a node."""
     with RawClient(cluster.addresses[node]) as client:
-        (partition,) = client.ask(MetadataRequest([MetadataRequestTopic(name=topic)])).topics[0].partitions
+        (partition,) = client.call(MetadataRequest([MetadataRequestTopic(name=topic)])).topics[0].partitions
     return partition.leader_id, partition.leader_epoch
 
 

@@ -30,8 +30,8 @@ from kcli_protocol.messages import (
 from kcli_protocol.special_timestamps import EARLIEST, LATEST, MAX_TIMESTAMP
 from kcli_server.log import checkpoint_formats, file_names
 from tests.differential.batches import MINUTE_MS, ODDITIES, Timeline, build_batch, describe_batches
-from tests.support.asking import RawClient
 from tests.support.nodes import Node
+from tests.support.raw_client import RawClient
 from tests.support.waiting import until
 
 IDEMPOTENT = ("i1", "i2")
@@ -106,7 +106,7 @@ class Player:
         self._configs |= configs
         entries = [create_topics.CreatableTopicConfig(name, value) for name, value in self._configs.items()]
         topic = create_topics.CreatableTopic(self.topic, 1, 1, configs=entries)
-        response = self._client.ask(create_topics.CreateTopicsRequest([topic], TIMEOUT_MS))
+        response = self._client.call(create_topics.CreateTopicsRequest([topic], TIMEOUT_MS))
         assert not response.topics[0].error_code, response
         self._wait_for_leader()
         return "NONE"
@@ -120,7 +120,7 @@ class Player:
 
     def recreate(self) -> WaitingStep:
         request = delete_topics.DeleteTopicsRequest([delete_topics.DeleteTopicState(self.topic)], timeout_ms=TIMEOUT_MS)
-        assert not self._client.ask(request).responses[0].error_code
+        assert not self._client.call(request).responses[0].error_code
         yield SETTLE
         # A marker in the new topic would make the sequences of these producers invalid.
         self._producers = {name: producer for name, producer in self._producers.items() if name in IDEMPOTENT}
@@ -193,7 +193,7 @@ class Player:
             sorted(
                 f"{self._producer_names[state.producer_id]}/{state.producer_epoch}/{state.last_sequence}"
                 f" time={self._timeline.describe(state.last_timestamp)} transaction={state.current_txn_start_offset}"
-                for state in _partition_of(self._client.ask(request)).active_producers
+                for state in _partition_of(self._client.call(request)).active_producers
             )
         )
 
@@ -202,7 +202,7 @@ class Player:
     def fetch(self, offset: str, isolation: str = "0", max_bytes: str = "1048576") -> str:
         partition = fetch.FetchPartition(0, fetch_offset=int(offset), partition_max_bytes=int(max_bytes))
         topic = fetch.FetchTopic(self.topic, partitions=[partition])
-        response = self._client.ask(fetch.FetchRequest(isolation_level=int(isolation), topics=[topic]), 12)
+        response = self._client.call(fetch.FetchRequest(isolation_level=int(isolation), topics=[topic]), 12)
         result = _only(_only(response.responses).partitions)
         aborted = result.aborted_transactions and [
             f"{self._producer_names[transaction.producer_id]}@{transaction.first_offset}"
@@ -222,7 +222,7 @@ class Player:
     def epoch_end(self, epoch: str) -> str:
         partition = offset_for_leader_epoch.OffsetForLeaderPartition(0, -1, int(epoch))
         topic = offset_for_leader_epoch.OffsetForLeaderTopic(self.topic, [partition])
-        response = self._client.ask(offset_for_leader_epoch.OffsetForLeaderEpochRequest(-1, [topic]))
+        response = self._client.call(offset_for_leader_epoch.OffsetForLeaderEpochRequest(-1, [topic]))
         return _describe(_partition_of(response), "leader_epoch", "end_offset")
 
     def commit_offset(self, offset: str, by: str = "plain") -> str:
@@ -260,7 +260,7 @@ class Player:
 
     def delete_records(self, offset: str) -> WaitingStep:
         topic = delete_records.DeleteRecordsTopic(self.topic, [delete_records.DeleteRecordsPartition(0, int(offset))])
-        result = _partition_of(self._client.ask(delete_records.DeleteRecordsRequest([topic], TIMEOUT_MS)))
+        result = _partition_of(self._client.call(delete_records.DeleteRecordsRequest([topic], TIMEOUT_MS)))
         return f"{_describe(result, 'low_watermark')}\n{(yield from self.files())}"
 
     def compact(self) -> WaitingStep:
@@ -304,7 +304,7 @@ class Player:
         """Retry a request until the selected part of the response has no retriable error, and return that part."""
 
         def attempt() -> Any:
-            result = select(self._client.ask(request, version))
+            result = select(self._client.call(request, version))
             return None if result.error_code in RETRIABLE else result
 
         return until(attempt, TIMEOUT_S, f"the coordinator, for {request}")
@@ -323,7 +323,7 @@ class Player:
         )
 
         def is_final() -> bool:
-            topic = _only(self._client.ask(request, 3).results_by_topic_v3_and_below)
+            topic = _only(self._client.call(request, 3).results_by_topic_v3_and_below)
             return _only(topic.results_by_partition).partition_error_code not in RETRIABLE
 
         until(is_final, TIMEOUT_S, f"the coordinator of {producer.transactional_id}")
@@ -337,7 +337,7 @@ class Player:
             producer.sequence = 0
 
         def has_markers() -> bool:
-            states = self._client.ask(describe_transactions.DescribeTransactionsRequest([producer.transactional_id]))
+            states = self._client.call(describe_transactions.DescribeTransactionsRequest([producer.transactional_id]))
             return not _only(states.transaction_states).transaction_state.startswith("Prepare")
 
         until(has_markers, TIMEOUT_S, f"the markers of {producer.transactional_id}")
@@ -346,19 +346,19 @@ class Player:
     def _alter_configs(self, configs: Mapping[str, str]) -> None:
         changes = [incremental_alter_configs.AlterableConfig(name, 0, value) for name, value in configs.items()]
         resource = incremental_alter_configs.AlterConfigsResource(TOPIC_RESOURCE, self.topic, changes)
-        response = self._client.ask(incremental_alter_configs.IncrementalAlterConfigsRequest([resource]))
+        response = self._client.call(incremental_alter_configs.IncrementalAlterConfigsRequest([resource]))
         assert not _only(response.responses).error_code, response
         query = describe_configs.DescribeConfigsResource(TOPIC_RESOURCE, self.topic, list(configs))
 
         def is_described() -> bool:
-            entries = _only(self._client.ask(describe_configs.DescribeConfigsRequest([query])).results).configs
+            entries = _only(self._client.call(describe_configs.DescribeConfigsRequest([query])).results).configs
             return all(entry.value in (configs[entry.name], f"{configs[entry.name]}.0") for entry in entries)
 
         until(is_described, TIMEOUT_S, f"{configs} of {self.topic}")
 
     def _list_offset(self, timestamp: int, isolation: int = 0) -> Any:
         topic = list_offsets.ListOffsetsTopic(self.topic, [list_offsets.ListOffsetsPartition(0, -1, timestamp)])
-        return _partition_of(self._client.ask(list_offsets.ListOffsetsRequest(-1, isolation, [topic], TIMEOUT_MS)))
+        return _partition_of(self._client.call(list_offsets.ListOffsetsRequest(-1, isolation, [topic], TIMEOUT_MS)))
 
     def _wait_for_leader(self) -> None:
         until(lambda: not self._list_offset(LATEST).error_code, TIMEOUT_S, f"the leader of {self.topic}", step_s=0.1)

@@ -14,7 +14,7 @@ from tests.differential import consumers
 from tests.differential.batches import Timeline
 from tests.differential.player import FOREVER_MS, RESTART, SETTLE, Player
 from tests.support.nodes import SMALL_INTERNAL_TOPICS, Node
-from tests.support.questions import Asker
+from tests.support.questions import RequestRunner
 from tests.support.waiting import SLOW_STEP_S, until
 
 THREADS = 16
@@ -39,8 +39,8 @@ def play_all(broker_kind: type[Node], directory: Path, programs: Sequence[Sequen
     """Run all programs on a new broker, and return each program's step results."""
     timeline = Timeline(wall_clock_ms())
     with broker_kind(directory, PROPERTIES) as node, ThreadPoolExecutor(THREADS) as threads:
-        with Asker(node.bootstrap) as asker:
-            asker.wait_for_coordinators()
+        with RequestRunner(node.bootstrap) as runner:
+            runner.wait_for_coordinators()
         players = [Player(node, f"program-{number}", timeline) for number in range(len(programs))]
         plays = {player: player.play(program) for player, program in zip(players, programs, strict=True)}
         waits: dict[Player, str] = {}

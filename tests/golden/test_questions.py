@@ -9,7 +9,7 @@ import pytest
 
 from tests.support import datadriven
 from tests.support.nodes import Node
-from tests.support.questions import Asker
+from tests.support.questions import RequestRunner
 
 TEXTS = sorted(Path(__file__).with_name("questions").glob("*.txt"))
 
@@ -18,6 +18,6 @@ TEXTS = sorted(Path(__file__).with_name("questions").glob("*.txt"))
 def test_responses_in_every_api_version_match_those_of_apache_kafka(
     path: Path, tmp_path: Path, broker_kind: type[Node], rewrite: bool
 ) -> None:
-    with broker_kind(tmp_path) as node, Asker(node.bootstrap) as asker:
-        asker.wait_for_coordinators()
-        datadriven.run(path, asker.ask, rewrite=rewrite)
+    with broker_kind(tmp_path) as node, RequestRunner(node.bootstrap) as runner:
+        runner.wait_for_coordinators()
+        datadriven.run(path, runner.run, rewrite=rewrite)

@@ -22,7 +22,7 @@ from tests.support import datadriven
 from tests.support.calls import Calls
 from tests.support.clients import WAIT_S
 from tests.support.nodes import HOST, Node
-from tests.support.questions import Asker, plain
+from tests.support.questions import RequestRunner, plain
 from tests.support.waiting import free_port, until
 
 TEXTS = sorted(Path(__file__).with_name("refusals").glob("*.txt"))
@@ -66,10 +66,13 @@ def node(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node], port
     with node as running, super_user(port) as admin:
         created_topics = admin.create_topics([NewTopic(name, 1, 1) for name in ("hidden", "read", "seen")])
         assert not [topic for topic in created_topics if isinstance(topic, BrokerError)]
-        with Asker(running.bootstrap) as asker, allowed(admin, "ALL CLUSTER, ALL GROUP x, ALL TRANSACTIONAL_ID x"):
-            asker.wait_for_coordinators()
+        with (
+            RequestRunner(running.bootstrap) as runner,
+            allowed(admin, "ALL CLUSTER, ALL GROUP x, ALL TRANSACTIONAL_ID x"),
+        ):
+            runner.wait_for_coordinators()
             until(
-                lambda: "<producer>" in asker.ask("init_producer_id 5 {transactional_id: null}"),
+                lambda: "<producer>" in runner.run("init_producer_id 5 {transactional_id: null}"),
                 WAIT_S,
                 "ids for producers",
             )
@@ -110,12 +113,12 @@ def test_responses_to_unauthorized_clients_match_those_of_apache_kafka(
     path: Path, node: Node, port: int, rewrite: bool
 ) -> None:
     """A line `allow READ GROUP g, WRITE TOPIC t` before a request adds these ACLs for that request only."""
-    with Asker(node.bootstrap) as asker, super_user(port) as admin:
+    with RequestRunner(node.bootstrap) as runner, super_user(port) as admin:
 
         def response_to(text: str) -> str:
             acl_line, _, request = text.partition("\n") if text.startswith(ALLOW) else ("", "", text)
             with allowed(admin, acl_line.removeprefix(ALLOW)):
-                return asker.ask(request)
+                return runner.run(request)
 
         datadriven.run(path, response_to, rewrite=rewrite)
 

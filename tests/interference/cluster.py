@@ -16,7 +16,7 @@ from kcli_server.node import Node
 from tests.sim.doors import BIRTH_MS
 from tests.sim.monitor import get
 from tests.sim.nodes import CONTROLLER_PORT, PORT, SimNodes
-from tests.support.asking import KEYS
+from tests.support.raw_client import KEYS
 
 CLIENT_PORT = 9094
 REGISTRY_PORT = 8081

@@ -9,7 +9,7 @@ from kcli.records.registry.client import READING
 from kcli_protocol import api, frames
 from kcli_protocol.errors import ErrorCode
 from kcli_server.interception.injected_errors import error_response
-from tests.support.asking import KEYS
+from tests.support.raw_client import KEYS
 
 NAMES = {key: module.title().replace("_", "") for module, key in KEYS.items()}
 CONTENT_LENGTH = re.compile(rb"(?i)\r\ncontent-length: *(\d+)")

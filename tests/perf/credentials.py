@@ -10,8 +10,8 @@ from kcli_protocol.messages.alter_user_scram_credentials import (
 )
 from tests.perf.bench import Bench, Row
 from tests.perf.measures import WAIT_S
-from tests.support.asking import RawClient
 from tests.support.nodes import Node
+from tests.support.raw_client import RawClient
 
 USERS, USERS_PER_REQUEST = 30_000, 500
 SCRAM_SHA_256, ITERATIONS = 1, 4096
@@ -35,5 +35,5 @@ def write_credentials(node: Node, count: int) -> float:
         started = perf_counter()
         for start in range(0, count, USERS_PER_REQUEST):
             request = AlterUserScramCredentialsRequest(upsertions=upsertions[start : start + USERS_PER_REQUEST])
-            assert not any(result.error_code for result in client.ask(request).results)
+            assert not any(result.error_code for result in client.call(request).results)
         return perf_counter() - started

@@ -17,7 +17,7 @@ from kcli_protocol.messages.consumer_group_heartbeat import ConsumerGroupHeartbe
 from kcli_protocol.messages.heartbeat import HeartbeatRequest
 from kcli_protocol.messages.join_group import JoinGroupRequest, JoinGroupRequestProtocol
 from kcli_protocol.messages.sync_group import SyncGroupRequest, SyncGroupRequestAssignment
-from tests.support.asking import RawClient
+from tests.support.raw_client import RawClient
 
 MEMBERS = 10
 SESSION_MS, REBALANCE_MS = 30_000, 60_000
@@ -44,27 +44,27 @@ def classic(bootstrap: str, topic: str, partitions: int, times: int) -> float:
         ids = []
         for client in clients:
             join(client, "")
-            ids.append(client.hear().member_id)
+            ids.append(client.receive().member_id)
         join(clients[0], ids[0])  # join alone first; the coordinator waits for the others from the second rebalance on
-        leader, generation, seconds = 0, clients[0].hear().generation_id, 0.0
-        clients[0].ask(SyncGroupRequest(group, generation, ids[0], None, "consumer", "range"))
+        leader, generation, seconds = 0, clients[0].receive().generation_id, 0.0
+        clients[0].call(SyncGroupRequest(group, generation, ids[0], None, "consumer", "range"))
         for turn in range(times + 1):
             started = perf_counter()
             join(clients[leader], ids[leader])
             follower = (leader + 1) % MEMBERS
-            while turn and not clients[follower].ask(HeartbeatRequest(group, generation, ids[follower])).error_code:
+            while turn and not clients[follower].call(HeartbeatRequest(group, generation, ids[follower])).error_code:
                 pass  # the leader's JoinGroup has not arrived yet
             for at, client in enumerate(clients):
                 if at != leader:
                     join(client, ids[at])
-            responses = [client.hear() for client in clients]
+            responses = [client.receive() for client in clients]
             assert not any(response.error_code for response in responses), responses
             generation, leader = responses[0].generation_id, ids.index(responses[0].leader)
             dealt = [SyncGroupRequestAssignment(*pair) for pair in zip(ids, shares, strict=True)]
             for at, client in enumerate(clients):
                 assignments = dealt if at == leader else ()
                 client.send(SyncGroupRequest(group, generation, ids[at], None, "consumer", "range", assignments))
-            assert [client.hear().assignment for client in clients] == shares
+            assert [client.receive().assignment for client in clients] == shares
             # The first rebalance creates the group, and is not counted.
             seconds += (perf_counter() - started) if turn else 0
     return 1000 * seconds / times
@@ -89,15 +89,15 @@ class Member:
             request.rebalance_timeout_ms, request.subscribed_topic_names = REBALANCE_MS, [self._topic]
         self._client.send(request)
 
-    def hear(self) -> None:
-        response = self._client.hear()
+    def receive(self) -> None:
+        response = self._client.receive()
         assert response.error_code == ErrorCode.NONE, response
         self._epoch = response.member_epoch
         if response.assignment is not None:
             self.owned = {topic.topic_id: topic.partitions for topic in response.assignment.topic_partitions}
 
     def leave(self) -> None:
-        self._client.ask(ConsumerGroupHeartbeatRequest(self._group, self._id, LEFT))
+        self._client.call(ConsumerGroupHeartbeatRequest(self._group, self._id, LEFT))
         self.owned, self._epoch = {}, 0
 
 
@@ -114,7 +114,7 @@ def modern(bootstrap: str, topic: str, partitions: int, times: int) -> float:
                 for member in here:
                     member.beat()
                 for member in here:
-                    member.hear()
+                    member.receive()
                 counts = [member.count for member in here]
                 if sum(counts) == partitions and max(counts) - min(counts) <= 1:
                     return

@@ -30,9 +30,9 @@ from kcli_protocol.messages.share_group_heartbeat import ShareGroupHeartbeatRequ
 from kcli_protocol.records.batch import Record
 from kcli_protocol.records.build import build
 from tests.perf.bench import Bench, Row, each
-from tests.support.asking import RawClient
 from tests.support.clients import create_topic
 from tests.support.nodes import HOST, Node
+from tests.support.raw_client import RawClient
 
 VERSION = 2
 GROUP_RESOURCE = 32
@@ -100,12 +100,12 @@ def read(node: Node, name: str, records: int, members: int) -> float:
     group_id = f"g-{uuid4().hex[:8]}"
     with RawClient(node.bootstrap) as client:
         earliest = AlterableConfig("share.auto.offset.reset", 0, "earliest")
-        client.ask(IncrementalAlterConfigsRequest([AlterConfigsResource(GROUP_RESOURCE, group_id, [earliest])]))
-        topic_id = client.ask(MetadataRequest([MetadataRequestTopic(name=name)])).topics[0].topic_id
+        client.call(IncrementalAlterConfigsRequest([AlterConfigsResource(GROUP_RESOURCE, group_id, [earliest])]))
+        topic_id = client.call(MetadataRequest([MetadataRequestTopic(name=name)])).topics[0].topic_id
         epoch, assigned, member_id = 0, False, uuid4().hex
         while not assigned:  # the group's share-partition state is initialized when a member joins
-            client.ask(FindCoordinatorRequest(coordinator_keys=[group_id]))
-            response = client.ask(ShareGroupHeartbeatRequest(group_id, member_id, epoch, None, [name]))
+            client.call(FindCoordinatorRequest(coordinator_keys=[group_id]))
+            response = client.call(ShareGroupHeartbeatRequest(group_id, member_id, epoch, None, [name]))
             epoch = response.member_epoch if not response.error_code else epoch
             assigned = response.assignment is not None and bool(response.assignment.topic_partitions)
             sleep(0 if assigned else 0.05)
@@ -134,10 +134,10 @@ def filled(node: Node, name: str, records: int) -> int:
     now = time_ns() // 1_000_000
     data = build([Record(at, now, None, urandom(RECORD_BYTES)) for at in range(A_BATCH)])
     with RawClient(node.bootstrap) as client:
-        topic_id = client.ask(MetadataRequest([MetadataRequestTopic(name=name)])).topics[0].topic_id
+        topic_id = client.call(MetadataRequest([MetadataRequestTopic(name=name)])).topics[0].topic_id
         for _ in range(-(-records // A_BATCH)):
             topic_data = [TopicProduceData(name, topic_id, [PartitionProduceData(0, data)])]
-            response = client.ask(ProduceRequest(None, 1, 30_000, topic_data))
+            response = client.call(ProduceRequest(None, 1, 30_000, topic_data))
             assert not response.responses[0].partition_responses[0].error_code, response
     return -(-records // A_BATCH) * A_BATCH
 

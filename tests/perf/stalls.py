@@ -27,16 +27,16 @@ from kcli_protocol.messages.offset_commit import (
 )
 from kcli_protocol.messages.offset_fetch import OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopics
 from tests.perf import thousands
-from tests.perf.asker import LatencyProbe, ProbedWork
 from tests.perf.bench import AT_ONCE, Bench, Row, each, in_turn
 from tests.perf.credentials import write_credentials
+from tests.perf.latency_probe import LatencyProbe, ProbedWork
 from tests.perf.measures import process
 from tests.perf.stock import StockKafka
 from tests.perf.trio import Trio
-from tests.support.asking import RawClient
 from tests.support.broker import Broker
 from tests.support.clients import create_topic, librdkafka_admin, rdkafka
 from tests.support.nodes import HOST, Node
+from tests.support.raw_client import RawClient
 
 QUICK = AT_ONCE | {
     "log.cleaner.backoff.ms": "200",
@@ -96,11 +96,11 @@ def _compaction(count: int, keys: int, codec: str, node: Node) -> ProbedWork:
     # Records in the active segment stay, and do not supersede older ones yet.
     expected = begun[max(begun)] + sum(begun.values()) * (0.02 if keys else 0.52)
     assert expected < sum(begun.values()), "too few records: they fill no segment that could be compacted"
-    with LatencyProbe(node) as asker:
+    with LatencyProbe(node) as probe:
         started = perf_counter()
         alter(node, topic, cleanup_policy="compact", min_cleanable_dirty_ratio="0.01")
         until_done(lambda: sum(sizes(node, topic).values()) <= expected)
-        return ProbedWork((perf_counter() - started) / size * 100e6, asker.longest_s * 1000)
+        return ProbedWork((perf_counter() - started) / size * 100e6, probe.longest_s * 1000)
 
 
 def _uncached(count: int, node: Node) -> ProbedWork:
@@ -111,9 +111,9 @@ def _uncached(count: int, node: Node) -> ProbedWork:
             os.fsync(file)
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
     options = ("--topic", topic, "--num-records", str(count), "--count-only", "--bootstrap-server", node.bootstrap)
-    with LatencyProbe(node) as asker:
+    with LatencyProbe(node) as probe:
         seconds = process([sys.executable, "-m", "kcli", "consumer-perf-test", *options]).seconds
-        return ProbedWork(seconds, asker.longest_s * 1000)
+        return ProbedWork(seconds, probe.longest_s * 1000)
 
 
 def _retention(segments: int, node: Node) -> ProbedWork:
@@ -121,11 +121,11 @@ def _retention(segments: int, node: Node) -> ProbedWork:
     topic = create_topic(node.bootstrap, segment_bytes=str(SEGMENT // 16), retention_ms="-1")
     values = ((b"", bytes(SEGMENT // 20)) for _ in range(segments))
     write(node, topic, values, **{"batch.size": 1 << 20, "linger.ms": 0})
-    with LatencyProbe(node) as asker:
+    with LatencyProbe(node) as probe:
         started = perf_counter()
         alter(node, topic, retention_ms="1")
         until_done(lambda: len(sizes(node, topic)) <= 1)
-        return ProbedWork(perf_counter() - started, asker.longest_s * 1000)
+        return ProbedWork(perf_counter() - started, probe.longest_s * 1000)
 
 
 def _times(count: int, node: Node) -> ProbedWork:
@@ -138,31 +138,31 @@ def _times(count: int, node: Node) -> ProbedWork:
     with closing(confluent_kafka.Consumer(configs)) as consumer:
         consumer.list_topics(topic, timeout=WAIT_S)
         partitions = [confluent_kafka.TopicPartition(topic, index, middle - 60_000) for index in range(LOOKED_UP)]
-        with LatencyProbe(node) as asker:
+        with LatencyProbe(node) as probe:
             started = perf_counter()
             offsets = consumer.offsets_for_times(partitions, timeout=WAIT_S)
-            measured = ProbedWork(perf_counter() - started, asker.longest_s * 1000)
+            measured = ProbedWork(perf_counter() - started, probe.longest_s * 1000)
     assert len(offsets) == LOOKED_UP
     return measured
 
 
 def _tiny(count: int, node: Node) -> ProbedWork:
     topic = create_topic(node.bootstrap, cleanup_policy="compact")
-    with LatencyProbe(node) as asker:
+    with LatencyProbe(node) as probe:
         started = perf_counter()
         config = {"compression.type": "zstd", "batch.size": 100 << 20, "batch.num.messages": 1_000_000}
         write(node, topic, ((b"k", b"") for _ in range(count)), **config, **{"linger.ms": 5_000})
-        return ProbedWork(perf_counter() - started, asker.longest_s * 1000)
+        return ProbedWork(perf_counter() - started, probe.longest_s * 1000)
 
 
 def _rolled(segments: int, node: Node) -> ProbedWork:
     """Measure writes to a growing compacted topic, where each segment must be on disk before the next one begins."""
     topic = create_topic(node.bootstrap, cleanup_policy="compact", segment_bytes=str(SEGMENT // 16))
     values = ((b"%d" % number, bytes(SEGMENT // 160)) for number in range(10 * segments))
-    with LatencyProbe(node) as asker:
+    with LatencyProbe(node) as probe:
         started = perf_counter()
         write(node, topic, values, **{"linger.ms": 0})
-        return ProbedWork(perf_counter() - started, asker.longest_s * 1000)
+        return ProbedWork(perf_counter() - started, probe.longest_s * 1000)
 
 
 def _missing_topics_metadata(count: int, node: Node) -> ProbedWork:
@@ -170,19 +170,19 @@ def _missing_topics_metadata(count: int, node: Node) -> ProbedWork:
     version = 9
     request = api.encode_request(ApiKey.METADATA, version, MetadataRequest(topics, allow_auto_topic_creation=False))
     frame = frames.request_frame(frames.RequestHeader(ApiKey.METADATA, version, 1, "bench"), request)
-    with socket.create_connection((HOST, node.port)) as client, LatencyProbe(node) as asker:
+    with socket.create_connection((HOST, node.port)) as client, LatencyProbe(node) as probe:
         started = perf_counter()
         client.sendall(frame)
         remaining = int.from_bytes(client.recv(4, socket.MSG_WAITALL), "big")
         assert remaining > count
         while remaining:  # do not decode the response: that would delay the client that measures latency
             remaining -= len(client.recv(min(remaining, 1 << 20)))
-        return ProbedWork(perf_counter() - started, asker.longest_s * 1000)
+        return ProbedWork(perf_counter() - started, probe.longest_s * 1000)
 
 
 def _credentials(count: int, node: Node) -> ProbedWork:
-    with LatencyProbe(node) as asker:
-        return ProbedWork(write_credentials(node, count), asker.longest_s * 1000)
+    with LatencyProbe(node) as probe:
+        return ProbedWork(write_credentials(node, count), probe.longest_s * 1000)
 
 
 def _topic_deletion(count: int, node: Node) -> ProbedWork:
@@ -191,29 +191,29 @@ def _topic_deletion(count: int, node: Node) -> ProbedWork:
     groups = [f"{topic}-{number}" for number in range(count)]
     with RawClient(node.bootstrap, wait_s=WAIT_S) as client:
         until_done(
-            lambda: not client.ask(FindCoordinatorRequest(coordinator_keys=groups[:1])).coordinators[0].error_code
+            lambda: not client.call(FindCoordinatorRequest(coordinator_keys=groups[:1])).coordinators[0].error_code
         )
         committed = OffsetCommitRequestTopic(topic, partitions=[OffsetCommitRequestPartition(0, 1)])
         for group in groups:
             request = OffsetCommitRequest(group, topics=[committed])
-            until_done(lambda request=request: not _code(client.ask(request, NAMES_TOPICS)))
+            until_done(lambda request=request: not _code(client.call(request, NAMES_TOPICS)))
 
         def left() -> bool:
             requests = [
                 OffsetFetchRequestGroup(group, topics=[OffsetFetchRequestTopics(topic, partition_indexes=[0])])
                 for group in groups[-100:]
             ]
-            response = client.ask(OffsetFetchRequest(groups=requests), NAMES_TOPICS)
+            response = client.call(OffsetFetchRequest(groups=requests), NAMES_TOPICS)
             return any(group.topics[0].partitions[0].committed_offset >= 0 for group in response.groups)
 
         assert left()
         admin = librdkafka_admin(node.bootstrap)
-        with LatencyProbe(node) as asker:
+        with LatencyProbe(node) as probe:
             started = perf_counter()
             for future in admin.delete_topics([topic]).values():
                 future.result(WAIT_S)
             until_done(lambda: not left())
-            return ProbedWork(perf_counter() - started, asker.longest_s * 1000)
+            return ProbedWork(perf_counter() - started, probe.longest_s * 1000)
 
 
 def _gone(partitions: int, directory: Path, kind: type[Node]) -> ProbedWork:
@@ -227,11 +227,11 @@ def _gone(partitions: int, directory: Path, kind: type[Node]) -> ProbedWork:
             replicated = [partition for topic in trio.metadata(survivor, None).topics for partition in topic.partitions]
             return not any(killed.node_id in partition.isr_nodes for partition in replicated)
 
-        with LatencyProbe(survivor) as asker:
+        with LatencyProbe(survivor) as probe:
             started = perf_counter()
             killed.kill()
             until_done(done)
-            return ProbedWork(perf_counter() - started, asker.longest_s * 1000)
+            return ProbedWork(perf_counter() - started, probe.longest_s * 1000)
 
 
 def _code(response: OffsetCommitResponse) -> int:

@@ -27,10 +27,10 @@ from kcli_protocol.messages.offset_commit import (
     OffsetCommitRequestPartition,
     OffsetCommitRequestTopic,
 )
-from tests.perf.asker import LatencyProbe, ProbedWork
-from tests.support.asking import KEYS, RawClient
+from tests.perf.latency_probe import LatencyProbe, ProbedWork
 from tests.support.clients import create_topic, librdkafka_admin, rdkafka
 from tests.support.nodes import HOST, Node
+from tests.support.raw_client import KEYS, RawClient
 from tests.support.waiting import until
 
 TOPIC, GROUP = 2, 0
@@ -87,7 +87,7 @@ def groups(count: int, node: Node) -> ProbedWork:
         _wait_for_coordinator(client, names[0])
 
         def committed(name: str) -> bool:
-            response = client.ask(OffsetCommitRequest(name, topics=topics), VERSIONS[OffsetCommitRequest])
+            response = client.call(OffsetCommitRequest(name, topics=topics), VERSIONS[OffsetCommitRequest])
             return not response.topics[0].partitions[0].error_code
 
         for name in names:
@@ -99,7 +99,7 @@ def _wait_for_coordinator(client: RawClient, group: str) -> None:
     """Wait until the group has a coordinator; the first FindCoordinator request creates __consumer_offsets."""
 
     def has_coordinator() -> bool:
-        response = client.ask(FindCoordinatorRequest(key_type=GROUP, coordinator_keys=[group]))
+        response = client.call(FindCoordinatorRequest(key_type=GROUP, coordinator_keys=[group]))
         return not response.coordinators[0].error_code
 
     until(has_coordinator, WAIT_S, "a coordinator")
@@ -137,7 +137,9 @@ def _send_concurrently(node: Node, requests: Iterable[Any], *, connected: bool =
         if connected:
             connect()
         probe = LatencyProbe(node)
-        stack.enter_context(RawClient(node.bootstrap, wait_s=WAIT_S)).ask(MetadataRequest([]))  # after all are accepted
+        stack.enter_context(RawClient(node.bootstrap, wait_s=WAIT_S)).call(
+            MetadataRequest([])
+        )  # after all are accepted
         stack.enter_context(probe)
         started = perf_counter()
         if not connected:

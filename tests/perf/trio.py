@@ -13,9 +13,9 @@ from typing import Any, Self
 from kcli_protocol.messages.list_offsets import ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
 from kcli_protocol.special_timestamps import LATEST
-from tests.support.asking import RawClient
 from tests.support.clients import librdkafka_admin, rdkafka
 from tests.support.nodes import HOST, Node
+from tests.support.raw_client import RawClient
 from tests.support.waiting import until
 
 NODES = 3
@@ -159,4 +159,4 @@ class Trio:
 def _send_request(node: Node, request: Any, version: int) -> Any:
     """Send one request on a new connection, and return the response. Raises OSError if the node does not respond."""
     with RawClient(node.bootstrap, "bench", REQUEST_TIMEOUT_S) as client:
-        return client.ask(request, version)
+        return client.call(request, version)

@@ -65,7 +65,7 @@ async def test_fetch_loads_cold_segment_and_indexes_in_a_thread():
 async def test_list_offsets_by_timestamp_loads_cold_segment_in_a_thread(timestamp, offset):
     broker, thread = restarted_with_three_segments()
     request = ListOffsetsRequest(-1, topics=[ListOffsetsTopic("a", [ListOffsetsPartition(0, -1, timestamp)])])
-    assert (await broker.ask(request, 11)).topics[0].partitions[0].offset == offset
+    assert (await broker.call(request, 11)).topics[0].partitions[0].offset == offset
     assert (thread.loaded.count("log"), broker.disk.waited_for) == (offset >= 0, [])
 
 

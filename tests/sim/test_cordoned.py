@@ -35,7 +35,7 @@ async def start_with_two_directories() -> OneNode:
 async def cordon(world: OneNode, paths: str, *, controller: bool = False) -> tuple[int, str | None]:
     resource = AlterConfigsResource(BROKER, "0", [AlterableConfig("cordoned.log.dirs", SET, paths)])
     (result,) = (
-        await world.ask(
+        await world.call(
             ApiKey.INCREMENTAL_ALTER_CONFIGS, IncrementalAlterConfigsRequest([resource]), controller=controller
         )
     ).responses
@@ -43,13 +43,13 @@ async def cordon(world: OneNode, paths: str, *, controller: bool = False) -> tup
 
 
 async def create(world: OneNode, name: str) -> int:
-    (result,) = (await world.ask(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic(name, 1, 1)]))).topics
+    (result,) = (await world.call(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic(name, 1, 1)]))).topics
     return result.error_code
 
 
 async def move(world: OneNode, topic: str, path: str) -> int:
     request = AlterReplicaLogDirsRequest([AlterReplicaLogDir(path, [AlterReplicaLogDirTopic(topic, [0])])])
-    return (await world.ask(ApiKey.ALTER_REPLICA_LOG_DIRS, request)).results[0].partitions[0].error_code
+    return (await world.call(ApiKey.ALTER_REPLICA_LOG_DIRS, request)).results[0].partitions[0].error_code
 
 
 async def test_cordon_is_in_effect_when_the_config_change_returns() -> None:
@@ -60,16 +60,16 @@ async def test_cordon_is_in_effect_when_the_config_change_returns() -> None:
     assert world.clock.now_ms() - began_ms < 500, "it does not wait for the next regular heartbeat"
     (broker,) = node.broker.image.brokers.values()
     assert broker.cordoned_directories == broker.directories
-    (described,) = (await world.ask(ApiKey.DESCRIBE_LOG_DIRS, DescribeLogDirsRequest())).results
+    (described,) = (await world.call(ApiKey.DESCRIBE_LOG_DIRS, DescribeLogDirsRequest())).results
     assert described.is_cordoned
     assigned = CreatableTopic("orders", -1, -1, [CreatableReplicaAssignment(0, [0])])
-    (rejection,) = (await world.ask(ApiKey.CREATE_TOPICS, CreateTopicsRequest([assigned]))).topics
+    (rejection,) = (await world.call(ApiKey.CREATE_TOPICS, CreateTopicsRequest([assigned]))).topics
     assert (
         rejection.error_message
         == "The manual partition assignment includes broker 0, but all its log directories are cordoned."
     )
 
-    await world.ask(
+    await world.call(
         ApiKey.ALTER_CONFIGS, alter_configs.AlterConfigsRequest([alter_configs.AlterConfigsResource(BROKER, "0", [])])
     )
     assert await create(world, "orders") == ErrorCode.NONE
@@ -112,7 +112,7 @@ async def test_cordoned_log_dirs_requires_metadata_version_4_3() -> None:
     assert await create(world, "before") == ErrorCode.NONE
 
     upgrade = UpdateFeaturesRequest(10_000, [FeatureUpdateKey("metadata.version", CORDONED_SINCE)])
-    assert not (await world.ask(ApiKey.UPDATE_FEATURES, upgrade)).error_code
+    assert not (await world.call(ApiKey.UPDATE_FEATURES, upgrade)).error_code
     await asyncio.sleep(0.2)
     assert await create(world, "after") == ErrorCode.INVALID_REPLICATION_FACTOR
     await world.node.stop()

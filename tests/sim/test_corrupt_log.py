@@ -24,8 +24,8 @@ def test_voter_with_a_truncated_log_elects_no_leader_that_lacks_commits(
 ) -> None:
     """One voter lags and two have a topic. Of those two, one dies and one loses the topic: no leader is elected."""
 
-    async def create(nodes: SimNodes, ask: int, name: str) -> None:
-        client = nodes.client(ask)
+    async def create(nodes: SimNodes, via: int, name: str) -> None:
+        client = nodes.client(via)
         client.use_newest(ApiKey.CREATE_TOPICS)
         response = await client.call(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic(name, 1, 1)], 5000))
         assert response.topics[0].error_code == ErrorCode.NONE

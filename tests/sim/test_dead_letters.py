@@ -163,7 +163,7 @@ async def test_no_dead_letters_are_written_before_share_version_2() -> None:
     await world.set_up()
     await world.create("dlq.orders", ENABLED)
     downgrade = UpdateFeaturesRequest(10_000, [FeatureUpdateKey("share.version", 1, 2)])
-    assert not (await world.call(downgrade)).error_code
+    assert not (await world.call_api(downgrade)).error_code
     await world.produce(b"one")
     await world.take(REJECT, 1)
     assert not world.node.broker.dead_letters.counts

@@ -19,7 +19,7 @@ BROKER_LOGGER = 8
 async def alter(world: OneNode, kind: int, **values: str) -> int:
     configs = [AlterableConfig(name.replace("_", "."), 0, value) for name, value in values.items()]
     request = IncrementalAlterConfigsRequest([AlterConfigsResource(kind, "0", configs)])
-    (result,) = (await world.ask(ApiKey.INCREMENTAL_ALTER_CONFIGS, request)).responses
+    (result,) = (await world.call(ApiKey.INCREMENTAL_ALTER_CONFIGS, request)).responses
     code: int = result.error_code
     return code
 

@@ -60,7 +60,7 @@ def test_why_there_is_no_coordinator_is_reported_and_logged_once(caplog: pytest.
         world = OneNode(properties="offsets.topic.replication.factor=3\n")
         await world.start()
         request = find_coordinator.FindCoordinatorRequest(coordinator_keys=["g"])
-        responses = [await world.ask(ApiKey.FIND_COORDINATOR, request) for _ in range(3)]
+        responses = [await world.call(ApiKey.FIND_COORDINATOR, request) for _ in range(3)]
         errors = {
             (coordinator.error_code, coordinator.error_message)
             for response in responses

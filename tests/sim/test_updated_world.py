@@ -83,7 +83,9 @@ class Cluster:
             self.nodes.launch(node_id)
         await self.nodes.ready(*up)
 
-    async def ask(self, group: str, key: int, version: int, request: Any, code: Callable[[Any], int]) -> Any:
+    async def call_coordinator(
+        self, group: str, key: int, version: int, request: Any, code: Callable[[Any], int]
+    ) -> Any:
         """Send a request to the group's coordinator, retrying on retriable errors, and return the response."""
         async with asyncio.timeout(60):
             while True:
@@ -112,7 +114,7 @@ class Cluster:
 
     async def commit(self, group: str, offset: int) -> None:
         topic = OffsetCommitRequestTopic(OFFSETS_TOPIC, partitions=[OffsetCommitRequestPartition(0, offset)])
-        response = await self.ask(
+        response = await self.call_coordinator(
             group, ApiKey.OFFSET_COMMIT, 9, OffsetCommitRequest(group, topics=[topic]), _commit_code
         )
         assert _commit_code(response) == ErrorCode.NONE
@@ -122,7 +124,7 @@ class Cluster:
         results = {}
         for group in NAMES:
             request = OffsetFetchRequest(groups=[OffsetFetchRequestGroup(group, topics=None)])
-            response = await self.ask(
+            response = await self.call_coordinator(
                 group, ApiKey.OFFSET_FETCH, 8, request, lambda result: int(result.groups[0].error_code)
             )
             for topic in response.groups[0].topics:
@@ -167,7 +169,9 @@ def test_offsets_survive_an_upgrade_from_0_1_and_deleted_groups_stay_deleted(nod
         assert await cluster.listed() == sorted(expected), "each group is in one place"
         moved = next(group for group in NAMES if _moves(group))
         request = DeleteGroupsRequest([moved])
-        await cluster.ask(moved, ApiKey.DELETE_GROUPS, 2, request, lambda response: int(response.results[0].error_code))
+        await cluster.call_coordinator(
+            moved, ApiKey.DELETE_GROUPS, 2, request, lambda response: int(response.results[0].error_code)
+        )
         del expected[moved]
         ends = cluster.ends()
         await cluster.restart()

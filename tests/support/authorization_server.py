@@ -25,7 +25,7 @@ class AuthorizationServer:
 
     def __init__(self) -> None:
         self.key = generate_private_key(SECP256R1())
-        self.asked: list[dict[str, str]] = []
+        self.requests: list[dict[str, str]] = []
         self.url, self.lasts = "", cast(object, 3600)
         self.troubles: list[int] = []
 
@@ -39,7 +39,7 @@ class AuthorizationServer:
         return json.dumps({"keys": [shown | {"kid": KEY_ID, "alg": "ES256", "use": "sig"}]}).encode()
 
     def answer(self, form: dict[str, str], basic: str) -> tuple[int, bytes]:
-        self.asked.append(form)
+        self.requests.append(form)
         if self.troubles:
             return self.troubles.pop(0), b"later"
         by_secret = form["grant_type"] == "client_credentials" and "client_assertion" not in form

@@ -3,7 +3,7 @@
 plane = DataPlane(MemoryDisk(), SimClock(), SimRng(Random(0)), orders=3)
 plane.broker            # what handlers receive
 plane.publish(record)   # as if the quorum had committed it
-plane.ask(request, 9)   # the response of the handler of that request's API
+plane.call(request, 9)   # the response of the handler of that request's API
 """
 
 import asyncio
@@ -209,7 +209,7 @@ class DataPlane:
             response = response.settle()
         return asyncio.ensure_future(response) if inspect.isawaitable(response) else response
 
-    async def ask(self, request: Any, version: int) -> Any:
+    async def call(self, request: Any, version: int) -> Any:
         response = self.start(request, version)
         while inspect.isawaitable(response) or isinstance(response, AfterWrite):
             if isinstance(response, AfterWrite):

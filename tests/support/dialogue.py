@@ -42,7 +42,7 @@ from kcli_protocol.messages.offset_delete import (
 )
 from kcli_protocol.messages.offset_fetch import OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopics
 from kcli_protocol.messages.sync_group import SyncGroupRequest, SyncGroupRequestAssignment
-from tests.support.asking import WAIT_S, RawClient
+from tests.support.raw_client import WAIT_S, RawClient
 from tests.support.waiting import until
 
 WAITS = "it waits"
@@ -74,8 +74,8 @@ class Dialogue:
         until(self._coordinated, WAIT_S, "a coordinator of groups")
 
     def _coordinated(self) -> bool:
-        self._anybody.ask(FindCoordinatorRequest(coordinator_keys=[self._prefix]))
-        (group,) = self._anybody.ask(DescribeGroupsRequest([self._prefix])).groups
+        self._anybody.call(FindCoordinatorRequest(coordinator_keys=[self._prefix]))
+        (group,) = self._anybody.call(DescribeGroupsRequest([self._prefix])).groups
         return group.error_code not in (ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
 
     def close(self) -> None:
@@ -116,7 +116,7 @@ class Dialogue:
         return rejected or WAITS
 
     def _rebalances(self, options: Words) -> bool:
-        (group,) = self._anybody.ask(DescribeGroupsRequest([self._group(options)])).groups
+        (group,) = self._anybody.call(DescribeGroupsRequest([self._group(options)])).groups
         return bool(group.group_state in ("PreparingRebalance", "CompletingRebalance"))
 
     def _ask(self, member: Member, options: Words) -> str:
@@ -142,7 +142,7 @@ class Dialogue:
         version = int(options.get("version", "9"))
         member.client.send(member.joining, version)
         if not member.joining.member_id and "instance" not in options and version > 3 and "once" not in options:
-            first = member.client.hear()
+            first = member.client.receive()
             if first.error_code != ErrorCode.MEMBER_ID_REQUIRED:
                 return _error_name(first.error_code)
             member.joining.member_id = member.member_id = first.member_id
@@ -151,7 +151,7 @@ class Dialogue:
 
     def _hears(self, member: Member, options: Words) -> str:
         """Wait for the member's pending JoinGroup or SyncGroup response, and describe it."""
-        response = member.client.hear()
+        response = member.client.receive()
         if not hasattr(response, "members"):
             return self._synced(member, response)
         if response.error_code:
@@ -176,7 +176,7 @@ class Dialogue:
             dealt,
         )
         member.client.send(request)
-        return WAITS if "wait" in options else self._synced(member, member.client.hear())
+        return WAITS if "wait" in options else self._synced(member, member.client.receive())
 
     def _synced(self, member: Member, response: Any) -> str:
         if response.error_code:
@@ -187,14 +187,16 @@ class Dialogue:
 
     def _beats(self, member: Member, options: Words) -> str:
         epoch, id_ = int(options.get("epoch", member.epoch)), options.get("id", member.member_id)
-        code = member.client.ask(HeartbeatRequest(self._group(options), epoch, id_, options.get("instance"))).error_code
+        code = member.client.call(
+            HeartbeatRequest(self._group(options), epoch, id_, options.get("instance"))
+        ).error_code
         if code in (ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.FENCED_INSTANCE_ID):
             member.owned = frozenset()
         return _error_name(code)
 
     def _leaves(self, member: Member, options: Words) -> str:
         identity = MemberIdentity(options.get("id", member.member_id), options.get("instance"))
-        response = member.client.ask(LeaveGroupRequest(self._group(options), members=[identity]))
+        response = member.client.call(LeaveGroupRequest(self._group(options), members=[identity]))
         member.owned = frozenset()
         return ", ".join(
             [_error_name(response.error_code), *(_error_name(result.error_code) for result in response.members)]
@@ -229,7 +231,7 @@ class Dialogue:
             server_assignor=options.get("assignor"),
             topic_partitions=owned if epoch >= 0 else None,
         )
-        response = member.client.ask(request)
+        response = member.client.call(request)
         if response.error_code:
             member.owned = frozenset()
             return f"{_error_name(response.error_code)}: {response.error_message}"
@@ -252,14 +254,14 @@ class Dialogue:
             group_instance_id=options.get("instance"),
             topics=[OffsetCommitRequestTopic("t", partitions=partitions)],
         )
-        response = member.client.ask(request, int(options.get("version", NEWEST_BY_NAME)))
+        response = member.client.call(request, int(options.get("version", NEWEST_BY_NAME)))
         return _error_name(response.topics[0].partitions[0].error_code)
 
     def _fetches(self, member: Member, options: Words) -> str:
         id_, epoch = options.get("id", member.member_id) or None, int(options.get("epoch", member.epoch))
         topics = [OffsetFetchRequestTopics("t", partition_indexes=[0])]
         group_request = OffsetFetchRequestGroup(self._group(options), id_, epoch, topics)
-        result = member.client.ask(OffsetFetchRequest(groups=[group_request]), NEWEST_BY_NAME).groups[0]
+        result = member.client.call(OffsetFetchRequest(groups=[group_request]), NEWEST_BY_NAME).groups[0]
         return (
             _error_name(result.error_code)
             if result.error_code
@@ -269,7 +271,7 @@ class Dialogue:
     # requests of admin tools
 
     def _list(self, options: Words) -> str:
-        groups = self._anybody.ask(ListGroupsRequest()).groups
+        groups = self._anybody.call(ListGroupsRequest()).groups
         mine = [group for group in groups if group.group_id.startswith(self._prefix)]
         descriptions = (
             f"{group.group_id.removeprefix(self._prefix)}: {group.group_type} {group.group_state}, "
@@ -280,12 +282,12 @@ class Dialogue:
 
     def _describe(self, options: Words) -> str:
         group = self._group(options)
-        (classic,) = self._anybody.ask(DescribeGroupsRequest([group])).groups
+        (classic,) = self._anybody.call(DescribeGroupsRequest([group])).groups
         if not classic.error_code:
             members = sorted(f"{self._name(member.member_id)}: {member.client_id}" for member in classic.members)
             head = f"classic {classic.group_state} {classic.protocol_type} {classic.protocol_data}".rstrip()
             return "\n".join([head, *members])
-        (described,) = self._anybody.ask(ConsumerGroupDescribeRequest([group])).groups
+        (described,) = self._anybody.call(ConsumerGroupDescribeRequest([group])).groups
         if described.error_code:
             errors = [f"{_error_name(result.error_code)}: {result.error_message}" for result in (classic, described)]
             return "\n".join(errors).replace(group, group.removeprefix(self._prefix))
@@ -301,12 +303,12 @@ class Dialogue:
         return "\n".join([head, *members])
 
     def _delete(self, options: Words) -> str:
-        (result,) = self._anybody.ask(DeleteGroupsRequest([self._group(options)])).results
+        (result,) = self._anybody.call(DeleteGroupsRequest([self._group(options)])).results
         return _error_name(result.error_code)
 
     def _forget(self, options: Words) -> str:
         topic = OffsetDeleteRequestTopic(options.get("topics", "t"), [OffsetDeleteRequestPartition(0)])
-        response = self._anybody.ask(OffsetDeleteRequest(self._group(options), [topic]))
+        response = self._anybody.call(OffsetDeleteRequest(self._group(options), [topic]))
         return _error_name(response.error_code or response.topics[0].partitions[0].error_code)
 
     def _owners(self, options: Words) -> str:
@@ -318,7 +320,7 @@ class Dialogue:
     def _names(self) -> dict[UUID, str]:
         if not self._ids:
             topics = [MetadataRequestTopic(name=name) for name in self._topics]
-            described = self._anybody.ask(MetadataRequest(topics)).topics
+            described = self._anybody.call(MetadataRequest(topics)).topics
             self._ids = {topic.topic_id: topic.name for topic in described}
         return self._ids
 

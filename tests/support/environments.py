@@ -43,15 +43,15 @@ for module, names in (
         if hasattr(module, name):
             delattr(module, name)
 fcntl.F_FULLFSYNC = 51
-proxies = sys.modules["_scproxy"] = types.ModuleType("_scproxy")  # urllib asks it on a Mac
+proxies = sys.modules["_scproxy"] = types.ModuleType("_scproxy")  # urllib reads proxies from it on a Mac
 proxies._get_proxies = proxies._get_proxy_settings = dict
 
 def without_proc(call):
-    def asked(path=".", *rest, **named):
+    def wrapper(path=".", *rest, **named):
         if isinstance(path, str) and path.startswith("/proc"):
             raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), path)
         return call(path, *rest, **named)
-    return asked
+    return wrapper
 
 for module, names in ((os, "stat lstat open listdir scandir readlink"), (io, "open"), (builtins, "open")):
     for name in names.split():

@@ -52,7 +52,7 @@ def append(p: DataPlane, topic: str = "a", index: int = 0, n: int = 1, size: int
 
 
 async def fetch(p: DataPlane, *topics: FetchTopic, version: int = 12, **options: Any) -> FetchResponse:
-    response = await p.ask(request(*topics, **options), version)
+    response = await p.call(request(*topics, **options), version)
     assert isinstance(response, FetchResponse)
     api.encode_response_pieces(ApiKey.FETCH, version, response)
     return response

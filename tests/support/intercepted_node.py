@@ -14,7 +14,7 @@ from kcli_protocol.records.build import build
 from kcli_server.local_control.interceptor import Interceptor
 from tests.sim.client import Connection
 from tests.support import login_node
-from tests.support.asking import KEYS
+from tests.support.raw_client import KEYS
 from tests.support.share_node import ShareNode
 
 

@@ -1,7 +1,7 @@
 """A whole node in virtual time, with a formatted memory disk, for tests of several parts together.
 
 world = OneNode()
-node = await world.start()          # ready; world.ask(request, version) walks the line that a client's would
+node = await world.start()          # ready; world.call(key, request) reaches the handler without a connection
 world.power_cut() ; node = await world.start()
 """
 
@@ -72,7 +72,7 @@ class OneNode:
         self.disk.crash(self.rng, temper)
         self.network.restore("node")
 
-    async def ask(self, key: int, request: Any, version: int | None = None, *, controller: bool = False) -> Any:
+    async def call(self, key: int, request: Any, version: int | None = None, *, controller: bool = False) -> Any:
         """Call the handler of API `key` directly, and return its response."""
         plane = apis.CONTROLLER if controller else apis.BROKER
         handled = apis.route(plane, key, apis.TABLE[key].versions[1] if version is None else version)

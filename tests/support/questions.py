@@ -31,8 +31,8 @@ from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.by_hand import ALL
 from kcli_protocol.records import batch, body
 from kcli_protocol.records.build import build
-from tests.support.asking import KEYS, WAIT_S, RawClient
 from tests.support.corruption import corrupt
+from tests.support.raw_client import KEYS, WAIT_S, RawClient
 from tests.support.waiting import until
 
 QUESTION = re.compile(r"(\w+) ([\d-]+) (\{.*\})(?: \| (\w+)=(\S+))?")
@@ -53,7 +53,7 @@ COORDINATORS = {  # a request, and a string that its response contains once the 
 }
 
 
-class Asker:
+class RequestRunner:
     """Sends requests to one broker; use as a context manager."""
 
     def __init__(self, bootstrap: str) -> None:
@@ -72,13 +72,13 @@ class Asker:
 
     def wait_for_coordinators(self) -> None:
         for request, expected in COORDINATORS.items():
-            until(partial(self._is_ready, request, expected), WAIT_S, f"{expected} as the answer to {request}")
+            until(partial(self._is_ready, request, expected), WAIT_S, f"{expected} as the response to {request}")
 
     def _is_ready(self, request: str, expected: str) -> bool:
-        response = self.ask(request)
+        response = self.run(request)
         return expected in response and "COORDINATOR" not in response
 
-    def ask(self, question: str) -> str:
+    def run(self, question: str) -> str:
         """Send a request in each of its versions, and format the responses; equal adjacent responses share a line."""
         match = QUESTION.fullmatch(" ".join(question.split()))
         assert match, f"no question: {question}"
@@ -101,7 +101,7 @@ class Asker:
         file, stem, *_ = ALL[key]
         message = _build_struct(import_module(f"kcli_protocol.messages.{file}"), f"{stem}Request", yaml.safe_load(text))
         try:
-            return self._client.ask(message, version)
+            return self._client.call(message, version)
         except ConnectionError:
             self._client.__exit__(None, None, None)
             self._client = self._connected()

@@ -35,7 +35,7 @@ class ScriptedBroker:
         self._answers = {KEYS[name]: response for name, response in answers.items()}
         spoken = versions or {name: api.served_versions(KEYS[name]) for name in answers}
         self._versions = {KEYS[name]: range_ for name, range_ in spoken.items()}
-        self.asked: list[tuple[str, int, Any]] = []  # name, version, message
+        self.requests: list[tuple[str, int, Any]] = []  # name, version, message
         self.away = 0
         self.connections = 0  # total accepted so far
         self._listener = socket.create_server(("127.0.0.1", 0))
@@ -101,7 +101,7 @@ class ScriptedBroker:
         header, at = frames.decode_request_header(frame)
         key, version = header.api_key, header.version
         request = api.decode_request(key, version, frame, at)
-        self.asked.append((APIS[key][1], version, request))
+        self.requests.append((APIS[key][1], version, request))
         response = self._response_for(key, request)
         if response is HANG_UP:
             return 0

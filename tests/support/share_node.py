@@ -24,8 +24,8 @@ from kcli_protocol.messages.share_group_heartbeat import ShareGroupHeartbeatRequ
 from kcli_protocol.records import batch, body
 from kcli_protocol.records.batch import Record
 from kcli_protocol.records.build import build
-from tests.support.asking import KEYS
 from tests.support.one_node import OneNode
+from tests.support.raw_client import KEYS
 
 BROKER, GROUP = 4, 32
 PROPERTIES = """
@@ -52,20 +52,22 @@ class ShareNode(OneNode):
             {"share.auto.offset.reset": "earliest", "errors.deadletterqueue.topic.name": "dlq.orders"},
         )
 
-    async def call(self, request: Any) -> Any:
-        response = await self.ask(KEYS[type(request).__module__.rpartition(".")[2]], request)
+    async def call_api(self, request: Any) -> Any:
+        response = await self.call(KEYS[type(request).__module__.rpartition(".")[2]], request)
         self.node.broker.staged_writes.flush()
         response = response.settle() if hasattr(response, "settle") else response
         return await response if isinstance(response, Awaitable) else response
 
     async def create(self, name: str, overrides: dict[str, str] | None = None, partitions: int = 1) -> None:
         configs = [CreatableTopicConfig(*config) for config in (overrides or {}).items()]
-        response = await self.call(CreateTopicsRequest([CreatableTopic(name, partitions, 1, configs=configs)], 10_000))
+        response = await self.call_api(
+            CreateTopicsRequest([CreatableTopic(name, partitions, 1, configs=configs)], 10_000)
+        )
         assert not response.topics[0].error_code, response
 
     async def set(self, kind: int, name: str, config_values: dict[str, str]) -> None:
         configs = [AlterableConfig(config, 0, value) for config, value in config_values.items()]
-        response = await self.call(IncrementalAlterConfigsRequest([AlterConfigsResource(kind, name, configs)]))
+        response = await self.call_api(IncrementalAlterConfigsRequest([AlterConfigsResource(kind, name, configs)]))
         assert not response.responses[0].error_code, response
 
     def topic_id(self, name: str) -> UUID:
@@ -74,15 +76,15 @@ class ShareNode(OneNode):
     async def produce(self, *values: bytes) -> None:
         data = build([Record(0, 1000, b"key", value, (("trace", b"1"),)) for value in values])
         topic = TopicProduceData("orders", self.topic_id("orders"), [PartitionProduceData(0, data)])
-        await self.call(ProduceRequest(acks=-1, timeout_ms=1000, topic_data=[topic]))
+        await self.call_api(ProduceRequest(acks=-1, timeout_ms=1000, topic_data=[topic]))
 
     async def join(self) -> None:
         """Send heartbeats until the group is assigned its partition."""
         async with asyncio.timeout(30):
             epoch = 0
             while True:
-                await self.call(FindCoordinatorRequest(coordinator_keys=["workers"]))  # creates its topic
-                response = await self.call(ShareGroupHeartbeatRequest("workers", "me", epoch, None, ["orders"]))
+                await self.call_api(FindCoordinatorRequest(coordinator_keys=["workers"]))  # creates its topic
+                response = await self.call_api(ShareGroupHeartbeatRequest("workers", "me", epoch, None, ["orders"]))
                 if response.assignment is not None and response.assignment.topic_partitions:
                     break
                 epoch = response.member_epoch
@@ -92,7 +94,7 @@ class ShareNode(OneNode):
         self, epoch: int, count: int, batches: Sequence[AcknowledgementBatch] = ()
     ) -> list[AcquiredRecords]:
         topics = [FetchTopic(self.topic_id("orders"), [FetchPartition(0, batches)])]
-        response = await self.call(
+        response = await self.call_api(
             ShareFetchRequest("workers", "me", epoch, 100, 1, 1 << 20, count, count, topics=topics)
         )
         partitions = [partition for topic in response.responses for partition in topic.partitions]

@@ -31,4 +31,4 @@ async def coordinating(level: int = 1, **topics: Any) -> DataPlane:
 
 
 async def beat(plane: DataPlane, member_id: str, epoch: int, version: int = 0, **fields: Any) -> Any:
-    return await plane.ask(StreamsGroupHeartbeatRequest("g", member_id, epoch, **fields), version)
+    return await plane.call(StreamsGroupHeartbeatRequest("g", member_id, epoch, **fields), version)

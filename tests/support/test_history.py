@@ -25,7 +25,7 @@ class Story:
         self.add("invoke", "send", value=value, client=client)
         return self.add("ok", "send", value=value, offset=offset, client=client)
 
-    def asked(self, *values: str) -> "Story":
+    def invoked(self, *values: str) -> "Story":
         for value in values:
             self.add("invoke", "send", value=value)
         return self
@@ -50,7 +50,7 @@ A, B, C = (0, "a"), (1, "b"), (2, "c")
 
 
 def test_consistent_produce_and_poll_history_has_no_anomalies() -> None:
-    story = Story().sent("a", 0).asked("b").polled(A, start=0).end(1).sent("c", 2).polled(B, C).end(3).final(A, B, C)
+    story = Story().sent("a", 0).invoked("b").polled(A, start=0).end(1).sent("c", 2).polled(B, C).end(3).final(A, B, C)
     assert story.anomalies() == []
     assert acknowledged(story.events) == 2
 
@@ -59,28 +59,28 @@ def test_consistent_produce_and_poll_history_has_no_anomalies() -> None:
     ("name", "story"),
     [
         ("lost-write", Story().sent("a", 0).sent("b", 1).final(B)),
-        ("lost-write", Story().asked("x").sent("a", 0).sent("b", 1).final((0, "x"), B)),
+        ("lost-write", Story().invoked("x").sent("a", 0).sent("b", 1).final((0, "x"), B)),
         ("unseen", Story().sent("a", 0).sent("b", 1).final(A)),
         ("unseen", Story().sent("a", 0).final()),
-        ("unseen", Story().asked("a").polled(A).final()),
+        ("unseen", Story().invoked("a").polled(A).final()),
         ("duplicate", Story().sent("a", 0).final(A, (1, "a"))),
-        ("inconsistent-offsets", Story().sent("a", 0).asked("b").polled((0, "b"))),
-        ("inconsistent-offsets", Story().asked("a", "b").polled(A).polled((0, "b"), start=0)),
-        ("inconsistent-offsets", Story().sent("a", 0).asked("b").final((0, "b"), (1, "a"))),
+        ("inconsistent-offsets", Story().sent("a", 0).invoked("b").polled((0, "b"))),
+        ("inconsistent-offsets", Story().invoked("a", "b").polled(A).polled((0, "b"), start=0)),
+        ("inconsistent-offsets", Story().sent("a", 0).invoked("b").final((0, "b"), (1, "a"))),
         ("unwritten-read", Story().polled(A)),
-        ("aborted-read", Story().asked("a").add("fail", "send", value="a").polled(A)),
+        ("aborted-read", Story().invoked("a").add("fail", "send", value="a").polled(A)),
         ("nonmonotonic-send", Story().sent("b", 1).sent("a", 0)),
-        ("nonmonotonic-send", Story().asked("a").sent("b", 1).add("ok", "send", value="a", offset=2)),
-        ("nonmonotonic-poll", Story().asked("a", "b").polled(A, B).polled(A)),
-        ("nonmonotonic-poll", Story().asked("a", "b").polled(B, A)),
-        ("nonmonotonic-poll", Story().asked("a", "b").polled(A, start=1)),
+        ("nonmonotonic-send", Story().invoked("a").sent("b", 1).add("ok", "send", value="a", offset=2)),
+        ("nonmonotonic-poll", Story().invoked("a", "b").polled(A, B).polled(A)),
+        ("nonmonotonic-poll", Story().invoked("a", "b").polled(B, A)),
+        ("nonmonotonic-poll", Story().invoked("a", "b").polled(A, start=1)),
         ("poll-skip", Story().sent("a", 0).sent("b", 1).sent("c", 2).polled(A, C)),
         ("poll-skip", Story().sent("a", 0).sent("b", 1).polled(B, start=0)),
         ("end-offset-regression", Story().end(2).end(1)),
         ("end-offset-regression", Story().sent("a", 0).end(0)),
-        ("end-offset-regression", Story().asked("a", "b").polled(A, B, client="c").end(1)),
-        ("hole", Story().sent("a", 0).sent("b", 1).sent("c", 2).power_cut().asked("x").final(A, (1, "x"), C)),
-        ("inconsistent-offsets", Story().power_cut().sent("a", 0).asked("x").polled((0, "x"))),
+        ("end-offset-regression", Story().invoked("a", "b").polled(A, B, client="c").end(1)),
+        ("hole", Story().sent("a", 0).sent("b", 1).sent("c", 2).power_cut().invoked("x").final(A, (1, "x"), C)),
+        ("inconsistent-offsets", Story().power_cut().sent("a", 0).invoked("x").polled((0, "x"))),
         ("unseen", Story().power_cut().sent("a", 0).final()),
     ],
 )
@@ -91,17 +91,17 @@ def test_each_kind_of_anomaly_is_reported(name: str, story: Story) -> None:
 @pytest.mark.parametrize(
     "story",
     [
-        Story().asked("a").sent("b", 1, client="d").add("ok", "send", value="a", offset=0),  # acknowledged late
+        Story().invoked("a").sent("b", 1, client="d").add("ok", "send", value="a", offset=0),  # acknowledged late
         Story().sent("b", 1).polled(B, start=1).polled(B, start=1).final(B),  # a seek; the log start moved
-        Story().sent("a", 0).polled((5, "z"), start=5, client="s").asked("z"),  # unknown offsets need not be records
+        Story().sent("a", 0).polled((5, "z"), start=5, client="s").invoked("z"),  # unknown offsets need not be records
         # Requested before the write was acknowledged.
         Story().add("invoke", "end").sent("a", 0).add("ok", "end", offset=0),
         Story().sent("a", 0).sent("b", 1).power_cut().final(A),
-        Story().sent("a", 0).end(1).power_cut().end(0).asked("x").final((0, "x")),
-        Story().asked("a").add("info", "send", value="a").final(A),
-        Story().asked("a").add("info", "send", value="a").final(),
+        Story().sent("a", 0).end(1).power_cut().end(0).invoked("x").final((0, "x")),
+        Story().invoked("a").add("info", "send", value="a").final(A),
+        Story().invoked("a").add("info", "send", value="a").final(),
         # From a deposed leader, which this client still queries.
-        Story().asked("a", "b").polled(A, B, client="r").end(1),
+        Story().invoked("a", "b").polled(A, B, client="r").end(1),
     ],
 )
 def test_a_valid_history_has_no_anomalies(story: Story) -> None:
@@ -134,26 +134,26 @@ def test_events_round_trip_through_json() -> None:
             "lost-write",
             Story().sent("a", 0).sent("b", 1).final(B),
             # The other write was never acknowledged.
-            Story().sent("b", 1).asked("a").add("info", "send", value="a").final(B),
+            Story().sent("b", 1).invoked("a").add("info", "send", value="a").final(B),
         ),
-        ("unseen", Story().sent("a", 0).final(), Story().asked("a").final()),
+        ("unseen", Story().sent("a", 0).final(), Story().invoked("a").final()),
         ("duplicate", Story().sent("a", 0).final(A, (1, "a")), Story().sent("a", 0).sent("b", 1).final(A, B)),
         (
             "inconsistent-offsets",
-            Story().sent("a", 0).asked("b").final((0, "b"), (1, "a")),
-            Story().sent("a", 0).asked("b").final(A, B),
+            Story().sent("a", 0).invoked("b").final((0, "b"), (1, "a")),
+            Story().sent("a", 0).invoked("b").final(A, B),
         ),
         (
             "aborted-read",
-            Story().asked("a").add("fail", "send", value="a").polled(A),
-            Story().asked("a").add("info", "send", value="a").polled(A),  # the write was not reported as failed
+            Story().invoked("a").add("fail", "send", value="a").polled(A),
+            Story().invoked("a").add("info", "send", value="a").polled(A),  # the write was not reported as failed
         ),
-        ("unwritten-read", Story().polled(A), Story().asked("a").polled(A)),
+        ("unwritten-read", Story().polled(A), Story().invoked("a").polled(A)),
         ("nonmonotonic-send", Story().sent("b", 1).sent("a", 0), Story().sent("b", 1).sent("a", 0, client="d")),
         (
             "nonmonotonic-poll",
-            Story().asked("a", "b").polled(A, B).polled(A),
-            Story().asked("a", "b").polled(A, B).polled(A, start=0),  # the consumer seeked back on purpose
+            Story().invoked("a", "b").polled(A, B).polled(A),
+            Story().invoked("a", "b").polled(A, B).polled(A, start=0),  # the consumer seeked back on purpose
         ),
         (
             "poll-skip",

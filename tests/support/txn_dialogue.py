@@ -36,7 +36,7 @@ from kcli_protocol.messages.txn_offset_commit import (
 from kcli_protocol.messages.write_txn_markers import WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest
 from kcli_protocol.records.batch import Record
 from kcli_protocol.records.build import build
-from tests.support.asking import WAIT_S, RawClient
+from tests.support.raw_client import WAIT_S, RawClient
 from tests.support.waiting import until
 
 AGAIN = {
@@ -179,7 +179,7 @@ class TxnDialogue:
 
     def _producers(self, words: Words) -> str:
         topic, index = self._place(words[0])
-        response = self._client.ask(DescribeProducersRequest([TopicRequest(topic, [index])]), 0)
+        response = self._client.call(DescribeProducersRequest([TopicRequest(topic, [index])]), 0)
         partition = response.topics[0].partitions[0]
         lines = (
             f"{self._told(producer)}: sequence {producer.last_sequence}, coordinator {producer.coordinator_epoch},"
@@ -192,7 +192,7 @@ class TxnDialogue:
         topic, index = self._place(words[0])
         topics = [FetchTopic(topic, partitions=[FetchPartition(index, partition_max_bytes=SOME_BYTES)])]
         request = FetchRequest(max_wait_ms=0, max_bytes=SOME_BYTES, isolation_level=1, topics=topics)
-        partition = self._client.ask(request, 12).responses[0].partitions[0]
+        partition = self._client.call(request, 12).responses[0].partitions[0]
         aborted_transactions = [
             f"{self._ids.index(transaction.producer_id)} from {transaction.first_offset}"
             for transaction in partition.aborted_transactions
@@ -207,7 +207,7 @@ class TxnDialogue:
         responses: list[Any] = []
 
         def attempt() -> bool:
-            responses.append(self._client.ask(request, version))
+            responses.append(self._client.call(request, version))
             return code(responses[-1]) not in AGAIN
 
         until(attempt, WAIT_S, "an answer")

@@ -123,7 +123,7 @@ class World(
         self.has_denied = False
         self.old = False
         self.voters: list[QuorumReplica] = []
-        self.asked: list[str] = []
+        self.requests: list[str] = []
         self._made = 0
 
     def __enter__(self) -> Self:
@@ -285,7 +285,7 @@ class World(
         return topic
 
     def _called(self, method: str) -> None:
-        self.asked.append(method)
+        self.requests.append(method)
         if method in self.rejections:
             self.has_denied |= self.rejections[method] == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
             raise BrokerError(self.rejections.pop(method))

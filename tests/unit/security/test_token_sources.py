@@ -58,11 +58,11 @@ def test_invalid_claims_in_the_jaas_entry_are_reported(options: dict[str, str]) 
 
 
 def test_a_token_is_reused_for_further_connections(server: AuthorizationServer) -> None:
-    tokens, before = TokenCache(), len(server.asked)
+    tokens, before = TokenCache(), len(server.requests)
     first = tokens.get(configs(server.url), BY_CLIENT | {"scope": "kafka"})
     assert claims(first)["sub"] == "ann"
     assert tokens.get(configs(server.url), BY_CLIENT | {"scope": "kafka"}) == first
-    assert server.asked[before:] == [{"grant_type": "client_credentials", "scope": "kafka"}]
+    assert server.requests[before:] == [{"grant_type": "client_credentials", "scope": "kafka"}]
 
 
 def test_token_request_is_retried_on_transient_http_errors(server: AuthorizationServer) -> None:
@@ -135,7 +135,7 @@ def signing(tmp_path_factory: pytest.TempPathFactory) -> tuple[RSAPrivateKey, di
 
 def last_request(server: AuthorizationServer, name: str, key: RSAPrivateKey) -> tuple[dict[str, str], dict[str, Any]]:
     """Return the last token request's form without its assertion, and the assertion's claims."""
-    form = dict(server.asked[-1])
+    form = dict(server.requests[-1])
     return form, jwt.decode(form.pop(name), key.public_key(), ["RS256"], audience="tests")
 
 
@@ -158,7 +158,7 @@ def test_an_assertion_can_replace_a_secret(
     template.write_text('{"header": {"kid": "7", "alg": "none"}, "payload": {"sub": "other", "exp": 1, "x": true}}')
     configs = {f"{ASSERTION}template.file": str(template), "sasl.oauthbearer.client.credentials.client.id": "kcli"}
     assert TokenCache().get(configs(server.url) | signing[1] | configs, {})
-    header = jwt.get_unverified_header(server.asked[-1]["client_assertion"])
+    header = jwt.get_unverified_header(server.requests[-1]["client_assertion"])
     form, token_claims = last_request(server, "client_assertion", signing[0])
     assert form == {
         "grant_type": "client_credentials",

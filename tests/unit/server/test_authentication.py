@@ -45,14 +45,14 @@ async def test_client_is_served_after_sasl_plain_authentication() -> None:
 async def test_scram_credential_set_at_runtime_works_only_for_its_mechanism(mechanism: str) -> None:
     world = World()
     await world.start()
-    response = await world.ask(
+    response = await world.call(
         ApiKey.ALTER_USER_SCRAM_CREDENTIALS, AlterUserScramCredentialsRequest([], [credential("eve", "pw", mechanism)])
     )
     assert [result.error_code for result in response.results] == [ErrorCode.NONE]
     assert (await world.log_in("eve", "pw", mechanism)).error_code == ErrorCode.NONE
     other_mechanism = next(name for name in scram.MECHANISMS if name != mechanism)
     assert (await world.log_in("eve", "pw", other_mechanism)).error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
-    described = await world.ask(ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS, DescribeUserScramCredentialsRequest(None))
+    described = await world.call(ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS, DescribeUserScramCredentialsRequest(None))
     assert [(result.user, result.credential_infos[0].mechanism) for result in described.results] == [
         ("eve", scram.NUMBERS[mechanism])
     ]
@@ -65,7 +65,7 @@ async def test_unknown_users_get_the_same_error_as_wrong_passwords(mechanism: st
 
     world = World()
     await world.start()
-    await world.ask(
+    await world.call(
         ApiKey.ALTER_USER_SCRAM_CREDENTIALS,
         AlterUserScramCredentialsRequest([], [credential("ann", "secret", "SCRAM-SHA-256")]),
     )
@@ -213,12 +213,12 @@ async def test_scram_authentication_with_an_empty_password_fails(mechanism: str,
     """The credential is stored, as in Apache Kafka. HMAC pads its key with zeros, so zeros are an empty key, too."""
     world = World()
     await world.start()
-    stored = await world.ask(
+    stored = await world.call(
         ApiKey.ALTER_USER_SCRAM_CREDENTIALS, AlterUserScramCredentialsRequest([], [credential("eve", "", mechanism)])
     )
     assert [result.error_code for result in stored.results] == [ErrorCode.NONE]
     assert (await world.log_in("eve", password, mechanism)).error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
-    await world.ask(
+    await world.call(
         ApiKey.ALTER_USER_SCRAM_CREDENTIALS, AlterUserScramCredentialsRequest([], [credential("eve", "pw", mechanism)])
     )
     assert (await world.log_in("eve", "pw", mechanism)).error_code == ErrorCode.NONE
@@ -235,7 +235,7 @@ async def test_alter_user_scram_credentials_reports_errors_per_user() -> None:
                ScramCredentialUpsertion("odd", 9, 4096, b"s", b"p"),
                credential("good", "x", "SCRAM-SHA-256")]  # fmt: skip
     deletion = ScramCredentialDeletion("gone", 1)
-    response = await world.ask(
+    response = await world.call(
         ApiKey.ALTER_USER_SCRAM_CREDENTIALS, AlterUserScramCredentialsRequest([deletion], changes)
     )
     assert {result.user: result.error_code for result in response.results} == {
@@ -247,7 +247,7 @@ async def test_alter_user_scram_credentials_reports_errors_per_user() -> None:
         "odd": ErrorCode.UNSUPPORTED_SASL_MECHANISM,
         "good": ErrorCode.NONE,
     }
-    removed = await world.ask(
+    removed = await world.call(
         ApiKey.ALTER_USER_SCRAM_CREDENTIALS, AlterUserScramCredentialsRequest([ScramCredentialDeletion("good", 1)])
     )
     assert [result.error_code for result in removed.results] == [ErrorCode.NONE]

@@ -30,7 +30,7 @@ async def with_two_directories() -> OneNode:
     world = OneNode(properties=TWO_DIRECTORIES)
     world.format_directory("/more")
     node = await world.start()
-    await world.ask(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic("t", 2, 1)]))
+    await world.call(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic("t", 2, 1)]))
     assert {log.path.rpartition("/")[0] for log in node.logs} == {"/data", "/more"}
     for log in node.logs:
         log.append(records(1), 0, NOW)
@@ -70,7 +70,7 @@ async def test_unclean_election_recreates_an_empty_partition_on_a_replaced_disk(
     await asyncio.sleep(60)
     (lost,) = (index for index, partition in enumerate(partitions(node)) if partition.leader == NO_LEADER)
     request = ElectLeadersRequest(UNCLEAN, [TopicPartitions("t", [lost])])
-    response = await world.ask(ELECT, request)
+    response = await world.call(ELECT, request)
     assert response.replica_election_results[0].partition_result[0].error_code == ErrorCode.NONE
     await asyncio.sleep(1)
     assert [partition.leader for partition in partitions(node)] == [0, 0]

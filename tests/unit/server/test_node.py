@@ -34,12 +34,12 @@ LOG = "/data/__cluster_metadata-0/00000000000000000000.log"
 
 async def create(world: OneNode, *names: str, partitions: int = 2) -> list[int]:
     request = CreateTopicsRequest([CreatableTopic(name, partitions, 1) for name in names])
-    return [topic.error_code for topic in (await world.ask(ApiKey.CREATE_TOPICS, request)).topics]
+    return [topic.error_code for topic in (await world.call(ApiKey.CREATE_TOPICS, request)).topics]
 
 
 async def leaders(world: OneNode, name: str) -> list[tuple[int, int]]:
     """(leader, leader epoch) of each partition, according to Metadata."""
-    response = await world.ask(ApiKey.METADATA, MetadataRequest([MetadataRequestTopic(name=name)], False))
+    response = await world.call(ApiKey.METADATA, MetadataRequest([MetadataRequestTopic(name=name)], False))
     return [(partition.leader_id, partition.leader_epoch) for partition in response.topics[0].partitions]
 
 
@@ -74,7 +74,7 @@ async def test_describe_configs_reports_the_actual_port_of_the_metrics_listener(
     node = await world.start()
     assert node.metrics is not None
     resource = DescribeConfigsResource(4, "0", ["metrics.listener"])
-    response = await world.ask(ApiKey.DESCRIBE_CONFIGS, DescribeConfigsRequest([resource]))
+    response = await world.call(ApiKey.DESCRIBE_CONFIGS, DescribeConfigsRequest([resource]))
     assert [config.value for config in response.results[0].configs] == [f"node:{node.metrics.port}"]
     await node.stop()
 
@@ -157,7 +157,7 @@ async def test_delete_topics_removes_the_partition_directories() -> None:
     world = OneNode()
     await world.start()
     await create(world, "gone")
-    response = await world.ask(ApiKey.DELETE_TOPICS, DeleteTopicsRequest(topics=[DeleteTopicState("gone")]))
+    response = await world.call(ApiKey.DELETE_TOPICS, DeleteTopicsRequest(topics=[DeleteTopicState("gone")]))
     assert [result.error_code for result in response.responses] == [0]
     assert [name for name in world.disk.list("/data") if name.startswith("gone-") and "delete" not in name] == []
     with pytest.raises(Rejected) as rejected:
@@ -181,7 +181,7 @@ async def test_log_unknown_to_the_metadata_is_renamed_as_stray() -> None:
 async def test_an_auto_created_topic_is_unknown_in_the_first_response_by_default(is_in_first_response: bool) -> None:
     world = OneNode(properties="auto.create.topics.in.first.response=true\n" if is_in_first_response else "")
     await world.start()
-    response = await world.ask(ApiKey.METADATA, MetadataRequest([MetadataRequestTopic(name="orders")]))
+    response = await world.call(ApiKey.METADATA, MetadataRequest([MetadataRequestTopic(name="orders")]))
     assert response.topics[0].error_code == (0 if is_in_first_response else ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
     await world.node.stop()
 
@@ -190,14 +190,14 @@ async def test_metadata_request_auto_creates_a_topic_only_where_allowed() -> Non
     world = OneNode(properties="num.partitions=3\n")
     await world.start()
     topics = [MetadataRequestTopic(name=name) for name in ("asked", "bad name", "__consumer_offsets")]
-    await world.ask(ApiKey.METADATA, MetadataRequest(topics))
-    response = await world.ask(ApiKey.METADATA, MetadataRequest(topics))
+    await world.call(ApiKey.METADATA, MetadataRequest(topics))
+    response = await world.call(ApiKey.METADATA, MetadataRequest(topics))
     assert [(topic.error_code, len(topic.partitions)) for topic in response.topics] == [
         (ErrorCode.NONE, 3),
         (ErrorCode.INVALID_TOPIC_EXCEPTION, 0),
         (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 0),
     ]
-    response = await world.ask(ApiKey.METADATA, MetadataRequest([MetadataRequestTopic(name="other")], False))
+    response = await world.call(ApiKey.METADATA, MetadataRequest([MetadataRequestTopic(name="other")], False))
     assert [topic.error_code for topic in response.topics] == [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]
     await world.node.stop()
 
@@ -207,11 +207,11 @@ async def test_altered_topic_config_is_applied_to_the_partition_log() -> None:
     await world.start()
     await create(world, "first")
     change = AlterConfigsResource(TOPIC, "first", [AlterableConfig("max.message.bytes", 0, "500")])
-    response = await world.ask(ApiKey.INCREMENTAL_ALTER_CONFIGS, IncrementalAlterConfigsRequest([change]))
+    response = await world.call(ApiKey.INCREMENTAL_ALTER_CONFIGS, IncrementalAlterConfigsRequest([change]))
     assert [result.error_code for result in response.responses] == [0]
     assert world.node.broker.partition("first", 1).log.configs.max_message_bytes == 500
     request = DescribeConfigsRequest([DescribeConfigsResource(TOPIC, "first", ["max.message.bytes"])])
-    configs = (await world.ask(ApiKey.DESCRIBE_CONFIGS, request)).results[0].configs
+    configs = (await world.call(ApiKey.DESCRIBE_CONFIGS, request)).results[0].configs
     assert [(config.name, config.value, config.config_source) for config in configs] == [
         ("max.message.bytes", "500", 1)
     ]
@@ -222,20 +222,20 @@ async def test_describe_quorum_and_describe_cluster_on_a_single_node() -> None:
     world = OneNode()
     await world.start()
     request = DescribeQuorumRequest([RequestTopicData("__cluster_metadata", [RequestPartitionData(0)])])
-    partition = (await world.ask(ApiKey.DESCRIBE_QUORUM, request, controller=True)).topics[0].partitions[0]
+    partition = (await world.call(ApiKey.DESCRIBE_QUORUM, request, controller=True)).topics[0].partitions[0]
     assert (partition.error_code, partition.leader_id, partition.high_watermark) == (0, 0, world.node.quorum.log.leo)
     other = DescribeQuorumRequest([RequestTopicData("other", [RequestPartitionData(0)])])
-    partition = (await world.ask(ApiKey.DESCRIBE_QUORUM, other)).topics[0].partitions[0]
+    partition = (await world.call(ApiKey.DESCRIBE_QUORUM, other)).topics[0].partitions[0]
     assert partition.error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-    cluster = await world.ask(ApiKey.DESCRIBE_CLUSTER, DescribeClusterRequest())
+    cluster = await world.call(ApiKey.DESCRIBE_CLUSTER, DescribeClusterRequest())
     assert (cluster.cluster_id, [(b.broker_id, b.host, b.port) for b in cluster.brokers]) == (
         CLUSTER_ID,
         [(0, "node", 9092)],
     )
-    controllers = await world.ask(ApiKey.DESCRIBE_CLUSTER, DescribeClusterRequest(endpoint_type=2), controller=True)
+    controllers = await world.call(ApiKey.DESCRIBE_CLUSTER, DescribeClusterRequest(endpoint_type=2), controller=True)
     assert [(c.broker_id, c.port) for c in controllers.brokers] == [(0, 9093)]
     with pytest.raises(Rejected) as rejected:
-        await world.ask(ApiKey.DESCRIBE_CLUSTER, DescribeClusterRequest(endpoint_type=2))
+        await world.call(ApiKey.DESCRIBE_CLUSTER, DescribeClusterRequest(endpoint_type=2))
     assert rejected.value.code == ErrorCode.MISMATCHED_ENDPOINT_TYPE
     await world.node.stop()
 
@@ -308,7 +308,7 @@ async def test_max_connections_delays_clients_but_not_the_controller_listener() 
     await asyncio.sleep(1)
     assert served_ports == [9092, 9092, 9093]
     change = AlterableConfig("max.connections", 0, "3")
-    await world.ask(
+    await world.call(
         ApiKey.INCREMENTAL_ALTER_CONFIGS, IncrementalAlterConfigsRequest([AlterConfigsResource(4, "", [change])])
     )
     await asyncio.sleep(1)

@@ -86,8 +86,8 @@ async def test_closed_consumer_connections_are_freed_without_garbage_collection(
     world, listener = NodeWithLogIns(), "SASL_PLAINTEXT"
     world.properties += "offsets.topic.replication.factor=1\n"
     await world.start()
-    await world.ask(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic("first", 1, 1)]))
-    await world.ask(ApiKey.FIND_COORDINATOR, FindCoordinatorRequest(coordinator_keys=["g"]))
+    await world.call(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic("first", 1, 1)]))
+    await world.call(ApiKey.FIND_COORDINATOR, FindCoordinatorRequest(coordinator_keys=["g"]))
     await asyncio.sleep(10)  # the coordinators are there now
     asyncio.get_running_loop().set_task_factory(None)  # the simulator's task factory keeps finished tasks
     gc.collect()
@@ -117,15 +117,15 @@ async def test_deleted_partitions_and_coordinators_are_freed_without_gc() -> Non
     world = OneNode(properties="offsets.topic.num.partitions=2\noffsets.topic.replication.factor=1\n")
     node = await world.start()
     asyncio.get_running_loop().set_task_factory(None)
-    await world.ask(ApiKey.FIND_COORDINATOR, FindCoordinatorRequest(coordinator_keys=["g"]))
+    await world.call(ApiKey.FIND_COORDINATOR, FindCoordinatorRequest(coordinator_keys=["g"]))
     await asyncio.sleep(10)
     join = JoinGroupRequest("g", 10_000, 10_000, "", None, "consumer", [JoinGroupRequestProtocol("range")])
-    assert not (await world.ask(ApiKey.JOIN_GROUP, join, 3)).error_code
+    assert not (await world.call(ApiKey.JOIN_GROUP, join, 3)).error_code
     shard = node.broker.group_coordinator.shard_for("g")
     parts = [weakref.ref(part) for part in (shard, shard.core)]
     log_id = id(shard.partition.log)  # a compiled class has no weak references
     del shard
-    await world.ask(ApiKey.DELETE_TOPICS, DeleteTopicsRequest(topics=[DeleteTopicState("__consumer_offsets")]))
+    await world.call(ApiKey.DELETE_TOPICS, DeleteTopicsRequest(topics=[DeleteTopicState("__consumer_offsets")]))
     await asyncio.sleep(600)  # the directories are deleted after a delay
     assert [part() for part in parts] == [None, None]
     assert not [log for log in gc.get_objects() if type(log) is PartitionLog and id(log) == log_id]

@@ -38,8 +38,8 @@ from kcli_server.net.connection import Connection, ConnectionOptions
 from kcli_server.net.connection_limits import ConnectionLimits
 from kcli_server.net.connection_registry import ConnectionRegistry
 from kcli_server.request_context import ClientConnection
-from tests.support.asking import KEYS
 from tests.support.one_node import OneNode
+from tests.support.raw_client import KEYS
 from tests.support.thorough import tries
 from tests.support.turns import busiest_turn
 from tests.unit.server.net.wires import Wire

@@ -143,7 +143,7 @@ def test_undo_preview_computes_the_loss_from_the_current_default_retention(world
 @pytest.mark.parametrize("line", LOSSES)
 def test_records_are_not_counted_for_a_script(line, world, tmp_path):
     assert run(line.split(), world, tmp_path)[2] == 0
-    assert "list_offsets" not in world.asked
+    assert "list_offsets" not in world.requests
 
 
 @pytest.mark.parametrize(
@@ -164,7 +164,7 @@ def test_the_number_of_requests_does_not_grow_with_the_topics(line, tmp_path, mo
             script(f"topic many-{number} 1:1:1\nlog many-{number} 0 0 30 1000 1")
         Keyboard("y\n", os.getpid(), monkeypatch)
         assert run(line.split(), script.world, home)[2] == 0
-        return script.world.asked
+        return script.world.requests
 
     assert requests_for(2) == requests_for(20)
 

@@ -76,13 +76,13 @@ def test_a_cluster_without_a_context_is_named_by_its_first_addresses():
 def test_topic_recreated_during_the_prompt_is_left_unchanged(line, world, tmp_path, monkeypatch):
     def replace_topic():
         world.add("t", world.topics["t"].partitions)
-        world.asked.clear()
+        world.requests.clear()
 
     monkeypatch.setattr("sys.stdin", SlowUser("y\n", replace_topic))
     _, err, code = run(line.split(), world, tmp_path)
     assert "Topic 't' was deleted or replaced while the prompt was open\nNothing was changed." in err
     assert code == 1
-    assert [call for call in world.asked if not call.startswith(("describe", "list"))] == []
+    assert [call for call in world.requests if not call.startswith(("describe", "list"))] == []
 
 
 @pytest.mark.parametrize("line", ABOUT_THE_GROUP)

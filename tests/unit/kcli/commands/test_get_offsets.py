@@ -23,7 +23,7 @@ def world(tmp_path: Path) -> World:
 
 
 @pytest.mark.parametrize(
-    ("line", "asked"),
+    ("line", "requests"),
     [
         ("get-offsets --time 1001", ["describe_topics", "list_offsets"]),
         ("get-offsets", ["describe_topics", "list_offsets"]),
@@ -35,11 +35,11 @@ def world(tmp_path: Path) -> World:
         ("groups --list", ["list_groups"]),
     ],
 )
-def test_json_matches_its_schema(line: str, asked: list[str], world: World, tmp_path: Path) -> None:
+def test_json_matches_its_schema(line: str, requests: list[str], world: World, tmp_path: Path) -> None:
     out, _, _ = run([*line.split(), "--output", "json"], world, tmp_path)
     schema = json.loads((SCHEMAS / f"{line.split()[0]}.schema.json").read_text())
     jsonschema.Draft202012Validator(schema).validate(json.loads(out))
-    assert world.asked == asked
+    assert world.requests == requests
 
 
 @pytest.mark.parametrize(
@@ -54,7 +54,7 @@ def test_json_matches_its_schema(line: str, asked: list[str], world: World, tmp_
 )
 def test_mistakes_are_reported_before_connecting(line: str, world: World, tmp_path: Path) -> None:
     _, _, code = run(line.split(), world, tmp_path)
-    assert (code, world.asked) == (1, [])
+    assert (code, world.requests) == (1, [])
 
 
 @pytest.mark.parametrize(("answer", "code", "start"), [("y\n", 0, 2), ("n\n", 1, 1)])

@@ -38,12 +38,12 @@ def test_json_matches_its_schema(line: str, world: World, tmp_path: Path) -> Non
 def test_lag_sends_only_the_necessary_requests(world: World, tmp_path: Path) -> None:
     run(["lag", "--interval", "0"], world, tmp_path)
     poll = ["list_groups", "describe_groups", "list_group_offsets", "list_offsets"]
-    assert world.asked == [*poll, "list_offsets", "read_records"]
+    assert world.requests == [*poll, "list_offsets", "read_records"]
 
 
 def test_groups_without_lag_need_no_records(world: World, tmp_path: Path) -> None:
     run(["lag", "--interval", "0", "--topic", "none"], world, tmp_path)
-    assert world.asked == ["list_groups", "describe_groups", "list_group_offsets"]
+    assert world.requests == ["list_groups", "describe_groups", "list_group_offsets"]
 
 
 def test_rates_are_computed_from_two_samples(world: World, tmp_path: Path) -> None:
@@ -58,7 +58,7 @@ def test_groups_with_close_offsets_share_the_records_that_are_read(tmp_path: Pat
     groups = "\n".join(f"group g{at} Classic consumer Empty\ncommit g{at} t 0 {at}" for at in range(1000))
     script(f"broker 1\ntopic t 1:1:1\nlog t 0 0 1000 1700000001000 5\nnow 1700000100000\n{groups}")
     out, _, _ = run(["lag", "--interval", "0", "--output", "json"], script.world, tmp_path)
-    assert script.world.asked.count("read_records") <= 10
+    assert script.world.requests.count("read_records") <= 10
     assert {group["group"]: group["lagSeconds"] for group in json.loads(out)["groups"]} == {
         f"g{at}": (99_000 - 5 * at) / 1000 for at in range(1000)
     }
@@ -70,7 +70,7 @@ def test_groups_with_distant_offsets_share_requests(tmp_path: Path) -> None:
     groups = "\n".join(f"group g{at} Classic consumer Empty\ncommit g{at} t 0 {1000 * at + 7}" for at in range(1000))
     script(f"broker 1\ntopic t 1:1:1\nlog t 0 0 1000000 1700000001000 5\nnow 1700006000000\n{groups}")
     out, _, _ = run(["lag", "--interval", "0", "--output", "json"], script.world, tmp_path)
-    assert script.world.asked.count("read_records") <= 6
+    assert script.world.requests.count("read_records") <= 6
     assert {group["group"]: group["lagSeconds"] for group in json.loads(out)["groups"]} == {
         f"g{at}": (5_998_965 - 5000 * at) / 1000 for at in range(1000)
     }

@@ -33,7 +33,7 @@ def test_unstable_metadata_versions_are_accepted_when_enabled() -> None:
 
 
 @pytest.mark.parametrize(
-    ("release", "asked", "dynamic", "words"),
+    ("release", "features", "dynamic", "words"),
     [
         ("4.5-IV0", "", False, "Unknown metadata.version '4.5-IV0'. Supported metadata.version are: 3.3-IV3, "),
         ("9.9", "", False, "Unknown metadata.version '9.9'."),
@@ -54,10 +54,10 @@ def test_unstable_metadata_versions_are_accepted_when_enabled() -> None:
     ],
 )  # fmt: skip
 def test_unsupported_releases_and_feature_levels_are_rejected(
-    release: str | None, asked: str, dynamic: bool, words: str
+    release: str | None, features: str, dynamic: bool, words: str
 ) -> None:
     with pytest.raises(Failure) as rejected:
-        started(release, *asked.split(), dynamic=dynamic)
+        started(release, *features.split(), dynamic=dynamic)
     assert rejected.value.message.startswith(words)
 
 

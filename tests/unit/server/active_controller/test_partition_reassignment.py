@@ -22,9 +22,9 @@ def topic(name: str, *replicas: tuple[int, ...]) -> ReassignableTopic:
 async def test_reassignment_results_keep_the_order_of_the_request() -> None:
     world = OneNode()
     await world.start()
-    await world.ask(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic("one", 1, 1)], timeout_ms=60_000))
+    await world.call(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic("one", 1, 1)], timeout_ms=60_000))
     topics = [topic("one", HERE), topic("none", *[HERE] * MANY), topic("empty"), topic("one", NOWHERE)]
-    response = await world.ask(ApiKey.ALTER_PARTITION_REASSIGNMENTS, AlterPartitionReassignmentsRequest(topics=topics))
+    response = await world.call(ApiKey.ALTER_PARTITION_REASSIGNMENTS, AlterPartitionReassignmentsRequest(topics=topics))
     unknown, rejected = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.INVALID_REPLICA_ASSIGNMENT
     assert [
         (

@@ -25,22 +25,22 @@ async def test_elect_leaders_results_keep_the_order_of_the_request() -> None:
     world = OneNode()
     await world.start()
     topics = [CreatableTopic("large", MANY, 1), CreatableTopic("small", 1, 1)]
-    await world.ask(ApiKey.CREATE_TOPICS, CreateTopicsRequest(topics))
+    await world.call(ApiKey.CREATE_TOPICS, CreateTopicsRequest(topics))
     named = [
         TopicPartitions("large", list(range(MANY + 1))),
         TopicPartitions("none", [0]),
         TopicPartitions("small", [0]),
     ]
-    response = await world.ask(ApiKey.ELECT_LEADERS, ElectLeadersRequest(PREFERRED, named))
+    response = await world.call(ApiKey.ELECT_LEADERS, ElectLeadersRequest(PREFERRED, named))
     assert errors_by_topic(response) == {
         "large": [*((index, NEEDLESS) for index in range(MANY)), (MANY, UNKNOWN)],
         "none": [(0, UNKNOWN)],
         "small": [(0, NEEDLESS)],
     }
-    assert errors_by_topic(await world.ask(ApiKey.ELECT_LEADERS, ElectLeadersRequest(PREFERRED, None))) == {
+    assert errors_by_topic(await world.call(ApiKey.ELECT_LEADERS, ElectLeadersRequest(PREFERRED, None))) == {
         "large": [],
         "small": [],
     }
     with pytest.raises(Rejected, match="Unknown election type"):
-        await world.ask(ApiKey.ELECT_LEADERS, ElectLeadersRequest(NONSENSE, None))
+        await world.call(ApiKey.ELECT_LEADERS, ElectLeadersRequest(NONSENSE, None))
     await world.node.stop()

@@ -17,7 +17,7 @@ def new_topics(count: int = MANY) -> list[CreatableTopic]:
 
 
 async def create(world: OneNode, topics: list[CreatableTopic], **options: Any) -> dict[str, int]:
-    response = await world.ask(ApiKey.CREATE_TOPICS, CreateTopicsRequest(topics, timeout_ms=60_000, **options))
+    response = await world.call(ApiKey.CREATE_TOPICS, CreateTopicsRequest(topics, timeout_ms=60_000, **options))
     return {topic.name: topic.error_code for topic in response.topics}
 
 

@@ -35,10 +35,10 @@ class Following:
         self.session.request()
         self.session.on_response(FetchResponse(session_id=SESSION))
         self.session.add_partition(ID, self.want)
-        self.path = self.asks()
+        self.path = self.next_fetch()
         assert self.path is not None
 
-    def asks(self, **changes: Any) -> FetchFromLeader | None:
+    def next_fetch(self, **changes: Any) -> FetchFromLeader | None:
         message = self.session.request()
         request = FetchRequest(replica_state=ReplicaState(1, 7), session_id=SESSION, topics=message.topics)
         request.session_epoch = message.session_epoch
@@ -158,9 +158,9 @@ async def test_leader_session_or_log_change_disables_the_follower_fast_path(chan
 
 async def test_follower_fast_path_needs_an_incremental_fetch_of_one_partition() -> None:
     f = Following()
-    assert f.asks() is None, "nothing has changed, and nothing is listed"
+    assert f.next_fetch() is None, "nothing has changed, and nothing is listed"
     f.session.add_partition(ID, FetchPartition(0, 4, 1, 4, 0, 1))
-    assert f.asks(session_epoch=0) is None
+    assert f.next_fetch(session_epoch=0) is None
     f.session.add_partition(ID, FetchPartition(1))
     f.session.add_partition(ID, FetchPartition(0))
-    assert f.asks() is None
+    assert f.next_fetch() is None

@@ -34,7 +34,7 @@ async def coordinating(level: int = 1, **topics: int) -> DataPlane:
 
 
 async def beat(plane: DataPlane, member_id: str, epoch: int, **fields: Any) -> Any:
-    return await plane.ask(ConsumerGroupHeartbeatRequest("g", member_id, epoch, **fields), NEWEST)
+    return await plane.call(ConsumerGroupHeartbeatRequest("g", member_id, epoch, **fields), NEWEST)
 
 
 @pytest.mark.parametrize(
@@ -72,7 +72,7 @@ async def test_invalid_heartbeat_is_rejected_with_kafkas_message(
     request_: ConsumerGroupHeartbeatRequest, version: int, message: str
 ) -> None:
     with pytest.raises(Rejected) as caught:
-        await (await coordinating(t=1)).ask(request_, version)
+        await (await coordinating(t=1)).call(request_, version)
     assert (caught.value.code, caught.value.message) == (ErrorCode.INVALID_REQUEST, message)
 
 
@@ -88,7 +88,7 @@ async def test_group_version_0_rejects_the_consumer_protocol() -> None:
     with pytest.raises(Rejected) as caught:
         await beat(data_plane, "a", 0, **JOIN)
     assert caught.value.code is ErrorCode.UNSUPPORTED_VERSION
-    described = await data_plane.ask(ConsumerGroupDescribeRequest(["g"]), NEWEST)
+    described = await data_plane.call(ConsumerGroupDescribeRequest(["g"]), NEWEST)
     assert described.groups == [DescribedGroup(ErrorCode.UNSUPPORTED_VERSION, None, "g")]
 
 
@@ -112,7 +112,7 @@ async def test_a_group_is_described_with_its_epochs_and_assignments() -> None:
     data_plane = await coordinating(t=2)
     await beat(data_plane, "a", 0, rack_id="r", **JOIN)
     description = Described([DescribedPartitions(topic_id("t"), "t", [0, 1])])
-    response = await data_plane.ask(ConsumerGroupDescribeRequest(["g", "h"]), NEWEST)
+    response = await data_plane.call(ConsumerGroupDescribeRequest(["g", "h"]), NEWEST)
     group, missing = response.groups
     (member,) = group.members
     assert member == Member(
@@ -157,5 +157,5 @@ async def test_invalid_subscription_regex_is_rejected_with_kafkas_message(regex:
         await beat(data_plane, "a", 0, **(JOIN | {"subscribed_topic_regex": regex}))
     message = f"SubscribedTopicRegex `{regex}` is not a valid regular expression: {words}."
     assert (caught.value.code, caught.value.message) == (ErrorCode.INVALID_REGULAR_EXPRESSION, message)
-    described = await data_plane.ask(ConsumerGroupDescribeRequest(["g"]), NEWEST)
+    described = await data_plane.call(ConsumerGroupDescribeRequest(["g"]), NEWEST)
     assert described.groups[0].error_code == ErrorCode.GROUP_ID_NOT_FOUND

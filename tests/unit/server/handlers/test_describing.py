@@ -49,7 +49,7 @@ def append(p: DataPlane, topic: str = "a", index: int = 0, **options: int) -> in
 async def test_describe_log_dirs_reports_partition_sizes() -> None:
     p = plane(a=2)
     size = append(p)
-    (result,) = (await p.ask(DescribeLogDirsRequest(None), 5)).results
+    (result,) = (await p.call(DescribeLogDirsRequest(None), 5)).results
     assert result == DescribeLogDirsResult(
         0,
         "/data",
@@ -61,14 +61,14 @@ async def test_describe_log_dirs_reports_partition_sizes() -> None:
 async def test_describe_log_dirs_reports_only_the_requested_partitions() -> None:
     p = plane(a=2, b=1)
     request = DescribeLogDirsRequest([DescribableLogDirTopic("a", [1]), DescribableLogDirTopic("c", [0])])
-    (result,) = (await p.ask(request, 5)).results
+    (result,) = (await p.call(request, 5)).results
     assert result.topics == [DescribeLogDirsTopic("a", [DescribeLogDirsPartition(1, 0)])]
 
 
 async def test_describe_log_dirs_omits_the_metadata_log() -> None:
     p = plane(a=1)
     p.logs.open_metadata_log(p.partition("a").log.configs)
-    (result,) = (await p.ask(DescribeLogDirsRequest(None), 5)).results
+    (result,) = (await p.call(DescribeLogDirsRequest(None), 5)).results
     assert [topic.name for topic in result.topics] == ["a"]
 
 
@@ -79,7 +79,7 @@ async def test_describe_log_dirs_reports_storage_error_only_for_the_failed_dir()
     memory(p).fail(errno.EIO, "write", f"{failed}/*")
     with pytest.raises(Rejected):
         append(p)
-    results = (await p.ask(DescribeLogDirsRequest(None), 5)).results
+    results = (await p.call(DescribeLogDirsRequest(None), 5)).results
     assert {result.log_dir: result.error_code for result in results} == {
         failed: ErrorCode.KAFKA_STORAGE_ERROR,
         alive: 0,
@@ -90,7 +90,7 @@ async def test_describe_log_dirs_reports_storage_error_only_for_the_failed_dir()
 async def test_describe_log_dirs_reports_cordoning_if_metadata_version_has_it(level: int, is_cordoned: bool) -> None:
     p = plane(dirs=("/d1", "/d2"), properties={"cordoned.log.dirs": "/d2"})
     p.publish(FeatureLevelRecord("metadata.version", level))
-    results = (await p.ask(DescribeLogDirsRequest(None), 5)).results
+    results = (await p.call(DescribeLogDirsRequest(None), 5)).results
     assert {result.log_dir: result.is_cordoned for result in results} == {"/d1": False, "/d2": is_cordoned}
 
 
@@ -102,25 +102,25 @@ async def test_describe_producers_returns_state_on_leaders_and_followers() -> No
     append(p, producer_id=7, producer_epoch=2, base_sequence=0)
     append(p, producer_id=7, producer_epoch=2, base_sequence=1)
     request = DescribeProducersRequest([TopicRequest("a", [0, 5])])
-    known, unknown = (await p.ask(request, 0)).topics[0].partitions
+    known, unknown = (await p.call(request, 0)).topics[0].partitions
     assert known.active_producers == [ProducerState(7, 2, 1, p.clock.timestamp_ms(), -1, -1)]
     assert (unknown.error_code, unknown.active_producers) == (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ())
     p.publish(p.registration("a", leader=2, epoch=1, replicas=(1, 2), isr=(1, 2), partition_epoch=1))
-    follower, _ = (await p.ask(request, 0)).topics[0].partitions
+    follower, _ = (await p.call(request, 0)).topics[0].partitions
     assert follower == known
-    strange = (await p.ask(DescribeProducersRequest([TopicRequest("a/b", [0])]), 0)).topics[0].partitions[0]
+    strange = (await p.call(DescribeProducersRequest([TopicRequest("a/b", [0])]), 0)).topics[0].partitions[0]
     assert strange.error_code == ErrorCode.INVALID_TOPIC_EXCEPTION
 
 
 async def test_init_producer_id_gives_each_idempotent_producer_a_new_id() -> None:
     p = plane()
     for expected in (1000, 1001):
-        response = await p.ask(InitProducerIdRequest(None, 60_000), 4)
+        response = await p.call(InitProducerIdRequest(None, 60_000), 4)
         assert response == InitProducerIdResponse(producer_id=expected, producer_epoch=0)
 
 
 async def versions(p: DataPlane, version: int, name: str = "a-client", release: str = "1.0") -> ApiVersionsResponse:
-    response = await p.ask(ApiVersionsRequest(name, release), version)
+    response = await p.call(ApiVersionsRequest(name, release), version)
     assert isinstance(response, ApiVersionsResponse)
     return response
 
@@ -209,10 +209,10 @@ async def test_api_versions_with_wrong_cluster_or_node_id_is_rejected(
     """KIP-1242."""
 
     p = plane()
-    assert (await p.ask(ApiVersionsRequest("a-client", "1.0", p.broker.cluster_id, p.broker.node_id), 5)).api_keys
+    assert (await p.call(ApiVersionsRequest("a-client", "1.0", p.broker.cluster_id, p.broker.node_id), 5)).api_keys
     cluster_id = {True: p.broker.cluster_id, False: "another-cluster", None: None}[is_same_cluster]
     with pytest.raises(Rejected) as caught:
-        await p.ask(ApiVersionsRequest("a-client", "1.0", cluster_id, node_id), 5)
+        await p.call(ApiVersionsRequest("a-client", "1.0", cluster_id, node_id), 5)
     assert caught.value.code == code
 
 
@@ -228,7 +228,7 @@ async def test_list_config_resources_filters_by_resource_type() -> None:
     )
 
     async def listed(version: int, *resource_types: int) -> list[tuple[int, str]]:
-        resources = (await p.ask(ListConfigResourcesRequest(resource_types), version)).config_resources
+        resources = (await p.call(ListConfigResourcesRequest(resource_types), version)).config_resources
         return [(resource.resource_type, resource.resource_name) for resource in resources]
 
     assert await listed(0) == [(16, "m")]
@@ -242,7 +242,7 @@ async def test_metadata_for_an_invalid_topic_name_gets_invalid_topic_exception()
     """Clients retry UNKNOWN_TOPIC_OR_PARTITION for a minute, so Kafka uses another error here."""
 
     topics = [MetadataRequestTopic(name=name) for name in ("not-yet", "a b", "")]
-    results = (await plane().ask(MetadataRequest(topics, allow_auto_topic_creation=False), 12)).topics
+    results = (await plane().call(MetadataRequest(topics, allow_auto_topic_creation=False), 12)).topics
     assert [(topic.name, ErrorCode(topic.error_code).name) for topic in results] == [
         ("not-yet", "UNKNOWN_TOPIC_OR_PARTITION"),
         ("a b", "INVALID_TOPIC_EXCEPTION"),
@@ -252,11 +252,11 @@ async def test_metadata_for_an_invalid_topic_name_gets_invalid_topic_exception()
 
 async def test_metadata_response_for_many_topics_is_built_in_portions() -> None:
     p = plane(a=PORTION, b=2)
-    everything = await p.ask(MetadataRequest(None), 12)
+    everything = await p.call(MetadataRequest(None), 12)
     assert isinstance(everything, Portions)
     assert [(topic.name, len(topic.partitions)) for topic in everything.whole().topics] == [("a", PORTION), ("b", 2)]
     names = MetadataRequest([MetadataRequestTopic(name=f"t{n}") for n in range(2 * PORTION)], False)
-    topics = (await p.ask(names, 9)).whole().topics
+    topics = (await p.call(names, 9)).whole().topics
     assert [(topic.name, topic.error_code) for topic in topics[-1:]] == [(f"t{2 * PORTION - 1}", 3)]
     assert len(topics) == 2 * PORTION
 
@@ -267,7 +267,7 @@ async def test_describe_topic_partitions_pages_through_many_topic_names() -> Non
     names: list[str] = []
     cursor = None
     while cursor is not None or not names:
-        page = await p.ask(DescribeTopicPartitionsRequest(requested, 2000, cursor), 0)
+        page = await p.call(DescribeTopicPartitionsRequest(requested, 2000, cursor), 0)
         names += [topic.name for topic in page.topics]
         cursor = page.next_cursor
     assert names == sorted({topic.name for topic in requested})

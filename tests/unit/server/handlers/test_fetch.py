@@ -362,10 +362,10 @@ async def test_fetch_session_authorizes_each_topic_only_once() -> None:
     """Read permission for the topics of a session is not checked again until an ACL changes."""
 
     class Counting(RequestAuthorizer):
-        asked = 0
+        check_count = 0
 
         def can_read_topic(self, *args: Any) -> bool:
-            self.asked += 1
+            self.check_count += 1
             return super().can_read_topic(*args)
 
     topics = [f"t{number}" for number in range(20)]
@@ -375,7 +375,7 @@ async def test_fetch_session_authorizes_each_topic_only_once() -> None:
     first = await fetch(p, *map(want, topics), session_epoch=0, wait_ms=0)
     for epoch in range(1, 5):
         assert not partitions_of(await fetch(p, session_epoch=epoch, session_id=first.session_id, wait_ms=0))
-    assert guard.asked == len(topics)
+    assert guard.check_count == len(topics)
 
 
 async def test_consumer_cannot_continue_the_fetch_session_of_a_follower() -> None:

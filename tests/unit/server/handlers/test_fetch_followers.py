@@ -32,7 +32,7 @@ async def test_idle_follower_session_sees_appends_deletions_and_leader_changes()
         return request(*topics, session_epoch=epoch, wait_ms=100, **session)
 
     async def fetch_rows(*topics: FetchTopic) -> list[PartitionData]:
-        return partitions_of(await p.ask(following(*topics), 16))
+        return partitions_of(await p.call(following(*topics), 16))
 
     for _ in range(3):
         assert await fetch_rows() == []

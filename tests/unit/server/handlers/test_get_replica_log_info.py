@@ -18,7 +18,7 @@ from tests.unit.server.handlers.worlds import plane
 
 
 async def tell(p: DataPlane, *indexes: int) -> list[PartitionLogInfo]:
-    response = await p.ask(GetReplicaLogInfoRequest([TopicPartitions(topic_id("a"), indexes)]), 0)
+    response = await p.call(GetReplicaLogInfoRequest([TopicPartitions(topic_id("a"), indexes)]), 0)
     (topic,) = response.topic_partition_log_info_list
     assert topic.topic_id == topic_id("a")
     assert response.broker_epoch == p.broker.broker_epoch
@@ -49,7 +49,7 @@ async def test_replica_log_info_of_an_unknown_partition_has_an_error() -> None:
 async def test_replica_log_info_response_is_truncated_at_1000_partitions() -> None:
     p = plane(a=1)
     topics = [TopicPartitions(topic_id("a"), range(999)), TopicPartitions(UUID(int=1), (5, 6, 7))]
-    response = await p.ask(GetReplicaLogInfoRequest(topics), 0)
+    response = await p.call(GetReplicaLogInfoRequest(topics), 0)
     assert response.truncated
     assert [len(topic.partition_log_info) for topic in response.topic_partition_log_info_list] == [999, 1]
 

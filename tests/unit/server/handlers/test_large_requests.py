@@ -35,7 +35,7 @@ async def request_counting_turns(world: OneNode, key: int, request: Any) -> tupl
             turns += 1
 
     beside = asyncio.ensure_future(others())
-    response = await world.ask(key, request)
+    response = await world.call(key, request)
     beside.cancel()
     return response, turns
 
@@ -76,7 +76,7 @@ async def test_topic_processed_in_pieces_appears_once_in_the_response() -> None:
         DeleteRecordsTopic("b", partitions),
         DeleteRecordsTopic("c", partitions[:1]),
     ]
-    response = await world.ask(ApiKey.DELETE_RECORDS, DeleteRecordsRequest(topics))
+    response = await world.call(ApiKey.DELETE_RECORDS, DeleteRecordsRequest(topics))
     assert [(topic.name, len(topic.partitions)) for topic in response.topics] == [("a", 300), ("b", MANY), ("c", 1)]
     assert [partition.partition_index for partition in response.topics[1].partitions] == list(range(MANY))
     await world.node.stop()
@@ -86,7 +86,7 @@ async def test_topic_listed_twice_in_metadata_request_is_returned_once() -> None
     world = OneNode()
     await world.start()
     request = MetadataRequest([MetadataRequestTopic(name=name) for name in ("a", "b", "a")], False)
-    assert [topic.name for topic in (await world.ask(ApiKey.METADATA, request)).topics] == ["a", "b"]
+    assert [topic.name for topic in (await world.call(ApiKey.METADATA, request)).topics] == ["a", "b"]
     await world.node.stop()
 
 
@@ -95,7 +95,7 @@ async def test_topic_listed_after_a_duplicate_can_be_auto_created_again() -> Non
     node = await world.start()
     topics = CreatableTopic("a", 1, 1), CreatableTopic("a", 1, 1), CreatableTopic("b", 1, 1)
     await node.broker.topic_creation.create(topics)
-    await world.ask(ApiKey.DELETE_TOPICS, DeleteTopicsRequest(topics=[DeleteTopicState("b")], timeout_ms=10_000))
+    await world.call(ApiKey.DELETE_TOPICS, DeleteTopicsRequest(topics=[DeleteTopicState("b")], timeout_ms=10_000))
     assert (await node.broker.topic_creation.create([topics[2]]))["b"].error_code == 0
     assert set(node.broker.image.topics) == {"a", "b"}
     await world.node.stop()

@@ -34,7 +34,7 @@ async def find(p: DataPlane, timestamp: int, version: int = 11, **fields: Any) -
     request = ListOffsetsRequest(-1, topics=[ListOffsetsTopic("a", [ListOffsetsPartition(0, epoch, timestamp)])])
     for name, value in fields.items():
         setattr(request, name, value)
-    response = await p.ask(request, version)
+    response = await p.call(request, version)
     (topic,) = response.topics
     (partition,) = topic.partitions
     assert (topic.name, partition.partition_index) == ("a", 0)
@@ -116,7 +116,7 @@ async def test_list_offsets_rejects_wrong_epochs_versions_and_unknown_topics() -
     assert (await find(p, -1, current_leader_epoch=4))[0] == ErrorCode.UNKNOWN_LEADER_EPOCH
     assert (await find(p, -3, 6))[0] == ErrorCode.UNSUPPORTED_VERSION
     assert (await find(p, -7))[0] == ErrorCode.UNSUPPORTED_VERSION
-    response = await p.ask(ListOffsetsRequest(-1, topics=[ListOffsetsTopic("b", [ListOffsetsPartition(0)])]), 11)
+    response = await p.call(ListOffsetsRequest(-1, topics=[ListOffsetsTopic("b", [ListOffsetsPartition(0)])]), 11)
     assert response.topics[0].partitions[0].error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 
 
@@ -124,7 +124,7 @@ async def end_of(p: DataPlane, epoch: int, topic: str = "a", current: int = -1) 
     request = OffsetForLeaderEpochRequest(
         topics=[OffsetForLeaderTopic(topic, [OffsetForLeaderPartition(0, current, epoch)])]
     )
-    response = await p.ask(request, 4)
+    response = await p.call(request, 4)
     partition = response.topics[0].partitions[0]
     assert isinstance(partition, EpochEndOffset)
     return partition
@@ -147,7 +147,7 @@ async def test_offset_for_leader_epoch_returns_the_end_offset_of_an_epoch() -> N
 
 async def delete(p: DataPlane, offset: int, topic: str = "a") -> tuple[int, int]:
     request = DeleteRecordsRequest([DeleteRecordsTopic(topic, [DeleteRecordsPartition(0, offset)])], 1000)
-    response = await p.ask(request, 2)
+    response = await p.call(request, 2)
     partition = response.topics[0].partitions[0]
     return partition.error_code, partition.low_watermark
 

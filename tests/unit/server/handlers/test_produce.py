@@ -57,7 +57,7 @@ def row(response: ProduceResponse) -> PartitionProduceResponse:
 
 
 async def produce(p: DataPlane, data: Any, version: int = 9, **options: Any) -> PartitionProduceResponse:
-    return row(await p.ask(request({("a", 0): data}, **options), version))
+    return row(await p.call(request({("a", 0): data}, **options), version))
 
 
 async def test_produce_returns_a_separate_offset_and_error_for_each_partition() -> None:
@@ -65,7 +65,7 @@ async def test_produce_returns_a_separate_offset_and_error_for_each_partition() 
     await produce(p, p.batch(b"x", b"y"))
     corrupt = p.batch(b"z")
     corrupt[-1] ^= 1
-    response = await p.ask(
+    response = await p.call(
         request({("a", 0): p.batch(b"z"), ("a", 1): p.batch(b"z"), ("a", 2): p.batch(b"z"), ("b", 0): corrupt}), 9
     )
     assert [(result.error_code, result.base_offset) for result in rows(response)] == [
@@ -74,7 +74,7 @@ async def test_produce_returns_a_separate_offset_and_error_for_each_partition() 
         (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, -1),
         (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, -1),
     ]
-    assert row(await p.ask(request({("a", 1): corrupt}), 9)).error_code == ErrorCode.CORRUPT_MESSAGE
+    assert row(await p.call(request({("a", 1): corrupt}), 9)).error_code == ErrorCode.CORRUPT_MESSAGE
     assert p.partition("a", 1).leo == 1, "of a corrupt batch, nothing is written"
 
 
@@ -88,7 +88,7 @@ async def test_invalid_acks_value_gets_invalid_required_acks(acks: int) -> None:
 
 async def test_produce_with_acks_0_gets_no_response() -> None:
     p = plane(a=1)
-    assert await p.ask(request({("a", 0): p.batch(b"x")}, acks=0), 9) is None
+    assert await p.call(request({("a", 0): p.batch(b"x")}, acks=0), 9) is None
     p.broker.staged_writes.flush()
     assert p.partition("a").leo == 1
 
@@ -96,7 +96,7 @@ async def test_produce_with_acks_0_gets_no_response() -> None:
 async def test_produce_error_with_acks_0_closes_the_connection() -> None:
     p = plane(a=1)
     with pytest.raises(Disconnect, match="UNKNOWN_TOPIC_OR_PARTITION"):
-        await p.ask(request({("b", 0): p.batch(b"x")}, acks=0), 9)
+        await p.call(request({("b", 0): p.batch(b"x")}, acks=0), 9)
 
 
 async def test_acks_all_waits_for_the_replicas_of_the_slowest_partition() -> None:
@@ -115,7 +115,7 @@ async def test_acks_all_waits_for_the_replicas_of_the_slowest_partition() -> Non
 async def test_acks_all_that_takes_too_long_times_out_and_stays_in_the_log() -> None:
     p = plane(a=2)
     p.publish(p.registration("a", 0, epoch=1, replicas=(1, 2), isr=(1, 2), partition_epoch=1))
-    response = await p.ask(request({("a", 0): p.batch(b"x"), ("a", 1): p.batch(b"y")}, acks=ALL, timeout_ms=700), 9)
+    response = await p.call(request({("a", 0): p.batch(b"x"), ("a", 1): p.batch(b"y")}, acks=ALL, timeout_ms=700), 9)
     assert [(result.error_code, result.base_offset) for result in rows(response)] == [
         (ErrorCode.REQUEST_TIMED_OUT, -1),
         (0, 0),
@@ -167,13 +167,13 @@ async def test_not_leader_or_follower_response_has_the_current_leader() -> None:
 
     p = plane(a=1)
     p.publish(p.registration("a", 0, leader=2, epoch=5, replicas=(1, 2), isr=(1, 2), partition_epoch=1))
-    response = await p.ask(request({("a", 0): p.batch(b"x")}), 10)
+    response = await p.call(request({("a", 0): p.batch(b"x")}), 10)
     assert row(response).error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
     assert row(response).current_leader == LeaderIdAndEpoch(2, 5)
     assert response.node_endpoints == ()
     p.publish(p.registration("a", 0, leader=1, epoch=6, replicas=(1, 2), isr=(1, 2), partition_epoch=2))
     p.partition("a").close()
-    response = await p.ask(request({("a", 0): p.batch(b"x")}), 10)
+    response = await p.call(request({("a", 0): p.batch(b"x")}), 10)
     assert response.node_endpoints == [NodeEndpoint(1, "host1", 9092, "")]
 
 
@@ -184,13 +184,13 @@ async def test_produce_by_unknown_topic_id_gets_unknown_topic_id() -> None:
     message = request({("a", 0): p.batch(b"x"), ("b", 0): p.batch(b"x")})
     for topic in message.topic_data:
         topic.name = ""
-    response = await p.ask(message, 13)
+    response = await p.call(message, 13)
     assert [(topic.topic_id, topic.partition_responses[0].error_code) for topic in response.responses] == [
         (topic_id("a"), 0),
         (topic_id("b"), ErrorCode.UNKNOWN_TOPIC_ID),
     ]
     message.topic_data[0].topic_id = ZERO_UUID
-    assert rows(await p.ask(message, 13))[0].error_code == ErrorCode.UNKNOWN_TOPIC_ID
+    assert rows(await p.call(message, 13))[0].error_code == ErrorCode.UNKNOWN_TOPIC_ID
 
 
 async def test_a_repeated_batch_of_an_idempotent_producer_gets_its_old_offset() -> None:
@@ -227,7 +227,7 @@ async def test_transactional_batch_without_transactional_id_is_rejected() -> Non
 
 async def test_client_produce_to_consumer_offsets_is_rejected() -> None:
     p = plane(__consumer_offsets=1)
-    response = await p.ask(request({("__consumer_offsets", 0): p.batch(b"x")}), 9)
+    response = await p.call(request({("__consumer_offsets", 0): p.batch(b"x")}), 9)
     assert row(response).error_code == ErrorCode.INVALID_TOPIC_EXCEPTION
 
 
@@ -275,7 +275,7 @@ async def test_large_batch_is_validated_off_the_event_loop() -> None:
     p.create("a", cleanup_policy="compact")
     large = p.start(request({("a", 0): many(p)}), 9)
     assert p.partition("a").leo == 0
-    await p.ask(request({("a", 0): build([Record(0, p.clock.timestamp_ms(), b"k", b"")])}), 9)
+    await p.call(request({("a", 0): build([Record(0, p.clock.timestamp_ms(), b"k", b"")])}), 9)
     assert row((await large).response).base_offset == 1, "of another client came something meanwhile"
     assert p.partition("a").leo == MAX_RECORDS + 2
     rejected = await produce(p, many(p, None))
@@ -316,7 +316,7 @@ async def test_compacted_topic_is_synced_off_the_event_loop_before_it_rolls() ->
     p.create("a", cleanup_policy="compact", segment_bytes=str(1 << 20))
     data = build([Record(0, p.clock.timestamp_ms(), b"k", bytes(600_000))])
     log = p.partition("a").log
-    await p.ask(request({("a", 0): data}), 9)
+    await p.call(request({("a", 0): data}), 9)
     first = p.start(request({("a", 0): data}), 9)
     second = p.start(request({("a", 0): data}), 9)
     assert (log.leo, len(log.segments)) == (1, 1)
@@ -329,7 +329,7 @@ async def test_failed_sync_before_a_compacted_roll_gets_kafka_storage_error() ->
     p = plane()
     p.create("a", cleanup_policy="compact", segment_bytes=str(1 << 20))
     data = build([Record(0, p.clock.timestamp_ms(), b"k", bytes(600_000))])
-    await p.ask(request({("a", 0): data}), 9)
+    await p.call(request({("a", 0): data}), 9)
     memory(p).fail(errno.EIO, "sync", "/data/a-0/*")
     assert (await produce(p, data)).error_code == ErrorCode.KAFKA_STORAGE_ERROR
 
@@ -350,7 +350,7 @@ async def test_produce_returns_log_append_time_only_for_log_append_time_topics()
     p = plane(a=1)
     p.create("b", message_timestamp_type="LogAppendTime")
     assert (await produce(p, p.batch(b"x", timestamp_ms=12345))).log_append_time_ms == -1
-    result = row(await p.ask(request({("b", 0): p.batch(b"x", timestamp_ms=12345)}), 9))
+    result = row(await p.call(request({("b", 0): p.batch(b"x", timestamp_ms=12345)}), 9))
     assert result.log_append_time_ms == p.clock.timestamp_ms()
 
 

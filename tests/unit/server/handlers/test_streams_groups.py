@@ -76,7 +76,7 @@ async def test_streams_apis_get_unsupported_version_without_the_feature() -> Non
     with pytest.raises(Rejected) as caught:
         await beat(data_plane, "a", 0, **JOIN)
     assert caught.value.code is ErrorCode.UNSUPPORTED_VERSION
-    described = await data_plane.ask(StreamsGroupDescribeRequest(["g"]), 0)
+    described = await data_plane.call(StreamsGroupDescribeRequest(["g"]), 0)
     assert described.groups == [DescribedGroup(ErrorCode.UNSUPPORTED_VERSION, None, "g")]
 
 
@@ -90,7 +90,7 @@ async def test_joining_creates_internal_topics_and_the_group_can_be_described() 
     }
     await asyncio.sleep(2)
     second = await beat(data_plane, "a", first.member_epoch)
-    group, other = (await data_plane.ask(StreamsGroupDescribeRequest(["g", "h"]), 0)).groups
+    group, other = (await data_plane.call(StreamsGroupDescribeRequest(["g", "h"]), 0)).groups
     tasks = [TaskIds("0", [0, 1]), TaskIds("1", [0, 1])]
     assert (group.group_state, group.group_epoch, group.assignment_epoch) == ("Stable", 3, 3)
     assert [(member.member_epoch, member.assignment) for member in group.members] == [(3, Assignment(tasks, [], []))]

@@ -21,20 +21,20 @@ async def join(world, member_id=""):
         protocol_type="consumer",
         protocols=[JoinGroupRequestProtocol("cooperative-sticky", b"")],
     )
-    return await world.ask(ApiKey.JOIN_GROUP, request, version=3)
+    return await world.call(ApiKey.JOIN_GROUP, request, version=3)
 
 
 async def sync(world, member):
     assignments = [SyncGroupRequestAssignment(peer.member_id, b"partitions") for peer in member.members]
     request = SyncGroupRequest("billing", member.generation_id, member.member_id, assignments=assignments)
-    return await world.ask(ApiKey.SYNC_GROUP, request, version=3)
+    return await world.call(ApiKey.SYNC_GROUP, request, version=3)
 
 
 async def group_of_two():
     """Return a node, and the JoinGroup responses of the group leader and of the other member."""
     world = OneNode(properties=PROPERTIES)
     await world.start()
-    await world.ask(ApiKey.FIND_COORDINATOR, FindCoordinatorRequest(coordinator_keys=["billing"]))
+    await world.call(ApiKey.FIND_COORDINATOR, FindCoordinatorRequest(coordinator_keys=["billing"]))
     return world, *await asyncio.gather(join(world), join(world))
 
 

@@ -34,12 +34,12 @@ WORDS = TopologyDescription([TopologyDescriptionSubtopology("0", [SOURCE, COUNT,
 async def send_description(
     plane: DataPlane, description: TopologyDescription = WORDS, member: str = "a", epoch: int = 0, group: str = "g"
 ) -> None:
-    await plane.ask(StreamsGroupTopologyDescriptionUpdateRequest(group, member, epoch, description), 0)
+    await plane.call(StreamsGroupTopologyDescriptionUpdateRequest(group, member, epoch, description), 0)
 
 
 async def describe(plane: DataPlane) -> Any:
     request = StreamsGroupDescribeRequest(["g"], include_topology_description=True)
-    return (await plane.ask(request, 1)).groups[0]
+    return (await plane.call(request, 1)).groups[0]
 
 
 async def test_topology_description_is_requested_once_and_then_described() -> None:
@@ -85,7 +85,7 @@ async def test_deleting_a_streams_group_deletes_its_topology_description() -> No
     await send_description(plane)
     await beat(plane, "a", -1, version=1)
     assert (await describe(plane)).topology_description_status == DescriptionStatus.AVAILABLE
-    await plane.ask(DeleteGroupsRequest(["g"]), 2)
+    await plane.call(DeleteGroupsRequest(["g"]), 2)
     counts = plane.broker.group_coordinator.counts
     assert (counts["set-success"], counts["get-success"], counts["delete-success"]) == (1, 1, 1)
 

@@ -31,7 +31,7 @@ from tests.unit.server.handlers.transactions import V1, V2, Client, coordinating
 async def settled(plane: DataPlane, transactional_id: str = "t") -> str:
     """Wait until the transaction's markers are written, and return the state of the transactional ID."""
     while True:
-        state = (await plane.ask(DescribeTransactionsRequest([transactional_id]), 0)).transaction_states[0]
+        state = (await plane.call(DescribeTransactionsRequest([transactional_id]), 0)).transaction_states[0]
         if not str(state.transaction_state).startswith("Prepare"):
             return str(state.transaction_state)
         await asyncio.sleep(0.01)
@@ -158,7 +158,7 @@ async def test_fenced_producer_is_rejected_by_produce_add_partitions_and_end_txn
         await old.end(commit=True)
     assert fenced.value.code == ErrorCode.PRODUCER_FENCED
     with pytest.raises(Rejected) as before_v2:
-        await p.ask(EndTxnRequest("t", *old.producer, True), 1)
+        await p.call(EndTxnRequest("t", *old.producer, True), 1)
     assert before_v2.value.code == ErrorCode.INVALID_PRODUCER_EPOCH
 
 
@@ -213,13 +213,13 @@ async def test_invalid_init_producer_id_and_end_txn_requests_are_rejected() -> N
         (InitProducerIdRequest("t", 1000, 5, -1), ErrorCode.INVALID_REQUEST),
         (InitProducerIdRequest("t", 0), ErrorCode.INVALID_TRANSACTION_TIMEOUT),
     ):
-        assert await p.ask(begins, 4) == InitProducerIdResponse(0, code, -1, -1)
+        assert await p.call(begins, 4) == InitProducerIdResponse(0, code, -1, -1)
     for request, code in (
         (EndTxnRequest("nobody", 1, 1, True), ErrorCode.INVALID_PRODUCER_ID_MAPPING),
         (EndTxnRequest("", 1, 1, True), ErrorCode.INVALID_REQUEST),
     ):
         with pytest.raises(Rejected) as rejected:
-            await p.ask(request, 4)
+            await p.call(request, 4)
         assert rejected.value.code == code, request
 
 
@@ -240,7 +240,7 @@ async def test_list_transactions_pattern_cannot_cause_catastrophic_backtracking(
 
     p = coordinating()
     await Client(p, "a" * 60).init()
-    response = await p.ask(ListTransactionsRequest(transactional_id_pattern="(a+)+b"), 2)
+    response = await p.call(ListTransactionsRequest(transactional_id_pattern="(a+)+b"), 2)
     assert response.transaction_states == []
 
 
@@ -253,7 +253,7 @@ async def test_transactional_ids_are_listed_with_filters_and_described() -> None
     await other.init()
 
     async def listed(**filters: object) -> list[str]:
-        response = await p.ask(ListTransactionsRequest(**filters), 2)  # type: ignore[arg-type]
+        response = await p.call(ListTransactionsRequest(**filters), 2)  # type: ignore[arg-type]
         return sorted(state.transactional_id for state in response.transaction_states)
 
     assert await listed() == ["other", "t"]
@@ -264,13 +264,13 @@ async def test_transactional_ids_are_listed_with_filters_and_described() -> None
     assert await listed(transactional_id_pattern="oth") == []
     # An ID that never began a transaction matches any duration, as in Kafka.
     assert await listed(duration_filter=1000) == ["other"]
-    response = await p.ask(ListTransactionsRequest(["Strange"]), 2)
+    response = await p.call(ListTransactionsRequest(["Strange"]), 2)
     assert response.unknown_state_filters == ["Strange"]
     with pytest.raises(Rejected) as rejected:
         await listed(transactional_id_pattern="oth[")
     assert rejected.value.code == ErrorCode.INVALID_REGULAR_EXPRESSION
 
-    t, unknown = (await p.ask(DescribeTransactionsRequest(["t", "nobody"]), 0)).transaction_states
+    t, unknown = (await p.call(DescribeTransactionsRequest(["t", "nobody"]), 0)).transaction_states
     assert t == TransactionState(0, "t", "Ongoing", 60_000, started, 1000, 0, [TopicData("a", [0, 1])])
     assert unknown.error_code == ErrorCode.TRANSACTIONAL_ID_NOT_FOUND
 
@@ -282,13 +282,13 @@ async def test_txn_offset_commit_takes_effect_only_if_the_transaction_commits(co
     p.create("__consumer_offsets", 1, cleanup_policy="compact")
     client = await begun(p, V2 if version >= FIRST_ADDING_VERSION else V1)
     if version < FIRST_ADDING_VERSION:
-        offsets = await p.ask(AddOffsetsToTxnRequest("t", *client.producer, "g"), 3)
+        offsets = await p.call(AddOffsetsToTxnRequest("t", *client.producer, "g"), 3)
         assert offsets.error_code == ErrorCode.NONE
     name = {"topic_id": p.broker.image.topics["a"].topic_id} if version >= FIRST_ID_VERSION else {"name": "a"}
     partitions = [TxnOffsetCommitRequestPartition(0, 42), TxnOffsetCommitRequestPartition(9)]
     topics = [TxnOffsetCommitRequestTopic(**name, partitions=partitions)]
     request = TxnOffsetCommitRequest("t", "g", *client.producer, topics=topics)
-    response = await p.ask(request, version)
+    response = await p.call(request, version)
     codes = {
         partition.partition_index: partition.error_code for topic in response.topics for partition in topic.partitions
     }
@@ -304,7 +304,7 @@ async def test_txn_offset_commit_for_an_unknown_topic_id_is_rejected() -> None:
     p.create("__consumer_offsets", 1, cleanup_policy="compact")
     client = await begun(p, V2)
     unknown = TxnOffsetCommitRequestTopic(topic_id=UUID(int=9), partitions=[TxnOffsetCommitRequestPartition(0, 42)])
-    response = await p.ask(TxnOffsetCommitRequest("t", "g", *client.producer, topics=[unknown]), FIRST_ID_VERSION)
+    response = await p.call(TxnOffsetCommitRequest("t", "g", *client.producer, topics=[unknown]), FIRST_ID_VERSION)
     (topic,) = response.topics
     assert (topic.topic_id, topic.partitions[0].error_code) == (UUID(int=9), ErrorCode.UNKNOWN_TOPIC_ID)
 
@@ -317,11 +317,11 @@ async def test_txn_offset_commit_without_add_offsets_to_txn_is_rejected() -> Non
     request = TxnOffsetCommitRequest("t", "g", *client.producer, topics=topics)
     for version, code in ((3, ErrorCode.INVALID_TXN_STATE), (4, ErrorCode.TRANSACTION_ABORTABLE)):
         with pytest.raises(Rejected) as rejected:
-            await p.ask(request, version)
+            await p.call(request, version)
         assert rejected.value.code == code
 
 
 async def committed(p: DataPlane) -> int:
     group = OffsetFetchRequestGroup("g", topics=[OffsetFetchRequestTopics("a", partition_indexes=[0])])
-    response = await p.ask(OffsetFetchRequest(groups=[group]), 8)
+    response = await p.call(OffsetFetchRequest(groups=[group]), 8)
     return int(response.groups[0].topics[0].partitions[0].committed_offset)

@@ -39,14 +39,14 @@ class Client:
         self.sequences: dict[tuple[str, int], int] = {}
 
     async def init(self) -> int:
-        response = await self.plane.ask(InitProducerIdRequest(self.id, 60_000), 5)
+        response = await self.plane.call(InitProducerIdRequest(self.id, 60_000), 5)
         if not response.error_code:
             self.producer, self.sequences = Producer(response.producer_id, response.producer_epoch), {}
         return int(response.error_code)
 
     async def add(self, topic: str, *indexes: int) -> list[int]:
         request = AddPartitionsToTxnRequest((), self.id, *self.producer, [AddPartitionsToTxnTopic(topic, indexes)])
-        response = await self.plane.ask(request, 3)
+        response = await self.plane.call(request, 3)
         return [
             partition.partition_error_code
             for partition in response.results_by_topic_v3_and_below[0].results_by_partition
@@ -59,7 +59,7 @@ class Client:
             value, producer_id=producer_id, producer_epoch=epoch, base_sequence=at, transactional=True
         )
         topics = [TopicProduceData(topic, topic_id(topic), [PartitionProduceData(index, data)])]
-        response = await self.plane.ask(ProduceRequest(self.id, ALL, 1000, topics), self.version)
+        response = await self.plane.call(ProduceRequest(self.id, ALL, 1000, topics), self.version)
         partition: PartitionProduceResponse = response.responses[0].partition_responses[0]
         if not partition.error_code:
             self.sequences[topic, index] = at + 1
@@ -67,7 +67,7 @@ class Client:
 
     async def end(self, commit: bool) -> EndTxnResponse:
         request = EndTxnRequest(self.id, *self.producer, commit)
-        response: EndTxnResponse = await self.plane.ask(request, 5 if self.version >= V2 else 4)
+        response: EndTxnResponse = await self.plane.call(request, 5 if self.version >= V2 else 4)
         if not response.error_code and self.version >= V2:
             self.producer, self.sequences = Producer(response.producer_id, response.producer_epoch), {}
         return response
@@ -76,13 +76,13 @@ class Client:
 async def mark(plane: DataPlane, producer: Producer, commit: bool, *, epoch: int = 0, version: int = 0) -> int:
     """Write a marker into a-0, as an administrator does."""
     marker = WritableTxnMarker(*producer, commit, [WritableTxnMarkerTopic("a", [0])], epoch, version)
-    response = await plane.ask(WriteTxnMarkersRequest([marker]), 2)
+    response = await plane.call(WriteTxnMarkersRequest([marker]), 2)
     return int(response.markers[0].topics[0].partitions[0].error_code)
 
 
 async def read(plane: DataPlane, topic: str = "a") -> PartitionData:
     topics = [FetchTopic(topic, topic_id(topic), [FetchPartition(0, partition_max_bytes=1 << 20)])]
     request = FetchRequest(isolation_level=READ_COMMITTED, max_bytes=1 << 20, topics=topics)
-    response: Any = await plane.ask(request, 12)
+    response: Any = await plane.call(request, 12)
     partition: PartitionData = response.responses[0].partitions[0]
     return partition

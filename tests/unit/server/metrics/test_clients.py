@@ -36,7 +36,7 @@ async def test_throttled_clients_are_listed_by_name() -> None:
     world = Watched()
     await world.start()
     entry = RequestEntryData([EntityData("user", "ann")], [OpData(PRODUCER_BYTE_RATE, 1000.0, False)])
-    response = await world.ask(ApiKey.ALTER_CLIENT_QUOTAS, AlterClientQuotasRequest([entry], False))
+    response = await world.call(ApiKey.ALTER_CLIENT_QUOTAS, AlterClientQuotasRequest([entry], False))
     assert [entry.error_code for entry in response.entries] == [ErrorCode.NONE]
     meter = world.node.broker.quotas.meter("User:ann", "app")
     assert meter is not None

@@ -65,19 +65,19 @@ class Peers(RaftPeers):
 
     def __init__(self, network: Network, cluster_id: str, node_id: int, timeout_ms: int, on_event: OnEvent) -> None:
         super().__init__(network, cluster_id, node_id, timeout_ms, on_event)
-        self.asked: list[rpc.Request] = []
+        self.requests: list[rpc.Request] = []
 
     def send(self, peer: RaftPeer, request: rpc.Request) -> None:
-        self.asked.append(request)
+        self.requests.append(request)
 
     @property
     def fetched_from(self) -> list[int]:
         """The offsets of the fetches so far, without repetitions; everything before each is on disk."""
-        return list(dict.fromkeys(request.offset for request in self.asked if isinstance(request, rpc.FetchRequest)))
+        return list(dict.fromkeys(request.offset for request in self.requests if isinstance(request, rpc.FetchRequest)))
 
     def deliver_batch(self, count: int) -> None:
         """Respond to the last fetch with a batch of `count` records."""
-        last_fetch = next(request for request in reversed(self.asked) if isinstance(request, rpc.FetchRequest))
+        last_fetch = next(request for request in reversed(self.requests) if isinstance(request, rpc.FetchRequest))
         records = [batch.Record(0, 0, None, encode(NoOpRecord(), LATEST_METADATA_VERSION)) for _ in range(count)]
         data = bytes(build.build(records, base_offset=last_fetch.offset, leader_epoch=1))
         response = rpc.FetchResponse(

@@ -67,7 +67,7 @@ async def test_a_scram_password_is_accepted_unless_it_is_empty(password: str, ex
     await world.start()
     salted = hashlib.pbkdf2_hmac("sha256", password.encode(), b"salt", 4096)
     upsertion = ScramCredentialUpsertion("ann", 1, 4096, b"salt", salted)
-    await world.ask(ApiKey.ALTER_USER_SCRAM_CREDENTIALS, AlterUserScramCredentialsRequest([], [upsertion]))
+    await world.call(ApiKey.ALTER_USER_SCRAM_CREDENTIALS, AlterUserScramCredentialsRequest([], [upsertion]))
     assert await status(world, basic(f"ann:{password}")) == expected_status
 
 

@@ -53,15 +53,15 @@ def page(name: str, *ids: int, cursor: tuple[str, int] | None = None) -> describ
 def test_topics_are_listed_by_name_with_their_ids() -> None:
     with ScriptedBroker({"Metadata": listed("b", "a")}) as broker, admin(broker) as kafka:
         assert kafka.list_topics() == (TopicListing("a", TEXT_ID, False), TopicListing("b", TEXT_ID, False))
-    assert [(name, version) for name, version, _ in broker.asked] == [("ApiVersions", 0), ("Metadata", 13)]
-    request = broker.asked[1][2]
+    assert [(name, version) for name, version, _ in broker.requests] == [("ApiVersions", 0), ("Metadata", 13)]
+    request = broker.requests[1][2]
     assert (request.topics, request.allow_auto_topic_creation) == (None, False)
 
 
 def test_the_newest_version_that_both_sides_speak_is_used() -> None:
     with ScriptedBroker({"Metadata": listed("a")}, {"Metadata": (0, 8)}) as broker, admin(broker) as kafka:
         assert kafka.list_topics() == (TopicListing("a", ZERO_ID, False),)
-    assert broker.asked[1][1] == 8
+    assert broker.requests[1][1] == 8
 
 
 def test_no_common_api_version_raises_unsupported_version() -> None:
@@ -82,7 +82,7 @@ def test_describe_topics_merges_a_topic_split_across_pages() -> None:
         ("a", [0, 1, 2]),
         ("b", [0]),
     ]
-    requests = [request for name, _, request in broker.asked[1:]]
+    requests = [request for name, _, request in broker.requests[1:]]
     assert [[topic.name for topic in request.topics] for request in requests] == [["a", "b"], ["a", "b"], ["b"]]
     assert [(c.topic_name, c.partition_index) if (c := r.cursor) else None for r in requests] == [
         None,
@@ -123,7 +123,7 @@ def test_a_topic_is_found_by_id() -> None:
     )
     with ScriptedBroker({"Metadata": response}) as broker, admin(broker) as kafka:
         assert kafka.describe_topics_by_id([TEXT_ID]) == (Topic("a", TEXT_ID, (), False),)
-    (requested,) = broker.asked[1][2].topics
+    (requested,) = broker.requests[1][2].topics
     assert (requested.topic_id, requested.name) == (ID, None)
 
 
@@ -138,7 +138,7 @@ def test_describe_by_id_lists_all_topics_on_brokers_without_id_lookup() -> None:
         admin(broker) as kafka,
     ):
         assert kafka.describe_topics_by_id([TEXT_ID]) == (Topic("a", TEXT_ID, (), False),)
-    assert broker.asked[1][2].topics is None
+    assert broker.requests[1][2].topics is None
 
 
 def test_describe_topics_raises_on_topic_authorization_failure() -> None:
@@ -162,7 +162,7 @@ def test_create_topics_returns_a_result_or_error_per_topic() -> None:
     assert first == CreatedTopic("a", TEXT_ID, 2, 1)
     assert isinstance(second, BrokerError)
     assert (second.code, second.message) == (36, "Topic 'b' already exists.")
-    request = broker.asked[1][2]
+    request = broker.requests[1][2]
     requested = [(t.name, t.num_partitions, t.replication_factor, len(t.assignments)) for t in request.topics]
     assert (requested, request.validate_only, request.timeout_ms) == (
         [("a", -1, -1, 0), ("b", -1, -1, 2)],
@@ -183,14 +183,14 @@ def test_topics_are_deleted_by_name_in_every_version(version: int) -> None:
         "a": None,
         "b": "TOPIC_DELETION_DISABLED",
     }
-    request = broker.asked[1][2]
+    request = broker.requests[1][2]
     assert [*request.topic_names, *(topic.name for topic in request.topics)] == ["a", "b"]
 
 
 def test_empty_topic_list_sends_no_request() -> None:
     with ScriptedBroker({}) as broker, admin(broker) as kafka:
         assert (kafka.delete_topics([]), kafka.describe_topics([])) == ({}, ())
-    assert broker.asked == []
+    assert broker.requests == []
 
 
 def test_partitions_are_added_with_or_without_an_assignment() -> None:
@@ -205,7 +205,7 @@ def test_partitions_are_added_with_or_without_an_assignment() -> None:
     assert {name: error and error.code for name, error in errors.items()} == {"a": None, "b": 37}
     requested = [
         (t.name, t.count, t.assignments and [tuple(x.broker_ids) for x in t.assignments])
-        for t in broker.asked[1][2].topics
+        for t in broker.requests[1][2].topics
     ]
     assert requested == [("a", 3, None), ("b", 4, [(1, 2)])]
 
@@ -235,7 +235,7 @@ def test_describe_configs_returns_sources_synonyms_and_errors() -> None:
         ConfigEntry("secret", None, "DEFAULT_CONFIG", sensitive=True),
     )
     assert isinstance(described[ConfigResource("topic", "b")], BrokerError)
-    request = broker.asked[1][2]
+    request = broker.requests[1][2]
     assert (request.include_synonyms, [tuple(r.configuration_keys) for r in request.resources]) == (True, [("x",)] * 2)
 
 
@@ -259,7 +259,7 @@ def test_incremental_alter_configs_sends_set_and_delete() -> None:
     with ScriptedBroker({"IncrementalAlterConfigs": response}) as broker, admin(broker) as kafka:
         changes = {ConfigResource("broker", "1"): [ConfigChange("a", "1"), ConfigChange("b", None, "delete")]}
         assert kafka.incremental_alter_configs(changes, validate_only=True) == {ConfigResource("broker", "1"): None}
-    (resource,) = broker.asked[1][2].resources
+    (resource,) = broker.requests[1][2].resources
     assert [(c.name, c.config_operation, c.value) for c in resource.configs] == [("a", 0, "1"), ("b", 1, None)]
 
 

@@ -15,7 +15,7 @@ def test_unregister_broker_is_not_retried_if_the_broker_is_gone() -> None:
     responses = {"UnregisterBroker": HANG_UP, "DescribeCluster": clusters.DescribeClusterResponse()}
     with ScriptedBroker(responses) as broker, admin(broker) as kafka:
         kafka.unregister_broker(4)
-    assert [name for name, *_ in broker.asked].count("UnregisterBroker") == 1
+    assert [name for name, *_ in broker.requests].count("UnregisterBroker") == 1
 
 
 def test_unregister_broker_is_retried_if_still_registered() -> None:
@@ -35,5 +35,5 @@ def test_add_raft_voter_is_not_retried_if_already_a_voter() -> None:
     quorum = quorums.DescribeQuorumResponse(topics=(quorums.ResponseTopicData("__cluster_metadata", (partition,)),))
     with ScriptedBroker({"AddRaftVoter": HANG_UP, "DescribeQuorum": quorum}) as broker, admin(broker) as kafka:
         kafka.add_raft_voter(7, DIRECTORY, [("CONTROLLER", "c", 9093)])
-    requests = [message for name, _, message in broker.asked if name == "AddRaftVoter"]
+    requests = [message for name, _, message in broker.requests if name == "AddRaftVoter"]
     assert requests == [adding.AddRaftVoterRequest(None, 30_000, 7, uuid_of(DIRECTORY), requests[0].listeners)]

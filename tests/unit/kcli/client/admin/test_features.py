@@ -18,7 +18,7 @@ def test_update_features_v0_sends_allow_downgrade() -> None:
         admin(broker) as kafka,
     ):
         assert kafka.update_features({"metadata.version": 3}, "downgrade") == {"metadata.version": None}
-    (update,) = broker.asked[-1][2].feature_updates
+    (update,) = broker.requests[-1][2].feature_updates
     assert (update.feature, update.max_version_level, update.allow_downgrade) == ("metadata.version", 3, True)
 
 
@@ -30,7 +30,7 @@ def test_update_features_dry_run_is_not_sent_to_a_v0_broker() -> None:
     ):
         (result,) = kafka.update_features({"metadata.version": 3}, "upgrade", validate_only=True).values()
     assert isinstance(result, BrokerError)
-    assert [name for name, *_ in broker.asked] == ["ApiVersions"]
+    assert [name for name, *_ in broker.requests] == ["ApiVersions"]
 
 
 def test_unsupported_unregister_controller_advises_kafka_4_4() -> None:

@@ -46,7 +46,7 @@ def test_the_groups_of_all_coordinators_are_listed() -> None:
             GroupListing("a", "Classic", "", "Empty"),
             GroupListing("b", "Consumer", "consumer", "Stable"),
         )
-    assert [name for name, *_ in third.asked].count("ListGroups") == 1
+    assert [name for name, *_ in third.requests].count("ListGroups") == 1
 
 
 def test_failed_or_missing_coordinator_omits_only_its_groups_from_the_list() -> None:
@@ -173,7 +173,7 @@ def test_describe_groups_falls_back_to_the_classic_api_for_other_groups() -> Non
             coordinator,
         ),
     }
-    assert list(second.asked[-1][2].groups) == ["old", "absent"]
+    assert list(second.requests[-1][2].groups) == ["old", "absent"]
 
 
 @pytest.mark.parametrize("data", [b"", b"\0\0", b"\0\0\0\0\0\1\0\x09t", b"\0\0\0\0\0\1\0\1\xff\0\0\0\0"])
@@ -197,7 +197,7 @@ def test_committed_offsets_are_returned_by_name() -> None:
         offsets = kafka.list_group_offsets(["g", "h"])
     assert offsets["g"] == {("t", 0): CommittedOffset(5, 2, "note"), ("t", 2): CommittedOffset(7)}
     assert isinstance(offsets["h"], BrokerError)
-    _, version, request = second.asked[-1]
+    _, version, request = second.requests[-1]
     assert (version, [(requested.group_id, requested.topics) for requested in request.groups]) == (
         9,
         [("g", None), ("h", None)],
@@ -232,7 +232,7 @@ def test_offset_commit_is_retried_after_not_coordinator() -> None:
             "g", {TopicPartition("t", 0): CommittedOffset(5, 2, "n"), TopicPartition("t", 1): CommittedOffset(6)}
         )
     assert {partition: error and error.code for partition, error in results.items()} == {("t", 0): None, ("t", 1): 3}
-    _, version, request = second.asked[-1]
+    _, version, request = second.requests[-1]
     assert (version, request.generation_id_or_member_epoch, request.member_id) == (9, -1, "")
     assert [
         (partition.committed_offset, partition.committed_leader_epoch, partition.committed_metadata)
@@ -268,7 +268,7 @@ def test_many_offsets_are_committed_in_several_requests(monkeypatch: pytest.Monk
         admin(first) as kafka,
     ):
         assert kafka.alter_group_offsets("g", offsets) == dict.fromkeys(offsets)
-    sizes = [len(request.topics[0].partitions) for name, _, request in second.asked if name == "OffsetCommit"]
+    sizes = [len(request.topics[0].partitions) for name, _, request in second.requests if name == "OffsetCommit"]
     assert sizes == [2, 2]
 
 

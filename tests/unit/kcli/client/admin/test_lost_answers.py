@@ -50,15 +50,15 @@ class World:
             }
         )
 
-    def changed(self, change: Any, asked: Any) -> Any:
+    def changed(self, change: Any, request: Any) -> Any:
         fate = self._rng.choice(["answered", "not done", "answer lost", "refused"])
         if fate == "not done":
             return HANG_UP
-        response = change(asked, rejected=fate == "refused")
+        response = change(request, rejected=fate == "refused")
         return HANG_UP if fate == "answer lost" else response
 
-    def create(self, asked: Any, *, rejected: bool) -> Any:
-        (topic,) = asked.topics
+    def create(self, request: Any, *, rejected: bool) -> Any:
+        (topic,) = request.topics
         code = NOT_CONTROLLER if rejected else EXISTS if topic.name in self.topics else 0
         if not code:
             self.topics[topic.name] = topic.num_partitions

@@ -32,7 +32,7 @@ def test_leaders_are_elected_by_topic() -> None:
             ("orders", 1): (84, "Leader election not needed for topic partition."),
         }
         kafka.elect_leaders("PREFERRED", None)
-    first, second = broker.asked[1][2], broker.asked[2][2]
+    first, second = broker.requests[1][2], broker.requests[2][2]
     assert (first.election_type, second.election_type, second.topic_partitions) == (1, 0, None)
     assert [(topic.topic, list(topic.partitions)) for topic in first.topic_partitions] == [("orders", [0, 1])]
 
@@ -63,7 +63,9 @@ def test_too_large_election_is_retried_with_an_explicit_partition_list() -> None
 
     with ScriptedBroker({"ElectLeaders": elect, "Metadata": describe}) as broker, admin(broker) as kafka:
         assert kafka.elect_leaders("PREFERRED", None) == {("t", 1): None}
-    assert [(topic.topic, list(topic.partitions)) for topic in broker.asked[-1][2].topic_partitions] == [("t", [1, 2])]
+    assert [(topic.topic, list(topic.partitions)) for topic in broker.requests[-1][2].topic_partitions] == [
+        ("t", [1, 2])
+    ]
 
 
 def test_reassignments_are_started_and_cancelled() -> None:
@@ -81,7 +83,7 @@ def test_reassignments_are_started_and_cancelled() -> None:
         kafka.alter_partition_reassignments({TopicPartition("orders", 0): (2,)}, allow_factor_change=False)
         assert kafka.alter_partition_reassignments({}) == {}
     assert errors_of(results) == {("orders", 0): None, ("orders", 1): (85, "No reassignment is in progress.")}
-    first, second = broker.asked[1][2], broker.asked[2][2]
+    first, second = broker.requests[1][2], broker.requests[2][2]
     assert [(partition.partition_index, partition.replicas) for partition in first.topics[0].partitions] == [
         (0, (2, 3)),
         (1, None),
@@ -124,7 +126,7 @@ def test_describe_log_dirs_is_retried_on_the_same_broker_after_a_disconnect() ->
         responses = {"Metadata": lambda _: known((2, second))}
         with ScriptedBroker(responses) as first, admin(first) as kafka:
             assert kafka.describe_log_dirs(2) == ()
-    assert [name for name, _, _ in second.asked].count("DescribeLogDirs") == 2
+    assert [name for name, _, _ in second.requests].count("DescribeLogDirs") == 2
 
 
 def test_replicas_move_between_directories() -> None:
@@ -145,7 +147,7 @@ def test_replicas_move_between_directories() -> None:
         ("orders", 0): None,
         ("audit", 1): 57,
     }
-    request = second.asked[1][2]
+    request = second.requests[1][2]
     assert [(log_dir.path, log_dir.topics[0].name) for log_dir in request.dirs] == [("/a", "audit"), ("/b", "orders")]
 
 

@@ -71,7 +71,7 @@ def test_timestamp_lookups_are_batched_to_fit_the_tiered_storage_queue() -> None
         admin(first) as kafka,
     ):
         assert kafka.list_offsets(dict.fromkeys(partitions, 1000)) == dict.fromkeys(partitions, LogPosition(5, -1, 7))
-    requests = [request for name, _, request in leader.asked if name == "ListOffsets"]
+    requests = [request for name, _, request in leader.requests if name == "ListOffsets"]
     assert [len(request.topics[0].partitions) for request in requests] == [50, 20, 50, 20, 10]
 
 
@@ -95,7 +95,7 @@ def test_list_offsets_returns_a_result_or_error_for_each_partition() -> None:
         ("t", 2): LogPosition(-1, -1, 7),
         ("t", 3): 3,
     }
-    request = leader.asked[-1][2]
+    request = leader.requests[-1][2]
     assert (request.replica_id, request.isolation_level) == (-1, 0)
     assert [(r.partition_index, r.timestamp) for r in request.topics[0].partitions] == [(0, -1), (1, -1), (2, 9)]
 
@@ -108,7 +108,7 @@ def test_list_offsets_refreshes_metadata_after_the_leader_moved() -> None:
         admin(first) as kafka,
     ):
         assert codes_of(kafka.list_offsets({TopicPartition("t", 0): -1})) == {("t", 0): LogPosition(3, -1, 7)}
-    assert [name for name, *_ in first.asked].count("Metadata") == 2
+    assert [name for name, *_ in first.requests].count("Metadata") == 2
 
 
 def test_list_offsets_waits_once_for_a_leaderless_partition() -> None:
@@ -125,7 +125,7 @@ def test_list_offsets_waits_once_for_a_leaderless_partition() -> None:
                 ("t", 1): 5,
             }
             waited = sum(time.slept)
-    assert [name for name, *_ in leader.asked].count("ListOffsets") == 2
+    assert [name for name, *_ in leader.requests].count("ListOffsets") == 2
     assert ELECTION_S <= waited < 2 * ELECTION_S
 
 
@@ -184,7 +184,7 @@ def test_list_offsets_splits_many_partitions_into_several_requests(monkeypatch: 
         admin(first) as kafka,
     ):
         assert len(kafka.list_offsets({TopicPartition("t", index): -1 for index in range(5)})) == 5
-    assert [len(request.topics[0].partitions) for _, _, request in leader.asked[1:]] == [2, 2, 1]
+    assert [len(request.topics[0].partitions) for _, _, request in leader.requests[1:]] == [2, 2, 1]
 
 
 def test_max_timestamp_lookup_is_not_sent_to_a_broker_that_lacks_it() -> None:
@@ -194,7 +194,7 @@ def test_max_timestamp_lookup_is_not_sent_to_a_broker_that_lacks_it() -> None:
         admin(first) as kafka,
     ):
         assert codes_of(kafka.list_offsets({TopicPartition("t", 0): MAX_TIMESTAMP})) == {("t", 0): 35}
-    assert [name for name, *_ in leader.asked] == ["ApiVersions"]
+    assert [name for name, *_ in leader.requests] == ["ApiVersions"]
 
 
 def test_records_are_deleted_at_leaders() -> None:
@@ -209,7 +209,7 @@ def test_records_are_deleted_at_leaders() -> None:
             ("t", 0): 4,
             ("t", 1): 1,
         }
-    assert [(r.partition_index, r.offset) for r in leader.asked[-1][2].topics[0].partitions] == [(0, 4), (1, 9)]
+    assert [(r.partition_index, r.offset) for r in leader.requests[-1][2].topics[0].partitions] == [(0, 4), (1, 9)]
 
 
 def test_retried_deletion_of_all_records_reuses_the_original_end_offset() -> None:
@@ -227,7 +227,7 @@ def test_retried_deletion_of_all_records_reuses_the_original_end_offset() -> Non
         admin(first) as kafka,
     ):
         assert kafka.delete_records({TopicPartition("t", 0): -1}) == {("t", 0): 7}
-    requests = [message for name, _, message in leader.asked if name == "DeleteRecords"]
+    requests = [message for name, _, message in leader.requests if name == "DeleteRecords"]
     assert [request.topics[0].partitions[0].offset for request in requests] == [7, 7]
 
 
@@ -255,7 +255,7 @@ def test_read_records_fetches_each_offset_from_the_leader() -> None:
         admin(first) as kafka,
     ):
         assert codes_of(kafka.read_records(positions)) == dict(zip(positions, [b"7", 1, b"9", b"5"], strict=True))
-    requests = [request for name, _, request in leader.asked if name == "Fetch"]
+    requests = [request for name, _, request in leader.requests if name == "Fetch"]
     assert [
         [(partition.partition, partition.fetch_offset) for partition in request.topics[0].partitions]
         for request in requests

@@ -78,8 +78,8 @@ def test_not_controller_makes_the_client_find_and_use_the_controller(name: str) 
     ):
         assert call(kafka) in ("a", {"a": None}, {TopicPartition("a", 0): None}, ())
         call(kafka)
-    assert [api_name for api_name, *_ in other.asked] == ["ApiVersions", "Metadata", name, "Metadata"]
-    assert [api_name for api_name, *_ in controller.asked] == ["ApiVersions", name, name]
+    assert [api_name for api_name, *_ in other.requests] == ["ApiVersions", "Metadata", name, "Metadata"]
+    assert [api_name for api_name, *_ in controller.requests] == ["ApiVersions", name, name]
 
 
 def test_active_controller_is_found_through_describe_cluster() -> None:
@@ -91,7 +91,7 @@ def test_active_controller_is_found_through_describe_cluster() -> None:
         response = clusters.DescribeClusterResponse(endpoint_type=2, controller_id=7, brokers=nodes)
         with ScriptedBroker({name: rejection, "DescribeCluster": response}) as other, admin(other) as kafka:
             assert kafka.list_partition_reassignments() == ()
-    assert other.asked[-1][2].endpoint_type == 2
+    assert other.requests[-1][2].endpoint_type == 2
 
 
 @pytest.mark.parametrize("named", [-1, 2], ids=["nobody", "one that is gone"])
@@ -119,7 +119,7 @@ def test_change_over_the_quota_is_retried_after_the_throttle_time() -> None:
         admin(broker, time=time) as kafka,
     ):
         assert kafka.delete_topics(["a", "b"]) == {"a": None, "b": None}
-    assert [topic.name for topic in broker.asked[-1][2].topics] == ["b"]
+    assert [topic.name for topic in broker.requests[-1][2].topics] == ["b"]
     assert sum(time.slept) == pytest.approx(1.5, abs=0.4)
 
 
@@ -131,7 +131,7 @@ def test_many_topic_creations_are_split_into_several_requests(monkeypatch: pytes
             [NewTopic(name, count) for name, count in {"a": 2, "b": 2, "c": 9, "d": 1}.items()]
         )
     assert [topic.name for topic in topics if not isinstance(topic, BrokerError)] == ["a", "b", "c", "d"]
-    assert [[topic.name for topic in request.topics] for _, _, request in broker.asked[1:]] == [
+    assert [[topic.name for topic in request.topics] for _, _, request in broker.requests[1:]] == [
         ["a", "b"],
         ["c"],
         ["d"],

@@ -48,7 +48,7 @@ def test_the_transactions_of_all_coordinators_are_listed() -> None:
     ):
         transactions = kafka.list_transactions(longer_than_ms=5, pattern="x.*", producers=[7])
     assert transactions == (TransactionListing("a", 1, 8, "Empty"), TransactionListing("b", 1, 7, "Ongoing"))
-    request = second.asked[-1][2]
+    request = second.requests[-1][2]
     assert (request.duration_filter, request.transactional_id_pattern) == (5, "x.*")
     assert list(request.producer_id_filters) == [7]
 
@@ -115,7 +115,7 @@ def test_abort_transaction_writes_one_abort_marker_and_raises_errors() -> None:
         admin(first) as kafka,
     ):
         kafka.abort_transaction(TopicPartition("t", 0), 7, 1, 4)
-        (marker,) = second.asked[-1][2].markers
+        (marker,) = second.requests[-1][2].markers
         assert (marker.producer_id, marker.producer_epoch, marker.coordinator_epoch) == (7, 1, 4)
         assert not marker.transaction_result
         with pytest.raises(BrokerError):
@@ -130,5 +130,5 @@ def test_a_producer_is_fenced_by_a_new_epoch() -> None:
         admin(first) as kafka,
     ):
         kafka.fence_producers("t1")
-    request = second.asked[-1][2]
+    request = second.requests[-1][2]
     assert (request.transactional_id, request.producer_id, request.transaction_timeout_ms) == ("t1", -1, 30_000)

@@ -59,7 +59,7 @@ def test_a_silent_broker_is_given_up_after_the_request_time_out(mute: str) -> No
         complaint = f"did not answer {mute} within 1 s"
         with pytest.raises(Unreachable, match=complaint):
             kafka.list_topics()
-    assert [name for name, *_ in broker.asked].count(mute) == 1  # a second try would take as long again
+    assert [name for name, *_ in broker.requests].count(mute) == 1  # a second try would take as long again
 
 
 def test_next_bootstrap_address_is_tried_when_a_broker_is_silent() -> None:
@@ -75,7 +75,7 @@ def test_read_only_request_is_retried_when_the_connection_breaks() -> None:
     responses = iter([HANG_UP, listed("a")])
     with ScriptedBroker({"Metadata": lambda _: next(responses)}) as broker, admin(broker) as kafka:
         assert [topic.name for topic in kafka.list_topics()] == ["a"]
-    assert [name for name, *_ in broker.asked] == ["ApiVersions", "Metadata"] * 2
+    assert [name for name, *_ in broker.requests] == ["ApiVersions", "Metadata"] * 2
 
 
 def test_create_topics_with_a_lost_response_is_verified_not_resent() -> None:
@@ -86,7 +86,7 @@ def test_create_topics_with_a_lost_response_is_verified_not_resent() -> None:
     )
     with ScriptedBroker({"CreateTopics": HANG_UP, "Metadata": response}) as broker, admin(broker) as kafka:
         assert kafka.create_topics([NewTopic("a", 1)]) == (CreatedTopic("a", TEXT_ID, 1, 1),)
-    assert [name for name, *_ in broker.asked].count("CreateTopics") == 1
+    assert [name for name, *_ in broker.requests].count("CreateTopics") == 1
 
 
 def test_create_topics_that_had_no_effect_is_retried_after_a_disconnect() -> None:
@@ -116,18 +116,18 @@ def test_admin_change_reconnects_if_the_broker_closed_the_connection() -> None:
         kafka.list_topics()
         broker.hang_up()
         assert kafka.delete_topics(["a"]) == {"a": None}
-    assert [name for name, *_ in broker.asked] == [*2 * ["ApiVersions", "Metadata"], "DeleteTopics"]
+    assert [name for name, *_ in broker.requests] == [*2 * ["ApiVersions", "Metadata"], "DeleteTopics"]
 
 
-@pytest.mark.parametrize(("asked", "idle_s"), [({}, IDLE_S), ({"connections.max.idle.ms": "5000"}, 5)])
-def test_long_idle_connection_is_replaced_before_the_next_request(asked: dict[str, str], idle_s: float) -> None:
+@pytest.mark.parametrize(("configs", "idle_s"), [({}, IDLE_S), ({"connections.max.idle.ms": "5000"}, 5)])
+def test_long_idle_connection_is_replaced_before_the_next_request(configs: dict[str, str], idle_s: float) -> None:
     """A firewall that has dropped the connection discards the request silently."""
     time = Hasty()
-    with ScriptedBroker({"Metadata": listed("a")}) as broker, admin(broker, configs=asked, time=time) as kafka:
+    with ScriptedBroker({"Metadata": listed("a")}) as broker, admin(broker, configs=configs, time=time) as kafka:
         kafka.list_topics()
         time.slept.append(idle_s)
         kafka.list_topics()
-    assert [name for name, *_ in broker.asked] == ["ApiVersions", "Metadata"] * 2
+    assert [name for name, *_ in broker.requests] == ["ApiVersions", "Metadata"] * 2
 
 
 def test_discovered_broker_replaces_a_stopped_bootstrap_broker() -> None:
@@ -172,7 +172,7 @@ def test_a_value_that_is_too_large_for_the_protocol_is_rejected() -> None:
         with pytest.raises(BrokerError, match="The values do not fit into a request DeleteTopics") as rejected:
             kafka.delete_topics(["a" * 40_000])
         assert rejected.value.name == "INVALID_REQUEST"
-    assert [name for name, *_ in broker.asked] == ["ApiVersions"]
+    assert [name for name, *_ in broker.requests] == ["ApiVersions"]
 
 
 def test_client_waits_for_the_throttle_time_before_its_next_request() -> None:

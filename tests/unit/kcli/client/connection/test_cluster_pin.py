@@ -51,7 +51,7 @@ def test_admin_client_fails_if_a_broker_address_leads_to_another_cluster(support
         cluster.advertised[1] = other.nodes[0].address
         with admin(cluster.nodes[0]) as kafka, pytest.raises(ClusterChanged, match=CHANGED):
             kafka.list_offsets({TopicPartition("t", 1): -1})
-        assert {name for name, *_ in other.nodes[0].asked} == {"ApiVersions", "Metadata"}
+        assert {name for name, *_ in other.nodes[0].requests} == {"ApiVersions", "Metadata"}
 
 
 def test_producer_fails_if_a_broker_address_leads_to_another_cluster():
@@ -111,4 +111,4 @@ def test_pinning_the_cluster_id_needs_no_extra_metadata_request():
     with LogCluster({}) as cluster, admin(cluster.nodes[0]) as kafka:
         kafka.list_topics()
         kafka.create_topics([NewTopic(kafka.cluster_id())])
-        assert [name for name, *_ in cluster.nodes[0].asked] == ["ApiVersions", "Metadata", "CreateTopics"]
+        assert [name for name, *_ in cluster.nodes[0].requests] == ["ApiVersions", "Metadata", "CreateTopics"]

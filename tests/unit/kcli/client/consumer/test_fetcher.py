@@ -29,7 +29,7 @@ def test_every_version_of_fetch_works(version: int) -> None:
         values = filled(cluster)
         consumer.fetcher.assign({T0: EARLIEST})
         assert consumer.until(T0, 50) == values
-        assert {v for name, v, _ in cluster.nodes[0].asked if name == "Fetch"} == {version}
+        assert {v for name, v, _ in cluster.nodes[0].requests if name == "Fetch"} == {version}
 
 
 @pytest.mark.parametrize("start", [0, 1, 4, 5, 23, 49])

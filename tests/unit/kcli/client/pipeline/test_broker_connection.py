@@ -334,7 +334,7 @@ def test_api_versions_is_retried_with_v0_for_an_old_broker() -> None:
     with ScriptedBroker({"ApiVersions": lambda request: next(responses)}) as broker:
         link = open_connection(broker.address, {}, 5)
         link.close()
-        assert [version for _, version, _ in broker.asked] == [3, 0]
+        assert [version for _, version, _ in broker.requests] == [3, 0]
         assert (link.version(ApiKey.FETCH), link.features) == (11, {})
 
 

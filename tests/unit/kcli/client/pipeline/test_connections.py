@@ -197,7 +197,7 @@ def test_produce_requests_respect_max_request_size() -> None:
         for index, value in enumerate(VALUES):
             producer.producer.send("t", None, value, partition=index % 8)
         producer.producer.flush()
-        requests = [request for name, _, request in cluster.nodes[0].asked if name == "Produce"]
+        requests = [request for name, _, request in cluster.nodes[0].requests if name == "Produce"]
         sizes = [
             sum(len(partition.records) for topic in request.topic_data for partition in topic.partition_data)
             for request in requests

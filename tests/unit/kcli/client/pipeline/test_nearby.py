@@ -26,7 +26,7 @@ def nearby(configs: Mapping[str, str] | None = None) -> Iterator[tuple[LogCluste
 
 def fetches(cluster: LogCluster, node: int) -> list[str]:
     """Return the rack ID of each Fetch request that the node received."""
-    return [request.rack_id for name, _, request in cluster.nodes[node].asked if name == "Fetch"]
+    return [request.rack_id for name, _, request in cluster.nodes[node].requests if name == "Fetch"]
 
 
 def test_consumer_fetches_from_the_replica_in_its_rack() -> None:

@@ -188,14 +188,14 @@ def test_every_version_of_produce_works(version: int) -> None:
     with LogCluster({"t": 2}, versions=versions) as cluster:
         sent(cluster)
         assert len(cluster.values()) == len(VALUES)
-        assert {v for name, v, _ in cluster.nodes[0].asked if name == "Produce"} == {version}
+        assert {v for name, v, _ in cluster.nodes[0].requests if name == "Produce"} == {version}
 
 
 def test_produce_uses_topic_names_if_metadata_has_no_topic_ids() -> None:
     """A broker may support the newest Produce, and only a Metadata version without topic ids."""
     with LogCluster({"t": 1}, versions={"Produce": (3, 13), "Metadata": (4, 9), "InitProducerId": (0, 4)}) as cluster:
         sent(cluster)
-        assert {v for name, v, _ in cluster.nodes[0].asked if name == "Produce"} == {12}
+        assert {v for name, v, _ in cluster.nodes[0].requests if name == "Produce"} == {12}
 
 
 def test_rejected_batch_is_reported_and_other_batches_are_delivered() -> None:

@@ -12,7 +12,7 @@ from tests.support.senders import sender
 
 def named_brokers(broker: ScriptedBroker) -> list[tuple[str | None, int]]:
     """Return the cluster id and node id of each ApiVersions v5 request that the broker received."""
-    requests = [request for name, version, request in broker.asked if (name, version) == ("ApiVersions", 5)]
+    requests = [request for name, version, request in broker.requests if (name, version) == ("ApiVersions", 5)]
     return [(request.cluster_id, request.node_id) for request in requests]
 
 
@@ -62,7 +62,7 @@ def test_cluster_check_is_skipped_without_api_versions_v5() -> None:
     versions = {"ApiVersions": (0, 4), "Metadata": (0, 13)}
     with LogCluster({}, nodes=2, versions=versions) as cluster, admin(cluster.nodes[0]) as kafka:
         assert kafka.api_versions(1)
-    assert [version for _, version, _ in cluster.nodes[1].asked] == [0]
+    assert [version for _, version, _ in cluster.nodes[1].requests] == [0]
 
 
 def test_non_boolean_cluster_check_config_is_rejected() -> None:

@@ -68,10 +68,10 @@ def test_client_id_too_long_for_a_request_header_is_rejected(connect: Callable[.
         connect(("127.0.0.1", port), configs, 5)
 
 
-@pytest.mark.parametrize(("asked", "expected"), [("7000", 7000), ("-1", None)])
-def test_socket_buffer_sizes_follow_send_and_receive_buffer_bytes(asked: str, expected: int | None) -> None:
+@pytest.mark.parametrize(("size", "expected"), [("7000", 7000), ("-1", None)])
+def test_socket_buffer_sizes_follow_send_and_receive_buffer_bytes(size: str, expected: int | None) -> None:
     """Linux reports twice the requested size, and has a minimum."""
-    configs = {"send.buffer.bytes": asked, "receive.buffer.bytes": asked}
+    configs = {"send.buffer.bytes": size, "receive.buffer.bytes": size}
     options = [socket.SO_SNDBUF, socket.SO_RCVBUF]
     with broker() as (port, _), connect(("localhost", port), configs, 5) as opened:
         sizes = [opened.getsockopt(socket.SOL_SOCKET, option) for option in options]
@@ -249,14 +249,14 @@ def test_broker_certificate_must_be_trusted_and_match_the_hostname(
 
 
 @pytest.mark.parametrize(
-    ("asked", "version"),
+    ("overrides", "version"),
     [({}, "TLSv1.3"), ({"ssl.enabled.protocols": "TLSv1.2"}, "TLSv1.2"), ({"ssl.protocol": "TLSv1.2"}, "TLSv1.2")],
 )
 def test_tls_version_follows_ssl_protocol_configs(
-    asked: dict[str, str], version: str, identity: tuple[Path, Path]
+    overrides: dict[str, str], version: str, identity: tuple[Path, Path]
 ) -> None:
     key, certificate = identity
-    configs = {"security.protocol": "SSL", "ssl.truststore.location": str(certificate)} | asked
+    configs = {"security.protocol": "SSL", "ssl.truststore.location": str(certificate)} | overrides
     with (
         broker(key=key, certificate=certificate) as (port, _),
         connect(("localhost", port), configs, 5) as opened,

@@ -454,7 +454,7 @@ class RecordingWorld(World):
     """A cluster that records how it was queried."""
 
     def describe_cluster(self, *, controllers: bool = False, fenced: bool = False) -> Cluster:
-        self.asked.append(f"controllers={controllers} fenced={fenced}")
+        self.requests.append(f"controllers={controllers} fenced={fenced}")
         return Cluster("8oKgTfwXTvOPGWGdX6gbcQ", 0, (Broker(0, "localhost", 29092),))
 
 
@@ -471,7 +471,7 @@ def test_kafka_cluster_sh_subcommands_print_their_results(line: str, first: str,
     out, err, code = run(["cluster", *line.split()], world, tmp_path)
     assert (err, code) == ("", 0)
     assert out.startswith(first)
-    assert world.asked == [query]
+    assert world.requests == [query]
     out, _, _ = run(["cluster", *line.split(), "--output", "json"], world, tmp_path)
     jsonschema.Draft202012Validator(SCHEMA).validate(json.loads(out))
 

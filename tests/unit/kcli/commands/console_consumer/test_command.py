@@ -121,7 +121,7 @@ def test_finding_offsets_does_not_use_up_the_timeout(kcli: Kcli) -> None:
     fill(kcli.cluster, *numbers(3))
     kcli.cluster.leaders[TopicPartition("t", 0)] = -1
     with kcli.running("console-consumer --topic t --offset -2 --timeout-ms 300") as process:
-        until(lambda: len(kcli.cluster.nodes[0].asked) > 3, SECONDS, "looks for the leader")
+        until(lambda: len(kcli.cluster.nodes[0].requests) > 3, SECONDS, "looks for the leader")
         kcli.cluster.leaders[TopicPartition("t", 0)] = 0
         assert process.communicate(timeout=SECONDS) == (b"1\n2\n", b"Processed a total of 2 messages\n")
         assert process.returncode == 0

@@ -215,7 +215,7 @@ def test_ctrl_c_sends_the_lines_that_were_read(kcli: Kcli) -> None:
         assert process.stdin
         process.stdin.write(b"a\n")
         process.stdin.flush()
-        requests = kcli.cluster.nodes[0].asked
+        requests = kcli.cluster.nodes[0].requests
         until(lambda: any(name == "InitProducerId" for name, *_ in requests), SECONDS, "the line to be read")
         process.send_signal(signal.SIGINT)
         assert process.wait(SECONDS) == 130
@@ -227,7 +227,7 @@ def test_sighup_sends_the_lines_that_were_read(kcli: Kcli) -> None:
         assert process.stdin
         process.stdin.write(b"a\nb\n")
         process.stdin.flush()
-        requests = kcli.cluster.nodes[0].asked
+        requests = kcli.cluster.nodes[0].requests
         until(lambda: any(name == "InitProducerId" for name, *_ in requests), SECONDS, "the lines to be read")
         process.send_signal(signal.SIGHUP)
         assert process.wait(SECONDS) == 129

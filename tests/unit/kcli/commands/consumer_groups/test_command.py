@@ -53,7 +53,7 @@ def test_json_matches_its_schema(lines: list[str], world: World, tmp_path: Path)
 
 
 @pytest.mark.parametrize(
-    ("line", "asked"),
+    ("line", "requests"),
     [
         ("--list", ["list_groups"]),
         ("--describe --group app", ["describe_groups", "list_group_offsets", "list_offsets"]),
@@ -75,10 +75,10 @@ def test_json_matches_its_schema(lines: list[str], world: World, tmp_path: Path)
     ],
 )
 def test_each_action_sends_only_the_requests_it_needs(
-    line: str, asked: list[str], world: World, tmp_path: Path
+    line: str, requests: list[str], world: World, tmp_path: Path
 ) -> None:
     run_command(line, world, tmp_path)
-    assert world.asked == asked
+    assert world.requests == requests
 
 
 def test_reset_on_a_terminal_shows_a_preview_and_prompts(

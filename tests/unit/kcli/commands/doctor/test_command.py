@@ -28,7 +28,7 @@ def test_doctor_json_output_matches_its_schema(line: str, world: World, tmp_path
 
 def test_doctor_sends_only_the_requests_that_the_selected_check_needs(world: World, tmp_path: Path) -> None:
     run(["doctor", "leaders"], world, tmp_path)
-    assert {*world.asked} == {
+    assert {*world.requests} == {
         "describe_cluster", "api_versions", "describe_topics", "describe_configs", "list_partition_reassignments"
     }  # fmt: skip
 

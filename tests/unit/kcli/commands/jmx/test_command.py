@@ -15,7 +15,7 @@ RunJmx = Callable[..., tuple[str, str, int]]
 
 
 @pytest.fixture(scope="module")
-def ask(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunJmx]:
+def jmx(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunJmx]:
     """Run `kcli jmx` with a node; return its output with T for the time, its errors, and its exit code."""
     with Broker(tmp_path_factory.mktemp("node"), {"metrics.listener": f"localhost:{free_port()}"}) as node:
 
@@ -26,9 +26,9 @@ def ask(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunJmx]:
         yield run
 
 
-def test_one_time_prints_a_header_and_a_row(ask: RunJmx) -> None:
+def test_one_time_prints_a_header_and_a_row(jmx: RunJmx) -> None:
     out = f'"time","{STATE}:Value","{LEADERS}:Value"\nT,3,0\n'
-    assert ask("--object-name", LEADERS, "--object-name", STATE, "--one-time", "true") == (out, "", 0)
+    assert jmx("--object-name", LEADERS, "--object-name", STATE, "--one-time", "true") == (out, "", 0)
 
 
 @pytest.mark.parametrize(
@@ -40,25 +40,25 @@ def test_one_time_prints_a_header_and_a_row(ask: RunJmx) -> None:
         ("xml", f'"time","{LEADERS}:Value"\nT,0\n'),
     ],
 )
-def test_every_output_format_matches_kafkas(ask: RunJmx, report_format: str, expected: str) -> None:
+def test_every_output_format_matches_kafkas(jmx: RunJmx, report_format: str, expected: str) -> None:
     options = ("--object-name", LEADERS, "--reporting-interval", "-1", "--report-format", report_format)
-    assert ask(*options) == (expected, "", 0)
+    assert jmx(*options) == (expected, "", 0)
 
 
-def test_a_pattern_matches_several_objects(ask: RunJmx) -> None:
-    out, _, _ = ask("--object-name", "kafka.server:type=ReplicaManager,name=*IsrPartitionCount", "--one-time")
+def test_a_pattern_matches_several_objects(jmx: RunJmx) -> None:
+    out, _, _ = jmx("--object-name", "kafka.server:type=ReplicaManager,name=*IsrPartitionCount", "--one-time")
     names = [f"kafka.server:type=ReplicaManager,name={which}MinIsrPartitionCount:Value" for which in ("At", "Under")]
     assert out.splitlines()[0] == ",".join(f'"{name}"' for name in ("time", *names))
 
 
-def test_missing_objects_are_reported(ask: RunJmx) -> None:
+def test_missing_objects_are_reported(jmx: RunJmx) -> None:
     message = "No matched attributes for the queried objects [kafka.server:type=Nothing].\n"
-    assert ask("--object-name", "kafka.server:type=Nothing", "--one-time") == ("", message, 1)
-    assert ask("--object-name", LEADERS, "--attributes", "Nothing", "--one-time") == ("", "", 0)
+    assert jmx("--object-name", "kafka.server:type=Nothing", "--one-time") == ("", message, 1)
+    assert jmx("--object-name", LEADERS, "--attributes", "Nothing", "--one-time") == ("", "", 0)
 
 
-def test_an_invalid_object_name_is_an_error(ask: RunJmx) -> None:
-    _, err, code = ask("--object-name", "not a name", "--one-time")
+def test_an_invalid_object_name_is_an_error(jmx: RunJmx) -> None:
+    _, err, code = jmx("--object-name", "not a name", "--one-time")
     assert (err.splitlines()[0], code) == ("Key properties cannot be empty", 1)
 
 

@@ -27,7 +27,7 @@ def test_json_matches_its_schema(line: str, world: World, tmp_path: Path) -> Non
 
 
 @pytest.mark.parametrize(
-    ("line", "asked"),
+    ("line", "requests"),
     [
         (ALL, ["elect_leaders"]),
         (f"{ALL} --dry-run", ["describe_topics", "describe_cluster"]),
@@ -36,10 +36,10 @@ def test_json_matches_its_schema(line: str, world: World, tmp_path: Path) -> Non
         ("--election-type preferred --topic orders", []),
     ],
 )
-def test_no_unneeded_requests_are_sent(line: str, asked: list[str], world: World, tmp_path: Path) -> None:
+def test_no_unneeded_requests_are_sent(line: str, requests: list[str], world: World, tmp_path: Path) -> None:
     (tmp_path / "empty.json").write_text('{"partitions": []}')
     run(["leader-election", *line.split()], world, tmp_path)
-    assert world.asked == asked
+    assert world.requests == requests
 
 
 def test_leaders_are_elected_in_batches(tmp_path: Path) -> None:
@@ -47,7 +47,7 @@ def test_leaders_are_elected_in_batches(tmp_path: Path) -> None:
     script("broker 1 2\ntopic orders 2:12:12 2:12:12 2:12:12")
     line = f"{ALL} --batch-size 2 --batch-pause-ms 0"
     out, err, code = run(["leader-election", *line.split()], script.world, tmp_path)
-    assert (err, code, script.world.asked.count("elect_leaders")) == ("", 0, 2)
+    assert (err, code, script.world.requests.count("elect_leaders")) == ("", 0, 2)
     assert out == ("Successfully completed leader election (PREFERRED) for partitions orders-0, orders-1, orders-2\n")
 
 

@@ -105,9 +105,9 @@ def test_apply_makes_changes_in_a_safe_order_as_one_journal_entry(place):
 
 def test_diff_and_a_dry_run_change_nothing(place):
     before = place.manifest("export")
-    place.world.asked.clear()
+    place.world.requests.clear()
     assert place.manifest("diff", "kafka.yaml")[2] == 2
-    assert {*place.world.asked}.isdisjoint(WRITES)
+    assert {*place.world.requests}.isdisjoint(WRITES)
     assert place.data(*APPLY, "--dry-run")["outcome"] == "dry-run"
     assert place.manifest("export") == before
     assert place.data("history")["changes"] == []
@@ -161,7 +161,7 @@ def test_the_same_command_continues_after_a_kill_at_any_change(place, tmp_path_f
     moments = list[Place]()
 
     def remember(method):
-        if method in WRITES or place.world.asked[-2] in WRITES:
+        if method in WRITES or place.world.requests[-2] in WRITES:
             moments.append(Place(tmp_path_factory.mktemp("killed")))
             freeze(place, moments[-1])
 

@@ -54,7 +54,7 @@ def test_drain_without_execute_writes_a_plan_and_changes_nothing(world: World, t
     plan = json.loads((tmp_path / "plan.json").read_text())
     assert (plan["cluster_id"], plan["partitions"]) == ("world", data["plan"]["partitions"])
     assert [partition["replicas"] for partition in plan["former"]["partitions"]] == [[3, 2], [2, 3], [3, 1]]
-    assert not {"alter_partition_reassignments", "incremental_alter_configs"} & {*world.asked}
+    assert not {"alter_partition_reassignments", "incremental_alter_configs"} & {*world.requests}
 
 
 @pytest.mark.parametrize("line", ["drain 3", "set-rf --topic orders 1", "balance"])
@@ -109,9 +109,9 @@ def test_a_snapshot_leads_to_the_same_plan_as_its_cluster(world: World, tmp_path
     snapshot, _ = run_json("snapshot", world, tmp_path)
     (tmp_path / "cluster.json").write_text(json.dumps(snapshot))
     online, _ = run_json("balance", world, tmp_path)
-    world.asked.clear()
+    world.requests.clear()
     assert run_json("balance --snapshot cluster.json", world, tmp_path) == (online, 0)
-    assert world.asked == []
+    assert world.requests == []
 
 
 @pytest.mark.parametrize(("name", "code"), [("SIGINT", 130), ("SIGTERM", 143), ("SIGHUP", 129)])

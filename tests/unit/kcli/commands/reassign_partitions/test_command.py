@@ -93,7 +93,7 @@ def test_each_reassign_action_sends_only_the_requests_it_needs(
     line: str, requests: list[str], world: World, tmp_path: Path
 ) -> None:
     run(["reassign", *line.split()], world, tmp_path)
-    assert world.asked == requests
+    assert world.requests == requests
 
 
 @pytest.mark.parametrize(

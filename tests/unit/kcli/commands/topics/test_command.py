@@ -75,7 +75,7 @@ def test_failed_topic_creation_prints_no_metric_name_warning(world: World, tmp_p
 
 
 @pytest.mark.parametrize(
-    ("line", "asked"),
+    ("line", "requests"),
     [
         ("--list", ["list_topics"]),
         ("--describe", ["describe_topics", "describe_configs", "list_partition_reassignments"]),
@@ -105,9 +105,9 @@ def test_failed_topic_creation_prints_no_metric_name_warning(world: World, tmp_p
         ("--delete --topic orders --dry-run", ["describe_topics"]),
     ],
 )
-def test_no_unneeded_requests_are_sent(line: str, asked: list[str], world: World, tmp_path: Path) -> None:
+def test_no_unneeded_requests_are_sent(line: str, requests: list[str], world: World, tmp_path: Path) -> None:
     run(["topics", *line.split()], world, tmp_path)
-    assert world.asked == asked
+    assert world.requests == requests
 
 
 @pytest.mark.parametrize(

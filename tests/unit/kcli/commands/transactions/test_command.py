@@ -59,7 +59,12 @@ def test_transactions_unknown_to_their_coordinator_are_hanging(world: World, tmp
         (1, 10, 3),
     ]
     # The last request checks whether the list of transactions may be incomplete.
-    assert world.asked == ["describe_topics", "describe_producers", "list_transactions", *["describe_transactions"] * 2]
+    assert world.requests == [
+        "describe_topics",
+        "describe_producers",
+        "list_transactions",
+        *["describe_transactions"] * 2,
+    ]
 
 
 def test_find_hanging_with_broker_id_checks_only_that_brokers_partitions(world: World, tmp_path: Path) -> None:

@@ -10,28 +10,28 @@ from kcli_server.broker.coordinators.producer_id_manager import ProducerIdManage
 
 class Controller:
     def __init__(self, size: int = 3) -> None:
-        self.size, self.asked, self.fails = size, 0, False
+        self.size, self.request_count, self.fails = size, 0, False
 
     async def allocate(self) -> tuple[int, int]:
-        self.asked += 1
+        self.request_count += 1
         await asyncio.sleep(1)
         if self.fails:
             raise Rejected(ErrorCode.NOT_CONTROLLER)
-        return 1000 * self.asked, self.size
+        return 1000 * self.request_count, self.size
 
 
 async def test_producer_ids_use_up_one_block_and_then_the_next() -> None:
     controller = Controller()
     ids = ProducerIdManager(controller.allocate)
     assert [await ids.next() for _ in range(4)] == [1000, 1001, 1002, 2000]
-    assert controller.asked == 2
+    assert controller.request_count == 2
 
 
 async def test_concurrent_callers_share_one_producer_id_block_request() -> None:
     controller = Controller(5)
     ids = ProducerIdManager(controller.allocate)
     assert sorted(await asyncio.gather(*(ids.next() for _ in range(5)))) == [1000, 1001, 1002, 1003, 1004]
-    assert controller.asked == 1
+    assert controller.request_count == 1
 
 
 async def test_a_failed_producer_id_block_request_is_retried_on_next_call() -> None:

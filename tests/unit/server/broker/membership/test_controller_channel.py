@@ -43,7 +43,7 @@ class World:
     """A broker's channel on host "a", and a controller on host "b" that needs `create_s` for each forwarded request."""
 
     def __init__(self, create_s: float) -> None:
-        self.create_s, self.beat_s, self.asked = create_s, 0.0, 0
+        self.create_s, self.beat_s, self.request_count = create_s, 0.0, 0
         self.net = MemoryNetwork(Random(0))
         self.leader = SimpleNamespace(active=False, leader_peer=RaftPeer(NodeId(1), "b", 1))
         controller = cast(ActiveController, self.leader)
@@ -77,7 +77,7 @@ class World:
         return self._frame(header, BrokerHeartbeatResponse())
 
     async def _create(self, header: Any) -> list[Any]:
-        self.asked += 1
+        self.request_count += 1
         await asyncio.sleep(self.create_s)
         inner = CreateTopicsResponse(topics=[CreatableTopicResult("t")])
         body = wire.encode_response(ApiKey.CREATE_TOPICS, CREATE_VERSION, inner)
@@ -118,7 +118,7 @@ def test_heartbeats_continue_while_a_slow_request_is_forwarded_once() -> None:
             await asyncio.sleep(3)
         assert not task.done()
         assert await task == ErrorCode.NONE
-        assert world.asked == 1
+        assert world.request_count == 1
 
     run(world, main)
 
@@ -128,7 +128,7 @@ def test_forwarding_waits_as_long_as_the_requests_timeout_ms() -> None:
 
     async def main() -> None:
         assert await world.create(timeout_ms=120_000) == ErrorCode.NONE
-        assert world.asked == 1
+        assert world.request_count == 1
 
     run(world, main)
 

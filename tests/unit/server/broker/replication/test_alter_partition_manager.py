@@ -21,10 +21,10 @@ class Controller:
     """A fake controller that returns scripted results in order: an error code or an exception, then success."""
 
     def __init__(self, *results: ErrorCode | Exception) -> None:
-        self.answers, self.asked = list(results), list[AlterPartitionRequest]()
+        self.answers, self.requests = list(results), list[AlterPartitionRequest]()
 
-    async def ask(self, request: AlterPartitionRequest) -> AlterPartitionResponse:
-        self.asked.append(request)
+    async def alter_partition(self, request: AlterPartitionRequest) -> AlterPartitionResponse:
+        self.requests.append(request)
         result = self.answers.pop(0) if self.answers else ErrorCode.NONE
         if isinstance(result, Exception):
             raise result
@@ -41,7 +41,7 @@ def leading(controller: Controller) -> Partition:
     `controller`.
     """
     world = World()
-    changes = AlterPartitionManager(US, lambda: BrokerEpoch(11), controller.ask)
+    changes = AlterPartitionManager(US, lambda: BrokerEpoch(11), controller.alter_partition)
     world.partition._host.propose_isr = changes.propose
     return world.become(registered(replicas=(1, 2, 3), isr=(1, 2), epoch=4, partition_epoch=7))
 
@@ -56,7 +56,7 @@ async def test_alter_partition_request_includes_the_broker_epochs_of_the_isr() -
     p = leading(controller)
     p.follower_fetched(THREE, 0, 0, broker_epoch=13)
     await asyncio.sleep(1)
-    (request,) = controller.asked
+    (request,) = controller.requests
     partition = request.topics[0].partitions[0]
     assert (request.broker_id, request.broker_epoch, partition.leader_epoch, partition.partition_epoch) == (
         US,
@@ -73,8 +73,8 @@ async def test_alter_partition_is_retried_unchanged_until_a_controller_responds(
     p = leading(controller)
     p.follower_fetched(THREE, 0)
     await asyncio.sleep(5)
-    assert len(controller.asked) == 4
-    assert all(request == controller.asked[0] for request in controller.asked)
+    assert len(controller.requests) == 4
+    assert all(request == controller.requests[0] for request in controller.requests)
     assert isr(p) == {US, TWO, THREE}
 
 
@@ -107,9 +107,9 @@ async def test_isr_proposal_is_dropped_when_newer_partition_metadata_arrives() -
     p.follower_fetched(THREE, 0)
     await asyncio.sleep(0.01)
     p.become(registered(replicas=(1, 2, 3), isr=(1,), epoch=4, partition_epoch=8), US, 1, 30_000)
-    request_count = len(controller.asked)
+    request_count = len(controller.requests)
     await asyncio.sleep(30)
-    assert len(controller.asked) == request_count
+    assert len(controller.requests) == request_count
     assert isr(p) == {US}
 
 
@@ -120,7 +120,7 @@ async def test_alter_partition_is_not_retried_after_new_leader_elected() -> None
     p = leading(controller)
     p.follower_fetched(THREE, 0)
     await asyncio.sleep(5)
-    assert len(controller.asked) == 1
+    assert len(controller.requests) == 1
 
 
 async def test_rejected_isr_proposal_does_not_delay_other_partitions() -> None:

@@ -57,9 +57,9 @@ class Moving:
     def step(self, kind: str, nodes: Replicas) -> None:
         match kind:
             case "move":
-                self.ask(nodes)
+                self.alter(nodes)
             case "cancel":
-                self.ask(None)
+                self.alter(None)
             case "sync":
                 self.sync(nodes)
             case "fence":
@@ -69,7 +69,7 @@ class Moving:
             case "elect":
                 self.take(elect_leaders.elect_leaders(self.now, {}, ElectLeadersRequest(0, None)).records)
 
-    def ask(self, replicas: Replicas | None) -> ErrorCode:
+    def alter(self, replicas: Replicas | None) -> ErrorCode:
         target = ReassignablePartition(0, replicas)
         request = AlterPartitionReassignmentsRequest(topics=[ReassignableTopic(NAME, [target])])
         decision = reassignments.alter_reassignments(self.now, {}, request)
@@ -133,12 +133,12 @@ def test_cancelling_a_reassignment_restores_the_original_replicas(
 ) -> None:
     """No added replica is left, even if it had joined the ISR."""
     moving = Moving(image(partition(start)), start)
-    moving.ask(requested)
+    moving.alter(requested)
     if not reassignments.is_reassigning(moving.partition):
         return  # the reassignment completed at once
     if grows:
         moving.sync(moving.partition.adding_replicas[:-1] + start)
-    assert moving.ask(None) == ErrorCode.NONE
+    assert moving.alter(None) == ErrorCode.NONE
     state = moving.partition
     assert {*state.replicas} == {*start}
     assert (state.adding_replicas, state.removing_replicas) == ((), ())
@@ -149,8 +149,8 @@ def test_cancelling_a_reassignment_restores_the_original_replicas(
 def test_repeated_cancel_and_reassign_ends_at_the_last_target(start: Replicas, requests: list[Replicas]) -> None:
     moving = Moving(image(partition(start)), start)
     for target in requests:
-        moving.ask(None)
-        moving.ask(target)
+        moving.alter(None)
+        moving.alter(target)
     moving.sync(tuple(BROKERS))
     state = moving.partition
     assert state.replicas == requests[-1]

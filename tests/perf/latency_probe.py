@@ -39,7 +39,7 @@ class LatencyProbe:
 
     def _read_seconds(self) -> float:
         line = self._process.stdout.readline()
-        assert line, "the asker has ended"
+        assert line, "the probe process has exited"
         return float(line)
 
     def __enter__(self) -> Self:

@@ -1,8 +1,8 @@
 """A client with one connection that sends our own message classes, for requests that no client library would send.
 
-with Asking(broker.bootstrap) as client:
-    client.ask(HeartbeatRequest("g", 1, "nobody"))       # the newest version that is served
-    client.send(JoinGroupRequest(...)) ; client.hear()   # a response that may have to wait for others
+with RawClient(broker.bootstrap) as client:
+    client.call(HeartbeatRequest("g", 1, "nobody"))         # the newest version that is served
+    client.send(JoinGroupRequest(...)) ; client.receive()   # a response that may have to wait for others
 """
 
 import socket
@@ -32,7 +32,7 @@ class RawClient:
         self._socket.sendall(frames.request_frame(header, api.encode_request(key, version, request)))
         self._sent.append((self._correlation_id, key, version))
 
-    def hear(self) -> Any:
+    def receive(self) -> Any:
         """Return the response to the oldest request in flight. Raises TimeoutError, ConnectionError."""
         frame = self._exactly(frames.frame_size(self._exactly(frames.SIZE_BYTES)))
         sent, key, version = self._sent.pop(0)
@@ -40,9 +40,9 @@ class RawClient:
         assert correlation_id == sent, "answers come in the order of their requests"
         return api.decode_response(key, version, frame, at)
 
-    def ask(self, request: Any, version: int | None = None) -> Any:
+    def call(self, request: Any, version: int | None = None) -> Any:
         self.send(request, version)
-        return self.hear()
+        return self.receive()
 
     def _exactly(self, size: int) -> bytearray:
         data = bytearray()
