@@ -113,7 +113,7 @@ class Campaign:
             )
             load = Workload(
                 self.cluster.bootstrap, TOPIC, self.plan.partitions, PRODUCERS, VALUE_BYTES,
-                rate=self.plan.rate, max_unanswered=MAX_UNACKNOWLEDGED,
+                rate=self.plan.rate, max_unacknowledged=MAX_UNACKNOWLEDGED,
                 configs={"enable.idempotence": self.plan.compacted},
             )  # fmt: skip
             admin = Administrator(self.cluster.bootstrap, Random(self.rng.random()))

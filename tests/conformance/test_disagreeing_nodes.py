@@ -8,7 +8,7 @@ import pytest
 from tests.support.broker import Broker, kcli
 from tests.support.described_cluster import DescribedCluster
 from tests.support.nodes import HOST, Node
-from tests.support.waiting import answers, until
+from tests.support.waiting import responds, until
 
 
 @pytest.fixture
@@ -53,7 +53,7 @@ def test_node_waiting_for_its_quorum_stops_cleanly_on_a_signal(tmp_path: Path) -
     node.properties["controller.quorum.voters"] = f"1@{HOST}:{node.controller_port},2@{HOST}:1,3@{HOST}:2"
     node.format()
     node.launch()
-    until(lambda: answers(HOST, node.controller_port), 30, "the controller's listener")
+    until(lambda: responds(HOST, node.controller_port), 30, "the controller's listener")
     assert node.stop() == 0
     assert "node 1 received a stop signal before it was ready" in node.log
     assert "Traceback" not in node.log

@@ -28,7 +28,7 @@ class Cost(NamedTuple):
 
     cpu_s: float
     resident_mb: float
-    answers_per_s: float
+    responses_per_s: float
 
 
 class RepeatingClient(asyncio.Protocol):
@@ -37,7 +37,7 @@ class RepeatingClient(asyncio.Protocol):
     def __init__(self, request: bytes, every_s: float) -> None:
         self._request, self._every_s = request, every_s
         self._due = 0.0
-        self.answers = 0
+        self.response_count = 0
         self._loop = asyncio.get_running_loop()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
@@ -54,7 +54,7 @@ class RepeatingClient(asyncio.Protocol):
     def data_received(self, data: bytes) -> None:
         self._pending += data
         if len(self._pending) >= SIZE.size and len(self._pending) == SIZE.size + SIZE.unpack_from(self._pending)[0]:
-            self.answers += 1
+            self.response_count += 1
             self._loop.call_at(self._due, self._send_request)
 
 
@@ -70,9 +70,9 @@ async def _crowded(node: Node, request: bytes, every_s: float) -> Cost:
         transport, client = await loop.create_connection(partial(RepeatingClient, request, every_s), HOST, node.port)
         clients.append((transport, client))
     await asyncio.sleep(SETTLE_S)
-    before, responses = cpu_s(node.pid), sum(client.answers for _, client in clients)
+    before, responses = cpu_s(node.pid), sum(client.response_count for _, client in clients)
     await asyncio.sleep(MEASURED_S)
-    spent, responses = cpu_s(node.pid) - before, sum(client.answers for _, client in clients) - responses
+    spent, responses = cpu_s(node.pid) - before, sum(client.response_count for _, client in clients) - responses
     cost = Cost(spent, resident_mb(node.pid), responses / MEASURED_S)
     for transport, _ in clients:
         transport.abort()
@@ -97,9 +97,9 @@ def _costs(bench: Bench, clients: str, request_for: Callable[[str], bytes], ever
     measure(bench.theirs)
     runs = bench.both(measure)
     what = f"{CLIENTS:,} {clients}"
-    note = " and ".join(f"{side[-1].answers_per_s:,.0f}" for side in runs) + " responses/s"
+    note = " and ".join(f"{side[-1].responses_per_s:,.0f}" for side in runs) + " responses/s"
 
     # Per response, since a busy machine may keep one side from responding to all requests.
-    spent_us = each(runs, lambda cost: cost.cpu_s / (cost.answers_per_s * MEASURED_S) * 1e6)
+    spent_us = each(runs, lambda cost: cost.cpu_s / (cost.responses_per_s * MEASURED_S) * 1e6)
     yield Row(f"{what}: CPU time per response", "µs", spent_us, note=note)
     yield Row(f"{what}: memory", "MB", each(runs, lambda cost: cost.resident_mb))

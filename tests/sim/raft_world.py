@@ -74,7 +74,7 @@ class World(Wire, Judges):
         self.crashes = 0
         self.tokens: dict[int, Waiting] = {}
         self.deadlines: dict[NodeId, int] = {}
-        self.answers: list[rpc.ChangeVotersResponse] = []
+        self.voter_change_responses: list[rpc.ChangeVotersResponse] = []
         for node in self.ids:
             self.start(node)
 
@@ -193,7 +193,7 @@ class World(Wire, Judges):
             case effects.Send(peer, request):
                 self.send(node, peer, request)
             case effects.Respond(token, response):
-                self.answer(node, token, response)
+                self.respond(node, token, response)
             case effects.AppendControl(controls, base_offset, epoch):
                 assert base_offset == disk.end
                 self.judge_change(disk, controls, epoch)
@@ -274,14 +274,14 @@ class World(Wire, Judges):
 
         self.carry(source, target, deliver, lost)
 
-    def answer(self, node: NodeId, token: object, response: rpc.Response) -> None:
+    def respond(self, node: NodeId, token: object, response: rpc.Response) -> None:
         assert isinstance(token, int)
         pending = self.tokens.pop(token, None)
         assert response_epoch(response) <= self.disks[node].state.epoch, "an epoch was shown before it was on disk"
         if pending is not None and isinstance(response, rpc.VoteResponse) and response.granted:
             self.judge_vote(node, pending[2])
         if isinstance(response, rpc.ChangeVotersResponse):
-            self.answers.append(response)
+            self.voter_change_responses.append(response)
         if pending is None:
             return
         disk = self.disks[node]

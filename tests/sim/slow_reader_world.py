@@ -51,7 +51,7 @@ class Reader(asyncio.Protocol):
     """Checks the received bytes: each response begins with the index of its content in `expected`."""
 
     def __init__(self, rng: Random, report: Report, expected: list[bytes]) -> None:
-        self._rng, self._report, self._expected, self._answer = rng, report, expected, bytearray()
+        self._rng, self._report, self._expected, self._response = rng, report, expected, bytearray()
         self._transport: asyncio.Transport
         self._ended, self._received_s = False, asyncio.get_running_loop().time()
 
@@ -68,14 +68,14 @@ class Reader(asyncio.Protocol):
             self._transport.write(bytes(4))  # a frame without content
 
     def data_received(self, data: bytes) -> None:
-        self._answer += data
+        self._response += data
         self._received_s = asyncio.get_running_loop().time()
-        if len(self._answer) < _number.size:
+        if len(self._response) < _number.size:
             return
-        expected, received = self._expected[_number.unpack_from(self._answer)[0]], self._answer[_number.size :]
+        expected, received = self._expected[_number.unpack_from(self._response)[0]], self._response[_number.size :]
         assert expected.startswith(received), "a reader got bytes that were not there when it asked"
         if len(received) == len(expected):
-            self._answer = bytearray()
+            self._response = bytearray()
             self._report.whole += 1
             asyncio.get_running_loop().call_later(self._rng.uniform(0, 1), self._send_request)
         elif self._rng.random() < 0.5:
@@ -88,7 +88,7 @@ class Reader(asyncio.Protocol):
 
     def connection_lost(self, error: Exception | None) -> None:
         self._ended = True
-        self._report.cut_short += bool(self._answer)
+        self._report.cut_short += bool(self._response)
 
 
 class World:

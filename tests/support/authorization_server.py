@@ -38,7 +38,7 @@ class AuthorizationServer:
         shown = json.loads(jwt.algorithms.ECAlgorithm.to_jwk(self.key.public_key()))
         return json.dumps({"keys": [shown | {"kid": KEY_ID, "alg": "ES256", "use": "sig"}]}).encode()
 
-    def answer(self, form: dict[str, str], basic: str) -> tuple[int, bytes]:
+    def respond(self, form: dict[str, str], basic: str) -> tuple[int, bytes]:
         self.requests.append(form)
         if self.troubles:
             return self.troubles.pop(0), b"later"
@@ -59,7 +59,7 @@ def authorization_server(key_store: str | None = None) -> Iterator[Authorization
 
         def do_POST(self) -> None:
             form = dict(parse_qsl(self.rfile.read(int(self.headers["Content-Length"])).decode()))
-            self._respond(*running.answer(form, self.headers.get("Authorization", "")))
+            self._respond(*running.respond(form, self.headers.get("Authorization", "")))
 
         def _respond(self, status: int, body: bytes) -> None:
             self.send_response(status)

@@ -146,7 +146,7 @@ class Imitation:
     def __exit__(self, *error: object) -> None:
         self._running.close()
 
-    def answer(self, frame: bytes, broker: socket.socket) -> bytes:
+    def respond(self, frame: bytes, broker: socket.socket) -> bytes:
         """Return the response frame for a request, or empty bytes if it has no response. Raises ConnectionError."""
         header, body_at = frames.decode_request_header(frame)
         key, version, name = header.api_key, header.version, ALL[header.api_key][1]
@@ -259,7 +259,7 @@ class _Proxy(socketserver.ThreadingTCPServer):
         """Serve one connection until either side closes it."""
         with suppress(ConnectionError), socket.create_connection((HOST, self._broker_port)) as broker:
             while True:
-                client.sendall(self._imitation.answer(_read_frame(client), broker))
+                client.sendall(self._imitation.respond(_read_frame(client), broker))
 
 
 def _is_about_brokers(request: Any) -> bool:

@@ -16,7 +16,7 @@ from types import TracebackType
 from typing import Self
 
 from tests.support.forks import ForkedProcess
-from tests.support.waiting import answers, free_port, until
+from tests.support.waiting import free_port, responds, until
 
 CLUSTER_ID = "8oKgTfwXTvOPGWGdX6gbcQ"
 HOST = "127.0.0.1"
@@ -121,7 +121,7 @@ class Node:
         def ready() -> bool:
             assert self.process, "not launched"
             assert self.process.poll() is None, f"exited with {self.process.returncode}:\n{self.log[-4000:]}"
-            return answers(HOST, self.port if "broker" in self.roles else self.controller_port)
+            return responds(HOST, self.port if "broker" in self.roles else self.controller_port)
 
         until(ready, seconds, f"node {self.node_id}, a {self.roles}, at {self.bootstrap}")
 

@@ -1,6 +1,6 @@
 """A broker that sends the responses that a test defines: one thread, real sockets, the production codec.
 
-`answers` maps an API's name to its response: a message, a function of the request, SILENCE, HANG_UP, or raw bytes in
+`responses` maps an API's name to its response: a message, a function of the request, SILENCE, HANG_UP, or raw bytes in
 place of a frame. ApiVersions is handled automatically, with `versions` or all versions that the server knows.
 
 Like a real broker, it stops reading for a response's throttle_time_ms, and closes a connection at the first request
@@ -28,12 +28,12 @@ KEYS = {stem: key for key, (_, stem, *_rest) in APIS.items()}
 
 class ScriptedBroker:
     def __init__(
-        self, answers: Mapping[str, Any], versions: Mapping[str, tuple[int, int]] | None = None, *, slack_s: float = 0
+        self, responses: Mapping[str, Any], versions: Mapping[str, tuple[int, int]] | None = None, *, slack_s: float = 0
     ) -> None:
         """Start listening. Sessions last `slack_s` longer than the broker reports, to allow for slow machines."""
         self._slack_s = slack_s
-        self._answers = {KEYS[name]: response for name, response in answers.items()}
-        spoken = versions or {name: api.served_versions(KEYS[name]) for name in answers}
+        self._responses = {KEYS[name]: response for name, response in responses.items()}
+        spoken = versions or {name: api.served_versions(KEYS[name]) for name in responses}
         self._versions = {KEYS[name]: range_ for name, range_ in spoken.items()}
         self.requests: list[tuple[str, int, Any]] = []  # name, version, message
         self.away = 0
@@ -120,12 +120,12 @@ class ScriptedBroker:
         return time.monotonic() + lifetime_ms / 1000 + self._slack_s if lifetime_ms else end
 
     def _response_for(self, key: int, request: Any) -> Any:
-        if key == ApiKey.API_VERSIONS and key not in self._answers:
+        if key == ApiKey.API_VERSIONS and key not in self._responses:
             api_keys = [
                 ApiVersion(api_key=k, min_version=low, max_version=high) for k, (low, high) in self._versions.items()
             ]
             return ApiVersionsResponse(api_keys=tuple(api_keys))
-        response = self._answers[key]
+        response = self._responses[key]
         return response(request) if callable(response) else response
 
 

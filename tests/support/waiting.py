@@ -28,7 +28,7 @@ def until(condition: Callable[[], T], seconds: float, what: str, step_s: float =
     return result
 
 
-def answers(host: str, port: int, seconds: float = 2) -> bool:
+def responds(host: str, port: int, seconds: float = 2) -> bool:
     """Return whether a Kafka broker responds to ApiVersions at this address."""
     try:
         with socket.create_connection((host, port), seconds) as connection:

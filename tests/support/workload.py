@@ -39,13 +39,13 @@ class Workload:
         value_bytes: int = 100,
         *,
         rate: float | None = None,
-        max_unanswered: int = MAX_UNACKNOWLEDGED,
+        max_unacknowledged: int = MAX_UNACKNOWLEDGED,
         configs: Mapping[str, Any] | None = None,
     ) -> None:
         """
-        rate            records per second of each producer; None: unlimited
-        max_unanswered  the maximum number of unacknowledged records of each producer
-        configs         producer configs; the configs that the history needs override them
+        rate                records per second of each producer; None: unlimited
+        max_unacknowledged  the maximum number of unacknowledged records of each producer
+        configs             producer configs; the configs that the history needs override them
         """
         self.events: list[Event] = []  # list.append is atomic: no lock
         self.last_ok_ns = [0] * partitions  # the time of each partition's last acknowledgement
@@ -54,7 +54,7 @@ class Workload:
         self._bootstrap, self._topic, self._partitions = bootstrap, topic, partitions
         self._names = [f"{topic}-{partition}" for partition in range(partitions)]
         self._filler = FILLER * value_bytes
-        self._rate, self._max_unanswered = rate, max_unanswered
+        self._rate, self._max_unacknowledged = rate, max_unacknowledged
         self._configs = {"reconnect.backoff.max.ms": 200} if configs is None else configs
         self._stopping = threading.Event()
         self._failures: list[BaseException] = []
@@ -140,7 +140,7 @@ class Workload:
         while not self._stopping.is_set():
             if self._rate is not None and number > self._rate * (monotonic() - began):
                 producer.poll(PAUSE_S)
-            elif len(producer) < self._max_unanswered:
+            elif len(producer) < self._max_unacknowledged:
                 value, partition = f"{name}-{number}", number % self._partitions
                 self._note("invoke", "send", name, partition, value=value)
                 data = (value + self._filler).encode()

@@ -78,7 +78,7 @@ from tests.support.world_transactions import TransactionsScript, TransactionsWor
 from tests.support.world_versions import SPOKEN, VersionsScript, VersionsWorld
 
 UNKNOWN_TOPIC, INVALID_TOPIC, EXISTS, BAD_PARTITIONS, BAD_FACTOR, BAD_ASSIGNMENT = 3, 17, 36, 37, 38, 39
-NOT_REGISTERED, NO_ANSWER = 102, 13
+NOT_REGISTERED, NETWORK_EXCEPTION = 102, 13
 BUILT_IN = {"min.insync.replicas": "1"}
 ENTRY = re.compile(r"\b20[2-9]\d{5}-\d{6}(-\d+)?\b")  # the id of a journal entry, which is its time
 LEGAL = frozenset("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-")
@@ -192,10 +192,10 @@ class World(
         for resource in resources:
             if resource.kind == "broker":
                 away = resource.name and int(resource.name) in self.mute
-                results[resource] = BrokerError(NO_ANSWER) if away else self._of_broker(resource.name)
+                results[resource] = BrokerError(NETWORK_EXCEPTION) if away else self._of_broker(resource.name)
                 continue
             configs = [
-                s for s in self._settings(resource.name) if defaults is None or not s.default or s.name in defaults
+                s for s in self._topic_configs(resource.name) if defaults is None or not s.default or s.name in defaults
             ]
             results[resource] = tuple(configs) if resource.name in self.topics else BrokerError(UNKNOWN_TOPIC)
         return results
@@ -233,7 +233,7 @@ class World(
             and resource.name
             and (int(resource.name) in self.mute or int(resource.name) not in self.brokers)
         ):
-            return BrokerError(NO_ANSWER, f"Broker {resource.name} is not in the cluster, or not alive")
+            return BrokerError(NETWORK_EXCEPTION, f"Broker {resource.name} is not in the cluster, or not alive")
         return None
 
     def pause(self, seconds: float) -> None:
@@ -311,7 +311,7 @@ class World(
             return "DYNAMIC_DEFAULT_BROKER_CONFIG"
         return "STATIC_BROKER_CONFIG" if (broker, config) in self.in_files else "DYNAMIC_BROKER_CONFIG"
 
-    def _settings(self, name: str) -> tuple[ConfigEntry, ...]:
+    def _topic_configs(self, name: str) -> tuple[ConfigEntry, ...]:
         own = self.configs.get(name, {})
         levels = [(own, "DYNAMIC_TOPIC_CONFIG"), (self.defaults, "DYNAMIC_DEFAULT_BROKER_CONFIG")]
         levels.append((BUILT_IN, "DEFAULT_CONFIG"))

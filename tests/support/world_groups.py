@@ -33,7 +33,7 @@ from kcli_protocol.special_timestamps import EARLIEST, EARLIEST_LOCAL, LATEST, M
 
 OUT_OF_RANGE, UNKNOWN_TOPIC, LEADER_NOT_AVAILABLE, NO_COORDINATOR, UNKNOWN_MEMBER, UNSUPPORTED = 1, 3, 5, 15, 25, 35
 NON_EMPTY, NOT_FOUND, SUBSCRIBED = 68, 69, 86
-NO_ANSWER = 13
+NETWORK_EXCEPTION = 13
 BATCH, BATCHES, NO_CODEC = 10, 20, 0
 EPOCH = 2  # of all groups that have an epoch
 
@@ -188,7 +188,7 @@ class GroupsWorld:
     def _missing(self, missing: dict[FailedItem, BrokerError] | None, kept_in: str) -> None:
         """Add to `missing` the errors of mute brokers and of leaderless partitions of the internal topic `kept_in`."""
         if missing is not None:
-            missing.update({broker: BrokerError(NO_ANSWER) for broker in self.mute})
+            missing.update({broker: BrokerError(NETWORK_EXCEPTION) for broker in self.mute})
             partitions = self.topics[kept_in].partitions if kept_in in self.topics else ()
             missing.update(
                 {

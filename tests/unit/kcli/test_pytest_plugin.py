@@ -17,7 +17,7 @@ from kcli.cluster import processes
 from kcli.errors import Failure
 from kcli.testing import Cluster
 from tests.support.pages import code_blocks, named_files
-from tests.support.waiting import answers, until
+from tests.support.waiting import responds, until
 
 ROOT = Path(__file__).parents[3]
 GUIDE = (ROOT / "docs/guides/test-your-application.md").read_text()
@@ -83,7 +83,7 @@ def test_failed_test_shows_node_warnings_and_stops_the_nodes(tmp_path: Path, ins
     assert result.returncode == 1
     assert "ValueError: of the test" in result.stdout
     assert re.search(r"Warnings of the nodes:\n  node 0: .* WARNING .*no\.such\.setting", result.stdout)
-    assert not answers("127.0.0.1", int((tmp_path / "port").read_text()))
+    assert not responds("127.0.0.1", int((tmp_path / "port").read_text()))
 
 
 CANCELLED = """
@@ -143,7 +143,7 @@ def test_nodes_can_be_killed_restarted_paused_and_stopped(cluster: Cluster) -> N
     cluster.stop(0)
     assert cluster.state(0) == "stopped"
     cluster.start(0)
-    assert answers("127.0.0.1", int(cluster.bootstrap.rpartition(":")[2]))
+    assert responds("127.0.0.1", int(cluster.bootstrap.rpartition(":")[2]))
     assert cluster.log(0).count("is ready") == 3
     with pytest.raises(Failure, match="The cluster has no node 7"):
         cluster.kill(7)

@@ -85,10 +85,10 @@ def test_scram_client_rejects_arbitrary_server_messages(first: bytes, last: byte
 
 @quick
 @given(st.dictionaries(st.sampled_from(["access_token", "id_token", "expires_in", "x"]), JSON) | JSON)
-def test_arbitrary_token_endpoint_response_is_parsed_or_rejected(answer: Any) -> None:
+def test_arbitrary_token_endpoint_response_is_parsed_or_rejected(response: Any) -> None:
     endpoint = TokenEndpoint("http://login", {})
     with contextlib.suppress(SecurityError):
-        assert endpoint._parsed(json.dumps(answer).encode()).text
+        assert endpoint._parsed(json.dumps(response).encode()).text
 
 
 @quick

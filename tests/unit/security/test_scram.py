@@ -26,7 +26,7 @@ def test_scram_messages_equal_the_example_of_the_rfc() -> None:
 
 
 @pytest.mark.parametrize(
-    "answer",
+    "server_first",
     [
         "r=other,s=AAAA,i=4096",
         "r=mine,s=AAAA,i=4096",
@@ -39,11 +39,11 @@ def test_scram_messages_equal_the_example_of_the_rfc() -> None:
         f"r=mine-yours,s=AAAA,i={'9' * 5000}",
     ],
 )
-def test_scram_client_rejects_an_invalid_server_first_message(answer: str) -> None:
+def test_scram_client_rejects_an_invalid_server_first_message(server_first: str) -> None:
     conversation = scripted("sha512", "mine")
     next(conversation)
     with pytest.raises(SecurityError, match="SCRAM"):
-        conversation.send(answer.encode())
+        conversation.send(server_first.encode())
 
 
 def test_a_client_does_not_trust_a_broker_without_the_password() -> None:

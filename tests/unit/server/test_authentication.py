@@ -188,7 +188,7 @@ async def test_reauthentication_as_a_different_user_fails() -> None:
 
 
 @pytest.mark.parametrize(
-    ("message", "answer"),
+    ("message", "response"),
     [
         (b"\0ann\0", "Authentication failed: password not specified"),
         (b"\0\0x", "Authentication failed: username not specified"),
@@ -200,11 +200,11 @@ async def test_reauthentication_as_a_different_user_fails() -> None:
         (b"\0bob\0", "Authentication failed: password not specified"),
     ],
 )
-def test_sasl_plain_rejects_empty_passwords(message: bytes, answer: str | None) -> None:
+def test_sasl_plain_rejects_empty_passwords(message: bytes, response: str | None) -> None:
     """An empty password is rejected even if it is the user's, as in Apache Kafka: it suggests an unset variable."""
     with pytest.raises(scram.AuthenticationFailed) as rejected:
         Plain({"ann": "secret", "bob": ""}).respond(message)
-    assert rejected.value.client_message == answer
+    assert rejected.value.client_message == response
 
 
 @pytest.mark.parametrize("mechanism", ["SCRAM-SHA-256", "SCRAM-SHA-512"])

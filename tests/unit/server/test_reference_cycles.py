@@ -52,7 +52,7 @@ def test_a_connection_is_freed_although_a_request_was_waiting(make_loop, encrypt
 
     async def main() -> None:
         world, lost, connections = World(), asyncio.Event(), weakref.WeakSet[Connection]()
-        world.answers["w"] = world.wait("w")
+        world.responses["w"] = world.wait("w")
 
         def serve(peer):
             peer.on_lost.append(lost.set)

@@ -138,7 +138,7 @@ def test_all_topic_group_schema_and_context_parameters_have_completion() -> None
 
 
 @pytest.mark.parametrize(
-    ("shell", "word", "answer"),
+    ("shell", "word", "expected"),
     [
         ("bash", "1", "plain,--topic-id\n"),
         ("zsh", "1", "plain\n--topic-id\n"),
@@ -146,13 +146,13 @@ def test_all_topic_group_schema_and_context_parameters_have_completion() -> None
     ],
 )
 def test_completion_output_has_the_format_of_each_shell(
-    tmp_path: Path, monkeypatch, shell: str, word: str, answer: str
+    tmp_path: Path, monkeypatch, shell: str, word: str, expected: str
 ) -> None:
     monkeypatch.setenv("_KCLI_COMPLETE", f"{shell}_complete")
     monkeypatch.setenv("COMP_WORDS", "bin/kafka-topics.sh --topic-i")
     monkeypatch.setenv("COMP_CWORD", word)
     out, err, code = run([], None, tmp_path)
-    assert (out[: len(answer)], err, code) == (answer, "", 0)
+    assert (out[: len(expected)], err, code) == (expected, "", 0)
 
 
 def in_shell(shell: str, commands: str, home: Path) -> str:

@@ -15,7 +15,7 @@ import pytest
 
 from kcli_protocol.properties import format_properties
 from tests.support.calls import Calls
-from tests.support.waiting import SLOW_STEP_S, answers, free_port, free_ports, until
+from tests.support.waiting import SLOW_STEP_S, free_port, free_ports, responds, until
 
 ROOT = Path(__file__).parents[4]
 SCHEMA = json.loads((ROOT / "schemas/output/server-stop.schema.json").read_text())
@@ -54,7 +54,7 @@ class Work:
             env={**os.environ, **self.environment, "PYTHONPATH": str(ROOT)},
             stdout=subprocess.DEVNULL,
         )
-        until(lambda: answers("127.0.0.1", self.port), SECONDS, "the server")
+        until(lambda: responds("127.0.0.1", self.port), SECONDS, "the server")
         return process
 
 
@@ -72,7 +72,7 @@ def test_daemons_are_ready_after_start_and_gone_after_stop(work: Work) -> None:
     log = work.directory / "state" / "kcli-kafka" / "servers" / "node-5.log"
     assert out.startswith("Server 5 is up: process ")
     assert out.endswith(f", 127.0.0.1:{work.port}, log {log}. Stop it with: kcli server-stop --node-id=5\n")
-    assert answers("127.0.0.1", work.port)
+    assert responds("127.0.0.1", work.port)
     assert "is ready" in log.read_text()
 
     assert work("server-stop", "--node-id=4") == (
@@ -81,12 +81,12 @@ def test_daemons_are_ready_after_start_and_gone_after_stop(work: Work) -> None:
         1,
     )
     assert work("server-stop", "--process-role=broker")[2] == 1
-    assert answers("127.0.0.1", work.port)
+    assert responds("127.0.0.1", work.port)
 
     out, err, code = work("server-stop", "--process-role=broker,controller", "--output", "json")
     assert (err, code) == ("", 0)
     jsonschema.Draft202012Validator(SCHEMA).validate(json.loads(out))
-    assert not answers("127.0.0.1", work.port)
+    assert not responds("127.0.0.1", work.port)
     assert "has stopped" in log.read_text()
     assert work("server-stop") == ("", "No kafka server to stop\n", 1)
 
@@ -138,7 +138,7 @@ def test_sigquit_prints_the_threads_and_the_server_continues(work: Work) -> None
     os.kill(int(re.search(r"process (\d+)", out)[1]), signal.SIGQUIT)
     log = work.directory / "state" / "kcli-kafka" / "servers" / "node-5.log"
     until(lambda: "(most recent call first)" in log.read_text(), SECONDS, "the stacks of the threads")
-    assert answers("127.0.0.1", work.port)
+    assert responds("127.0.0.1", work.port)
 
 
 def test_starting_a_daemon_twice_fails(work: Work) -> None:
@@ -148,7 +148,7 @@ def test_starting_a_daemon_twice_fails(work: Work) -> None:
     assert (out, code) == ("", 1)
     assert err.splitlines()[0] == "The server ended during startup."
     assert "is locked" in err or "in use" in err
-    assert answers("127.0.0.1", work.port)
+    assert responds("127.0.0.1", work.port)
 
 
 def test_log_dir_variable_sets_the_daemon_log_directory(work: Work) -> None:

@@ -29,7 +29,7 @@ class Following:
         self.world = World()
         self.partition = self.world.become(registered(leader=2, isr=(1, 2), replicas=(1, 2), epoch=4))
         self.partition.log.append_as_follower(self.batch(0, first_epoch))
-        self.session, self.answers, self.broker_epoch = FetchSessionHandler(), 0, 7
+        self.session, self.response_count, self.broker_epoch = FetchSessionHandler(), 0, 7
         self.joining: set[TopicIdPartition] = set()
         self.want = FetchPartition(0, 4, 1, first_epoch, 0, 1 << 20)
         self.session.request()
@@ -52,7 +52,7 @@ class Following:
         return path
 
     def count(self) -> None:
-        self.answers += 1
+        self.response_count += 1
 
     def batch(self, offset: int, epoch: int = 4) -> bytearray:
         data = self.world.batch()
@@ -77,7 +77,7 @@ class Following:
     def state(self) -> tuple[int, int, int, int]:
         """The log end offset, the high watermark, the session's fetch offset, and the number of responses processed."""
         p: Partition = self.partition
-        return p.leo, p.hw, self.session.partitions[ID, 0].fetch_offset, self.answers
+        return p.leo, p.hw, self.session.partitions[ID, 0].fetch_offset, self.response_count
 
 
 async def test_fast_path_appends_fetched_batches_and_requests_the_next_offset() -> None:

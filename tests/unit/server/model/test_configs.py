@@ -53,7 +53,7 @@ def descriptions_of(kind: str, config: ConfigDefinition) -> list[str]:
     ]
 
 
-def answer(config: ConfigDefinition, text: str | None) -> str:
+def parse_result(config: ConfigDefinition, text: str | None) -> str:
     """Return the result of parsing and validating one value, in the format recorded from Kafka's ConfigDef."""
     try:
         value = checked(config, None if text is None else read(config, text))
@@ -72,7 +72,7 @@ def test_config_definitions_equal_those_of_apache_kafka(kind: str) -> None:
 def test_config_values_are_parsed_and_validated_as_in_kafka(name: str) -> None:
     kind, _, config = name.partition(" ")
     for _, text, expected in (row for row in SAYS if row[0] == name):
-        assert answer(TABLES[kind][config], null(text)) == expected, text
+        assert parse_result(TABLES[kind][config], null(text)) == expected, text
 
 
 ALL_CONFIGS = [config for table in TABLES.values() for config in table.values()]

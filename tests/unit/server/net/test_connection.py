@@ -23,7 +23,7 @@ async def test_all_requests_of_one_read_get_their_responses_in_one_write() -> No
 
 async def test_large_in_memory_response_is_sent_in_one_write() -> None:
     world, pieces = World(), [b"head", bytes(2 * connection_limits.PORTION_BYTES), b"tail"]
-    world.answers["f"] = lambda: list(pieces)
+    world.responses["f"] = lambda: list(pieces)
     wire = world.connect()
     wire.send(frame(b"f"))
     assert wire.writes == [b"".join(pieces)]
@@ -43,7 +43,7 @@ async def test_response_that_depends_on_a_log_flush_is_built_after_the_flush() -
         world.events.append("settle")
         return [b"P;"]
 
-    world.answers["p"] = lambda: Later(settle)
+    world.responses["p"] = lambda: Later(settle)
     wire = world.connect()
     wire.send(frame(b"p") + frame(b"p"))
     assert world.events == ["p", "p", "flush", "settle", "settle"]
@@ -52,7 +52,7 @@ async def test_response_that_depends_on_a_log_flush_is_built_after_the_flush() -
 
 async def test_pending_async_request_delays_later_requests_on_its_connection() -> None:
     world = World()
-    world.answers["w"] = world.wait("w")
+    world.responses["w"] = world.wait("w")
     wire = world.connect()
     wire.send(frame(b"a") + frame(b"w") + frame(b"b"))
     wire.send(frame(b"c"))
@@ -66,7 +66,7 @@ async def test_pending_async_request_delays_later_requests_on_its_connection() -
 async def test_requests_that_wait_for_replication_do_not_delay_later_ones() -> None:
     world = World()
     for name in "pq":
-        world.answers[name] = world.replicate(name)
+        world.responses[name] = world.replicate(name)
     wire = world.connect()
     wire.send(frame(b"p") + frame(b"a"))
     wire.send(frame(b"q") + frame(b"b"))
@@ -81,7 +81,7 @@ async def test_requests_that_wait_for_replication_do_not_delay_later_ones() -> N
 
 async def test_number_of_responses_waiting_for_replication_is_limited() -> None:
     world = World()
-    world.answers["p"] = world.replicate("p")
+    world.responses["p"] = world.replicate("p")
     wire = world.connect()
     wire.send(frame(b"p") + frame(b"x") * (connection_limits.PIPELINED_RESPONSES + 10))
     assert world.events.count("x") == connection_limits.PIPELINED_RESPONSES - 1
@@ -99,7 +99,7 @@ async def test_a_client_with_many_requests_does_not_block_others() -> None:
         loop._jump.now_s += connection_limits.TURN_SECONDS / 2
         return [b"S;"]
 
-    world.answers["slow"] = slowly
+    world.responses["slow"] = slowly
     greedy, other = world.connect(), world.connect()
     greedy.send(frame(b"slow") * 5)
     assert greedy.sent == b"S;S;"
@@ -121,7 +121,7 @@ async def test_a_client_that_disconnects_before_its_next_turn_is_not_served() ->
         loop._jump.now_s += connection_limits.TURN_SECONDS
         return [b"S;"]
 
-    world.answers["slow"] = slowly
+    world.responses["slow"] = slowly
     wire = world.connect()
     wire.send(frame(b"slow") * 3)
     wire.abort()
@@ -136,7 +136,7 @@ def test_earlier_responses_are_sent_before_the_server_closes_the_connection(capl
         def reject() -> ServiceResult:
             raise Disconnect("api key 999 is not served")
 
-        world.answers["bad"] = reject
+        world.responses["bad"] = reject
         wire = world.connect()
         wire.send(frame(b"a") + frame(b"bad") + frame(b"b"))
         assert (wire.sent, wire.closed) == (b"A;", True)
@@ -148,7 +148,7 @@ def test_earlier_responses_are_sent_before_the_server_closes_the_connection(capl
 
 async def test_pending_response_is_cancelled_when_the_client_disconnects() -> None:
     world = World()
-    world.answers["w"] = world.wait("w")
+    world.responses["w"] = world.wait("w")
     wire = world.connect()
     wire.send(frame(b"w"))
     await turn()
@@ -160,7 +160,7 @@ async def test_pending_response_is_cancelled_when_the_client_disconnects() -> No
 
 async def test_no_response_is_sent_if_replication_completes_after_a_disconnect() -> None:
     world = World()
-    world.answers["p"] = world.replicate("p")
+    world.responses["p"] = world.replicate("p")
     wire = world.connect()
     wire.send(frame(b"p"))
     wire.abort()

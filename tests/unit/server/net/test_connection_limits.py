@@ -87,7 +87,7 @@ async def test_requests_are_not_served_while_the_client_reads_no_responses() -> 
 
 async def test_buffered_responses_are_sent_once_they_exceed_the_size_limit() -> None:
     world = World()
-    world.answers["big"] = lambda: [bytes(connection_limits.RESPONSE_BUFFER_BYTES + 1)]
+    world.responses["big"] = lambda: [bytes(connection_limits.RESPONSE_BUFFER_BYTES + 1)]
     wire = world.connect()
     wire.send(frame(b"big") * 3)
     assert list(map(len, wire.writes)) == [connection_limits.RESPONSE_BUFFER_BYTES + 1] * 3
@@ -95,8 +95,8 @@ async def test_buffered_responses_are_sent_once_they_exceed_the_size_limit() -> 
 
 async def test_size_of_responses_waiting_for_replication_is_limited() -> None:
     world = World()
-    world.answers["p"] = world.replicate("p")
-    world.answers["big"] = lambda: [bytes(connection_limits.RESPONSE_BUFFER_BYTES // 2 + 1)]
+    world.responses["p"] = world.replicate("p")
+    world.responses["big"] = lambda: [bytes(connection_limits.RESPONSE_BUFFER_BYTES // 2 + 1)]
     wire = world.connect()
     wire.send(frame(b"p") + frame(b"big") * 9)
     wire.send(frame(b"big"))
@@ -114,7 +114,7 @@ async def test_serving_stops_when_the_client_stops_reading() -> None:
         wire.protocol.pause_writing()  # what a transport does once its buffer is full
         return [bytes(connection_limits.RESPONSE_BUFFER_BYTES + 1)]
 
-    world.answers["big"] = big
+    world.responses["big"] = big
     wire.send(frame(b"big") * 3)
     assert world.events.count("big") == 1
     wire.protocol.resume_writing()
@@ -124,7 +124,7 @@ async def test_serving_stops_when_the_client_stops_reading() -> None:
 
 async def test_only_one_buffer_is_read_while_a_response_is_pending() -> None:
     world = World()
-    world.answers["w"] = world.wait("w")
+    world.responses["w"] = world.wait("w")
     wire = world.connect()
     wire.send(frame(b"w"))
     wire.send(frame(b"x" * 1000) * 1000)
@@ -141,7 +141,7 @@ async def test_only_one_buffer_is_read_while_a_response_is_pending() -> None:
 async def test_only_idle_connections_are_closed() -> None:
     world = World(connections_max_idle_ms=10_000)
     silent, half, busy, waiting = (world.connect(f"10.0.0.{n}") for n in range(4))
-    world.answers["w"] = world.wait("w")
+    world.responses["w"] = world.wait("w")
     half.send(frame(b"abc")[:5])
     waiting.send(frame(b"w"))
     for _ in range(13):

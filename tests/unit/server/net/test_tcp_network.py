@@ -130,7 +130,7 @@ def test_server_buffers_at_most_one_response_for_a_client_that_does_not_read(sta
 
 
 @pytest.mark.parametrize(
-    ("garbage", "answer"),
+    ("garbage", "response"),
     [
         (b"GET / HTTP/1.1\r\n\r\n", b""),
         (b"\xff" * 99, b""),
@@ -138,11 +138,11 @@ def test_server_buffers_at_most_one_response_for_a_client_that_does_not_read(sta
         (frame(b"a") + b"\x16\x03\x01\x02\x00", b"A"),
     ],
 )
-def test_invalid_data_closes_only_its_connection(start: Start, garbage: bytes, answer: bytes) -> None:
+def test_invalid_data_closes_only_its_connection(start: Start, garbage: bytes, response: bytes) -> None:
     server = start(socket_request_max_bytes=1000)
     with server.connect() as good, server.connect() as bad:
         bad.sendall(garbage)
-        assert bad.recv(100) == answer
+        assert bad.recv(100) == response
         assert bad.recv(100) == b""
         good.sendall(frame(b"still here"))
         assert receive(good, 10) == b"STILL HERE"

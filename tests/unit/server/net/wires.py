@@ -85,7 +85,7 @@ class World:
         self.registry = ConnectionRegistry(ConnectionLimits(**limits), hold)
         self.events: list[str] = []
         self.later: dict[str, asyncio.Future[Bytes]] = {}
-        self.answers: dict[str, Callable[[], ServiceResult]] = {}
+        self.responses: dict[str, Callable[[], ServiceResult]] = {}
 
     def connect(self, host: str = "10.0.0.1", *, listener: str = "", protected: bool = False) -> Wire:
         connection = Connection(ConnectionOptions(self.registry, lambda _: self.serve, self.flush, listener, protected))
@@ -98,8 +98,8 @@ class World:
     def serve(self, request: memoryview) -> ServiceResult:
         text = bytes(request).decode()
         self.events.append(text if len(text) < 20 else f"{text[0]}*{len(text)}")
-        if text in self.answers:
-            return self.answers[text]()
+        if text in self.responses:
+            return self.responses[text]()
         return [text.upper().encode(), b";"]
 
     def wait(self, name: str) -> Callable[[], Awaitable[Bytes | None]]:

@@ -21,11 +21,11 @@ class Reader:
     """A fake key set source: each read calls the next given function, and the last function repeats."""
 
     def __init__(self, *results: Callable[[], KeySet]) -> None:
-        self.answers, self.readings = list(results), 0
+        self.results, self.readings = list(results), 0
 
     def read(self) -> KeySet:
         self.readings += 1
-        return (self.answers.pop(0) if len(self.answers) > 1 else self.answers[0])()
+        return (self.results.pop(0) if len(self.results) > 1 else self.results[0])()
 
 
 @pytest.fixture(scope="module")

@@ -9,7 +9,7 @@ def test_the_user_of_an_entity_comes_first_even_if_the_broker_reports_it_last() 
     entry = EntryData(
         [EntityData("client-id", "batch"), EntityData("user", "ann")], [ValueData("producer_byte_rate", 5.0)]
     )
-    answers = {"DescribeClientQuotas": DescribeClientQuotasResponse(entries=[entry])}
-    with ScriptedBroker(answers) as broker, admin(broker) as client:
+    responses = {"DescribeClientQuotas": DescribeClientQuotasResponse(entries=[entry])}
+    with ScriptedBroker(responses) as broker, admin(broker) as client:
         quotas = client.describe_client_quotas({"user": "ann", "client-id": "batch"})
     assert quotas == {(("user", "ann"), ("client-id", "batch")): {"producer_byte_rate": 5.0}}

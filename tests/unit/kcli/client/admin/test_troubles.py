@@ -103,10 +103,10 @@ def test_create_topics_timeout_suggests_doctor_quorum() -> None:
     with (
         ScriptedBroker({"CreateTopics": SILENCE, "Metadata": listed()}) as broker,
         admin_client.connect(Connection((broker.address,), configs)) as kafka,
-        pytest.raises(Unreachable) as unanswered,
+        pytest.raises(Unreachable) as unreachable,
     ):
         kafka.create_topics([NewTopic("a", 1)])
-    assert unanswered.value.command == ("doctor", "quorum")
+    assert unreachable.value.command == ("doctor", "quorum")
 
 
 def test_admin_change_reconnects_if_the_broker_closed_the_connection() -> None:

@@ -221,7 +221,7 @@ def test_bad_frame_or_correlation_id_raises_malformed(stream: bytes) -> None:
 
 
 @pytest.mark.parametrize(
-    ("answer", "words"),
+    ("response", "words"),
     [
         (SILENCE, "did not answer ApiVersions within 0.2 s"),
         (HANG_UP, "closed the connection during ApiVersions"),
@@ -229,10 +229,10 @@ def test_bad_frame_or_correlation_id_raises_malformed(stream: bytes) -> None:
         (b"SSH-2.0-OpenSSH_9.2p1 Debian-2+deb12u3\r\n", "does not speak Kafka's protocol"),
     ],
 )
-def test_peer_without_a_valid_api_versions_response_is_reported(answer: object, words: str) -> None:
-    with ScriptedBroker({"ApiVersions": answer}) as broker, pytest.raises(Failure, match=words) as failure:
+def test_peer_without_a_valid_api_versions_response_is_reported(response: object, words: str) -> None:
+    with ScriptedBroker({"ApiVersions": response}) as broker, pytest.raises(Failure, match=words) as failure:
         open_connection(broker.address, {}, 0.2)
-    assert isinstance(failure.value, Unreachable) or isinstance(answer, bytes)
+    assert isinstance(failure.value, Unreachable) or isinstance(response, bytes)
 
 
 def test_bootstrap_uses_the_first_reachable_broker() -> None:

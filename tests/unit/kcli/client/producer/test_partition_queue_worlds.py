@@ -55,7 +55,7 @@ class World:
         elif draw < 0.8:
             self.arrive()
         else:
-            self.answer()
+            self.respond()
 
     def send(self) -> None:
         if self.box.needs_producer_id:
@@ -99,7 +99,7 @@ class World:
         for batch in lost:
             self.settle(batch, NO_RESPONSE.error)
 
-    def answer(self) -> None:
+    def respond(self) -> None:
         if self.connection:
             self.settle(*self.connection.pop(0))
 

@@ -46,7 +46,7 @@ def read_metrics(port: int) -> object:
 
 
 @pytest.mark.parametrize(
-    ("connect", "begin", "answers", "complaint"),
+    ("connect", "begin", "responses", "complaint"),
     [
         (authenticate, SOME_FRAME, [], "did not answer the SASL handshake in time"),
         (authenticate, SOME_FRAME, [VERSIONS, WELCOME], "did not answer the SASL handshake in time"),
@@ -59,9 +59,9 @@ def read_metrics(port: int) -> object:
     ],
 )
 def test_response_that_arrives_byte_by_byte_times_out_at_the_deadline(
-    connect: Callable[[int], object], begin: bytes, answers: list[bytes], complaint: str
+    connect: Callable[[int], object], begin: bytes, responses: list[bytes], complaint: str
 ) -> None:
-    with dripping(begin, *answers) as port, pytest.raises(Unreachable) as given_up:
+    with dripping(begin, *responses) as port, pytest.raises(Unreachable) as given_up:
         connect(port)
     assert complaint in given_up.value.message
 

@@ -130,10 +130,13 @@ def test_unsupported_sasl_mechanism_error_lists_the_supported_ones() -> None:
         connect(("localhost", port), plain(), 5)
 
 
-@pytest.mark.parametrize("answers", [(), (VERSIONS,), (VERSIONS, WELCOME)])
-def test_disconnect_during_sasl_handshake_is_a_retriable_error(answers: tuple[bytes, ...]) -> None:
+@pytest.mark.parametrize("responses", [(), (VERSIONS,), (VERSIONS, WELCOME)])
+def test_disconnect_during_sasl_handshake_is_a_retriable_error(responses: tuple[bytes, ...]) -> None:
     """As in Kafka's NetworkClient, only an explicit rejection is final."""
-    with broker(*answers) as (port, _), pytest.raises(HungUp, match="closed the connection during the SASL handshake"):
+    with (
+        broker(*responses) as (port, _),
+        pytest.raises(HungUp, match="closed the connection during the SASL handshake"),
+    ):
         connect(("localhost", port), plain(), 5)
 
 

@@ -20,7 +20,7 @@ from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.nodes import port_allocator
 from tests.support.broker import RunningKcli
 from tests.support.calls import Calls
-from tests.support.waiting import answers, free_port, free_ports, until
+from tests.support.waiting import free_port, free_ports, responds, until
 from tests.support.world import World, run
 
 SCHEMA = json.loads((Path(__file__).parents[5] / "schemas/output/cluster.schema.json").read_text())
@@ -107,7 +107,7 @@ def test_all_commands_from_up_to_wipe(user: User) -> None:
     up = user.up()
     assert up.splitlines()[0] == "The cluster is up: 1 node."
     assert f"export KCLI_BOOTSTRAP_SERVER=localhost:{user.port}" in up
-    assert answers("127.0.0.1", user.port)
+    assert responds("127.0.0.1", user.port)
     first = user.node()
     assert (first["state"], first["port"], first["roles"]) == ("running", user.port, ["broker", "controller"])
     assert first["rssBytes"] > 1 << 20
@@ -129,7 +129,7 @@ def test_all_commands_from_up_to_wipe(user: User) -> None:
 
     assert user("wipe")[1].splitlines()[0] == "Node 0 is running."
     assert user("down")[0] == "Node 0 stopped.\n"
-    assert not answers("127.0.0.1", user.port)
+    assert not responds("127.0.0.1", user.port)
     assert user.node()["state"] == "stopped"
     assert user("down")[0] == "Nothing is running.\n"
     assert user("stop", "0")[0] == "Node 0 does not run.\n"
@@ -259,9 +259,9 @@ def test_two_clusters_can_run_at_the_same_time(user: User, tmp_path: Path) -> No
         out, err, code = user("up", "--dir", other, "--port", str(port))
         assert (err, code) == ("", 0)
         assert f"kcli cluster down --dir '{other}'" in out
-        assert answers("127.0.0.1", port)
+        assert responds("127.0.0.1", port)
         assert user("down")[2] == 0
-        assert answers("127.0.0.1", port)
+        assert responds("127.0.0.1", port)
         assert user.clusters(tmp_path) == {str(user.default): ["stopped"], other: ["running"]}
         assert re.search(rf"^running +1/1 +localhost:{port} .* MB +\S*other one$", user("status", "--all")[0], re.M)
     finally:
@@ -287,7 +287,7 @@ def test_a_copy_of_a_cluster_is_independent(user: User, tmp_path: Path) -> None:
         user.topic(port, "after")
         assert (user.topics(user.port), user.topics(port)) == (["before"], ["after", "before"])
         assert user("down", "--dir", copy)[0] == "Node 0 stopped.\n"
-        assert answers("127.0.0.1", user.port)
+        assert responds("127.0.0.1", user.port)
     finally:
         user("kill", "0", "--dir", copy)
 

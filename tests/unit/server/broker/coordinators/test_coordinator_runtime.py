@@ -186,8 +186,8 @@ async def test_append_below_min_isr_fails_and_leaves_state_unchanged() -> None:
     life.become(registered(isr=(1,), replicas=(1, 2), partition_epoch=1), 2)
     parked = asyncio.create_task(rejected(shard.decide_or_park(_wait)))
     await asyncio.sleep(0)
-    answer = Respond(1, "yes")
-    assert await rejected(shard.decide(lambda core, _: core.add(5, answer))) is ErrorCode.COORDINATOR_NOT_AVAILABLE
+    response = Respond(1, "yes")
+    assert await rejected(shard.decide(lambda core, _: core.add(5, response))) is ErrorCode.COORDINATOR_NOT_AVAILABLE
     assert await parked is ErrorCode.COORDINATOR_NOT_AVAILABLE, "an answer that hung on it is that refusal"
     assert shard.core.total == 0
     life.shards.close()

@@ -21,11 +21,11 @@ class Controller:
     """A fake controller that returns scripted results in order: an error code or an exception, then success."""
 
     def __init__(self, *results: ErrorCode | Exception) -> None:
-        self.answers, self.requests = list(results), list[AlterPartitionRequest]()
+        self.results, self.requests = list(results), list[AlterPartitionRequest]()
 
     async def alter_partition(self, request: AlterPartitionRequest) -> AlterPartitionResponse:
         self.requests.append(request)
-        result = self.answers.pop(0) if self.answers else ErrorCode.NONE
+        result = self.results.pop(0) if self.results else ErrorCode.NONE
         if isinstance(result, Exception):
             raise result
         partition = request.topics[0].partitions[0]

@@ -95,7 +95,7 @@ class Broker:
         self.free |= self.given
         self.given, self.epoch = set(), 0
 
-    def answer(self, request: ShareFetch | ShareAcknowledge, max_records: int) -> list[int]:
+    def respond(self, request: ShareFetch | ShareAcknowledge, max_records: int) -> list[int]:
         assert request.epoch in (self.epoch, FINAL)
         assert request.epoch or not request.acknowledgements, "a new session has nothing to tell"
         for first, last, kind in request.acknowledgements.get(PLACE, ()):
@@ -125,7 +125,7 @@ def test_all_records_are_read_before_acceptance_despite_disconnects(seed: int) -
         request = session.next_request(now, wants_records=not waiting, renewal_is_supported=True)
         if request:
             lost = rng.random()
-            offsets = broker.answer(request, rng.randint(1, 9)) if lost > 0.05 else []
+            offsets = broker.respond(request, rng.randint(1, 9)) if lost > 0.05 else []
             if lost < 0.1:  # the connection ends before the request, or after it
                 broker.hang_up()
                 session.on_response(-1)

@@ -51,11 +51,11 @@ class World:
         )
 
     def changed(self, change: Any, request: Any) -> Any:
-        fate = self._rng.choice(["answered", "not done", "answer lost", "refused"])
+        fate = self._rng.choice(["completed", "not done", "response lost", "rejected"])
         if fate == "not done":
             return HANG_UP
-        response = change(request, rejected=fate == "refused")
-        return HANG_UP if fate == "answer lost" else response
+        response = change(request, rejected=fate == "rejected")
+        return HANG_UP if fate == "response lost" else response
 
     def create(self, request: Any, *, rejected: bool) -> Any:
         (topic,) = request.topics
