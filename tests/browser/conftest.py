@@ -37,17 +37,17 @@ class SecuredCluster(Cluster):
         for node in self.nodes:
             self.secured.ports = {name: free_port() for name in self.secured.ports}
             node.properties |= self.secured.properties(node)
-        self.login = dict(self.secured.kcli("SASL_SSL", "admin"))
+        self.client_configs = dict(self.secured.kcli("SASL_SSL", "admin"))
         if self.has_registry:
             address = self.nodes[0].properties["schema.registry.listener"] = f"{HOST}:{free_port()}"
-            self.login |= {
+            self.client_configs |= {
                 "schema.registry.url": f"https://{address}",
                 "schema.registry.ssl.truststore.type": "PEM",
                 "schema.registry.ssl.truststore.location": self.secured.trust,
                 "schema.registry.ssl.keystore.type": "PEM",
                 "schema.registry.ssl.keystore.location": self.secured.client,
             }
-        config = self.secured.written("admin.properties", self.login)
+        config = self.secured.written("admin.properties", self.client_configs)
         self.options = ("--bootstrap-server", self.secured.bootstrap("SASL_SSL"), "--command-config", config)
 
 

@@ -112,7 +112,7 @@ def test_producing_a_record_again_from_the_page_keeps_its_bytes(
 def test_records_are_checked_encoded_and_decoded_with_the_topics_schema(editor, cluster, topic: str) -> None:
     if not cluster.has_registry:
         pytest.skip("Apache Kafka has no schema registry")
-    RegistryClient(cluster.login).register(f"{topic}-value", Schema(AVRO, json.dumps(ORDER)))
+    RegistryClient(cluster.client_configs).register(f"{topic}-value", Schema(AVRO, json.dumps(ORDER)))
     editor.go("topic", name=topic)
     editor.shows(f"{topic}-value version 1, AVRO", "<img src=x")
     editor.press("Produce record")
@@ -153,7 +153,7 @@ def test_json_values_are_colored_and_a_search_match_may_span_tokens(editor, clus
 def test_dead_letter_records_are_listed_replayed_and_repaired(editor, cluster, topic: str) -> None:
     if not cluster.has_registry:
         pytest.skip("Apache Kafka has no schema registry")
-    schema_id = RegistryClient(cluster.login).register(f"{topic}-value", Schema(AVRO, json.dumps(ORDER)))
+    schema_id = RegistryClient(cluster.client_configs).register(f"{topic}-value", Schema(AVRO, json.dumps(ORDER)))
     dead_letter_topic = create_topic(cluster.bootstrap, f"{topic}.DLT")
     headers = {"source": "web", "__connect.errors.topic": topic, "__connect.errors.exception.class.name": "Timeout"}
     produce(

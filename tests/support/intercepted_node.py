@@ -13,7 +13,7 @@ from kcli_protocol.records.batch import Record
 from kcli_protocol.records.build import build
 from kcli_server.local_control.interceptor import Interceptor
 from tests.sim.client import Connection
-from tests.support import login_node
+from tests.support import sasl_node
 from tests.support.raw_client import KEYS
 from tests.support.share_node import ShareNode
 
@@ -22,7 +22,7 @@ class InterceptedNode(ShareNode):
     """A node with the topics `orders` and `users` (two partitions), and an additional SASL listener."""
 
     def __init__(self, directory: Path) -> None:
-        super().__init__(login_node.PROPERTIES)
+        super().__init__(sasl_node.PROPERTIES)
         self.cluster = LocalCluster(str(directory))
         self.interceptor: Interceptor
         self.connection: Connection

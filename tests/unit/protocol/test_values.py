@@ -21,7 +21,7 @@ class OtherKey(Key):
 
 
 @value_class
-class Login:
+class Credentials:
     user: str
     password: str = field(default="", repr=False)
     attempts: int = field(default=0, compare=False)
@@ -35,7 +35,7 @@ class Tick:
 def test_values_are_equal_if_their_classes_and_fields_are() -> None:
     assert len({Key("a"), Key("a"), Key("b"), OtherKey("a"), Tick(), Tick()}) == 4
     assert Key("a") != "a"
-    assert Login("ann", "x", attempts=1) == Login("ann", "x", attempts=2) != Login("ann", "y")
+    assert Credentials("ann", "x", attempts=1) == Credentials("ann", "x", attempts=2) != Credentials("ann", "y")
 
 
 def test_server_value_classes_are_frozen_under_test() -> None:
@@ -44,11 +44,11 @@ def test_server_value_classes_are_frozen_under_test() -> None:
 
 
 def test_field_with_repr_false_is_hidden_from_repr() -> None:
-    assert repr(Login("ann", "secret")) == "Login(user='ann', attempts=0)"
+    assert repr(Credentials("ann", "secret")) == "Credentials(user='ann', attempts=0)"
 
 
 def test_values_can_be_replaced_and_pickled() -> None:
-    assert pickle.loads(pickle.dumps(replace(Login("ann", "x"), user="bob"))) == Login("bob", "x")
+    assert pickle.loads(pickle.dumps(replace(Credentials("ann", "x"), user="bob"))) == Credentials("bob", "x")
 
 
 def test_a_class_keeps_its_own_methods() -> None:

@@ -196,11 +196,11 @@ def test_assertion_errors_mention_the_offending_config(
 def test_aws_msk_iam_token_is_signed_for_the_brokers_region(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("AWS_ACCESS_KEY_ID", "AKIAEXAMPLE")
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "secret")
-    login = sasl.start_authentication(
+    authentication = sasl.start_authentication(
         {"sasl.mechanism": "AWS_MSK_IAM"}, "b-1.x.kafka-serverless.eu-west-1.amazonaws.com"
     )
-    assert login.mechanism == "OAUTHBEARER"
-    token = oauthbearer.parse_credentials(next(login.talk)).token
+    assert authentication.mechanism == "OAUTHBEARER"
+    token = oauthbearer.parse_credentials(next(authentication.talk)).token
     signed = urlsplit(base64.urlsafe_b64decode(token + "=" * (-len(token) % 4)).decode())
     assert signed.hostname == "kafka.eu-west-1.amazonaws.com"
     assert parse_qs(signed.query)["Action"] == ["kafka-cluster:Connect"]

@@ -22,7 +22,7 @@ from kcli_security import jaas, scram
 from kcli_server.security.sasl_mechanisms import Plain
 from tests.sim.client import Broken
 from tests.sim.loop import simulate
-from tests.support.login_node import World
+from tests.support.sasl_node import World
 
 
 def credential(name: str, password: str, mechanism: str, iterations: int = 4096) -> ScramCredentialUpsertion:
@@ -35,7 +35,7 @@ async def test_client_is_served_after_sasl_plain_authentication() -> None:
     await world.start()
     connection = await world.connect()
     assert (await connection.send(ApiKey.API_VERSIONS, 3, ApiVersionsRequest("sim", "1"))).error_code == ErrorCode.NONE
-    response = await world.log_in("ann", "secret", connection=connection)
+    response = await world.authenticate("ann", "secret", connection=connection)
     assert (response.error_code, response.session_lifetime_ms) == (ErrorCode.NONE, 60_000)
     assert (await connection.send(ApiKey.DESCRIBE_CLUSTER, 1, DescribeClusterRequest())).error_code == ErrorCode.NONE
     await world.node.stop()
@@ -49,9 +49,9 @@ async def test_scram_credential_set_at_runtime_works_only_for_its_mechanism(mech
         ApiKey.ALTER_USER_SCRAM_CREDENTIALS, AlterUserScramCredentialsRequest([], [credential("eve", "pw", mechanism)])
     )
     assert [result.error_code for result in response.results] == [ErrorCode.NONE]
-    assert (await world.log_in("eve", "pw", mechanism)).error_code == ErrorCode.NONE
+    assert (await world.authenticate("eve", "pw", mechanism)).error_code == ErrorCode.NONE
     other_mechanism = next(name for name in scram.MECHANISMS if name != mechanism)
-    assert (await world.log_in("eve", "pw", other_mechanism)).error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
+    assert (await world.authenticate("eve", "pw", other_mechanism)).error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
     described = await world.call(ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS, DescribeUserScramCredentialsRequest(None))
     assert [(result.user, result.credential_infos[0].mechanism) for result in described.results] == [
         ("eve", scram.NUMBERS[mechanism])
@@ -74,7 +74,7 @@ async def test_unknown_users_get_the_same_error_as_wrong_passwords(mechanism: st
     for user in ("ann", "nobody"):
         connection = await world.connect()
         began = loop.time()
-        response = await world.log_in(user, "wrong", mechanism, connection)
+        response = await world.authenticate(user, "wrong", mechanism, connection)
         failures.append((response.error_code, response.error_message, round(loop.time() - began, 6)))
         await asyncio.sleep(1)
         assert connection.lost
@@ -130,7 +130,7 @@ def test_oversized_frame_before_authentication_closes_the_connection(caplog: pyt
         with pytest.raises(Broken):
             await half.send(ApiKey.SASL_AUTHENTICATE, 2, huge)
         connection = await world.connect()
-        await world.log_in("ann", "secret", connection=connection)
+        await world.authenticate("ann", "secret", connection=connection)
         assert (await connection.send(ApiKey.SASL_AUTHENTICATE, 2, huge)).error_code == ErrorCode.ILLEGAL_SASL_STATE
         await world.node.stop()
 
@@ -158,11 +158,11 @@ async def test_expiring_sasl_session_requires_reauthentication() -> None:
     world = World()
     await world.start()
     renewed, expiring = await world.connect(), await world.connect()
-    await world.log_in("ann", "secret", connection=renewed)
-    await world.log_in("ann", "secret", connection=expiring)
-    assert (await world.log_in("ann", "secret", connection=renewed)).error_code == ErrorCode.NONE, "at once, too"
+    await world.authenticate("ann", "secret", connection=renewed)
+    await world.authenticate("ann", "secret", connection=expiring)
+    assert (await world.authenticate("ann", "secret", connection=renewed)).error_code == ErrorCode.NONE, "at once, too"
     await asyncio.sleep(50)
-    assert (await world.log_in("ann", "secret", connection=renewed)).session_lifetime_ms == 60_000
+    assert (await world.authenticate("ann", "secret", connection=renewed)).session_lifetime_ms == 60_000
     too_soon = await renewed.send(ApiKey.SASL_HANDSHAKE, 1, SaslHandshakeRequest("PLAIN"))
     assert too_soon.error_code == ErrorCode.ILLEGAL_SASL_STATE
     await asyncio.sleep(20)
@@ -176,8 +176,8 @@ async def test_reauthentication_as_a_different_user_fails() -> None:
     world = World()
     await world.start()
     connection = await world.connect()
-    await world.log_in("ann", "secret", connection=connection)
-    response = await world.log_in("bob", "too", connection=connection)
+    await world.authenticate("ann", "secret", connection=connection)
+    response = await world.authenticate("bob", "too", connection=connection)
     assert (response.error_code, response.error_message) == (
         ErrorCode.SASL_AUTHENTICATION_FAILED,
         "Cannot change principals during re-authentication from User.ann: User.bob",
@@ -217,11 +217,11 @@ async def test_scram_authentication_with_an_empty_password_fails(mechanism: str,
         ApiKey.ALTER_USER_SCRAM_CREDENTIALS, AlterUserScramCredentialsRequest([], [credential("eve", "", mechanism)])
     )
     assert [result.error_code for result in stored.results] == [ErrorCode.NONE]
-    assert (await world.log_in("eve", password, mechanism)).error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
+    assert (await world.authenticate("eve", password, mechanism)).error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
     await world.call(
         ApiKey.ALTER_USER_SCRAM_CREDENTIALS, AlterUserScramCredentialsRequest([], [credential("eve", "pw", mechanism)])
     )
-    assert (await world.log_in("eve", "pw", mechanism)).error_code == ErrorCode.NONE
+    assert (await world.authenticate("eve", "pw", mechanism)).error_code == ErrorCode.NONE
     await world.node.stop()
 
 

@@ -24,9 +24,9 @@ from kcli_server.net.tcp_network import TcpNetwork
 from kcli_server.ports import Tls
 from kcli_server.request_context import ClientConnection
 from tests.sim.client import Broken
-from tests.support.login_node import World as NodeWithLogIns
 from tests.support.nodes import HOST
 from tests.support.one_node import OneNode
+from tests.support.sasl_node import World as SaslNode
 from tests.unit.server.net.wires import World, frame, turn
 
 
@@ -83,7 +83,7 @@ async def test_closed_consumer_connections_are_freed_without_garbage_collection(
     def clients() -> list[ClientConnection]:
         return [obj for obj in gc.get_objects() if type(obj) is ClientConnection and obj.listener == listener]
 
-    world, listener = NodeWithLogIns(), "SASL_PLAINTEXT"
+    world, listener = SaslNode(), "SASL_PLAINTEXT"
     world.properties += "offsets.topic.replication.factor=1\n"
     await world.start()
     await world.call(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic("first", 1, 1)]))
@@ -93,7 +93,7 @@ async def test_closed_consumer_connections_are_freed_without_garbage_collection(
     gc.collect()
     consumer, member = await world.connect(), await world.connect()
     for connection in (consumer, member):
-        await world.log_in("ann", "secret", connection=connection)
+        await world.authenticate("ann", "secret", connection=connection)
     topics = [FetchTopic("first", partitions=[FetchPartition(0, partition_max_bytes=1_000)])]
     fetch = FetchRequest(max_wait_ms=500, min_bytes=1, topics=topics)
     for _ in range(3):  # so that the fast path responds

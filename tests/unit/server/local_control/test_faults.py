@@ -29,7 +29,7 @@ from kcli_server.local_control.interceptor import Interceptor
 from tests.sim.client import Broken, Connection
 from tests.sim.doors import BIRTH_MS
 from tests.sim.one_partition import Three
-from tests.support import login_node
+from tests.support import sasl_node
 from tests.support.error_places import ONLY_IN_KCLI, error_places, kafka_places, two_element_request, versions
 from tests.support.intercepted_node import InterceptedNode
 from tests.support.raw_client import KEYS
@@ -381,7 +381,7 @@ async def test_fault_can_fail_sasl_authentication(tmp_path) -> None:
         world.fault("SaslAuthenticate", error="SASL_AUTHENTICATION_FAILED", times=1)
         results = []
         for _ in range(2):
-            await world.connect(login_node.PORT)
+            await world.connect(sasl_node.PORT)
             await world.send(SaslHandshakeRequest("PLAIN"))
             results.append(await errors(world, SaslAuthenticateRequest(b"\0ann\0secret")))
         assert results == [{"SASL_AUTHENTICATION_FAILED": []}, {}]

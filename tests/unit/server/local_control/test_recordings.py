@@ -12,7 +12,7 @@ from kcli_protocol.messages.sasl_authenticate import SaslAuthenticateRequest
 from kcli_protocol.messages.sasl_handshake import SaslHandshakeRequest
 from kcli_server.local_control import recordings
 from tests.sim.client import Broken
-from tests.support import login_node
+from tests.support import sasl_node
 from tests.support.intercepted_node import InterceptedNode
 
 
@@ -72,11 +72,11 @@ async def test_errors_only_recording_keeps_the_fast_paths_enabled(tmp_path) -> N
 async def test_recording_never_stores_sasl_passwords_even_after_handshake_v0(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         with world.recording() as recording:
-            await world.connect(login_node.PORT)
+            await world.connect(sasl_node.PORT)
             await world.send(SaslHandshakeRequest("PLAIN"))
             await world.send(SaslAuthenticateRequest(b"\0ann\0secret"))
             await world.send(ListGroupsRequest())
-            await world.connect(login_node.PORT)
+            await world.connect(sasl_node.PORT)
             await world.send(SaslHandshakeRequest("PLAIN"), 0)
             # After version 0 of the handshake, the next frame is the mechanism's, even if it looks like a request.
             with pytest.raises(Broken):

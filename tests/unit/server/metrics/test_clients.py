@@ -7,7 +7,7 @@ from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.alter_client_quotas import AlterClientQuotasRequest, EntityData, OpData, RequestEntryData
 from kcli_server.quotas.quota_keys import PRODUCER_BYTE_RATE
 from tests.sim.monitor import LISTENER, Scrape, get
-from tests.support.login_node import World
+from tests.support.sasl_node import World
 
 SOCKETS = "kafka_server_socket_server_metrics"
 
@@ -25,7 +25,7 @@ async def test_failed_and_successful_authentications_are_counted() -> None:
     world = Watched()
     await world.start()
     for password in ("guess", "another", "secret"):
-        await world.log_in("ann", password)
+        await world.authenticate("ann", password)
     metrics, labels = await world.scrape(), {"listener": "SASL_PLAINTEXT", "networkProcessor": "0"}
     assert metrics.value(f"{SOCKETS}_failed_authentication_total", **labels) == 2
     assert metrics.value(f"{SOCKETS}_successful_authentication_total", **labels) == 1

@@ -2,7 +2,7 @@
 
 from kcli.client.admin.blocking_connection import BlockingConnection
 from tests.support.hasty import Hasty
-from tests.support.login_frames import DONE, VERSIONS, WELCOME, broker, plain
+from tests.support.sasl_frames import DONE, VERSIONS, WELCOME, broker, plain
 
 
 def test_connection_is_unusable_before_its_sasl_session_expires() -> None:

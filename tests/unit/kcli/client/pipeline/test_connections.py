@@ -16,7 +16,7 @@ from tests.support.senders import QUICK, VALUES, Sender, sender
 from tests.support.thorough import seeds
 from tests.support.waiting import until
 
-LOGIN = {
+SASL_CONFIGS = {
     "security.protocol": "SASL_PLAINTEXT",
     "sasl.mechanism": "PLAIN",
     "sasl.jaas.config": 'PlainLoginModule required username="ann" password="secret";',
@@ -33,7 +33,7 @@ def network(*clusters: LogCluster, notices: list[str]) -> Network:
 @pytest.mark.slow
 def test_sasl_session_expiry_neither_loses_nor_reorders_records(acks: str) -> None:
     """KIP-368: after the end of the session a broker closes the connection at the next request."""
-    configs = LOGIN | {"acks": acks, "linger.ms": "0", "enable.idempotence": "false"}
+    configs = SASL_CONFIGS | {"acks": acks, "linger.ms": "0", "enable.idempotence": "false"}
     with LogCluster({"t": 1}, session_ms=300, slack_s=6) as cluster:
         sender = Sender(cluster, configs)
         with sender.network:
@@ -49,7 +49,7 @@ def test_sasl_session_expiry_neither_loses_nor_reorders_records(acks: str) -> No
 
 
 def test_consumer_keeps_reading_after_sasl_session_expiry() -> None:
-    with LogCluster({"t": 1}, session_ms=300, slack_s=6) as cluster, reader(cluster, LOGIN) as consumer:
+    with LogCluster({"t": 1}, session_ms=300, slack_s=6) as cluster, reader(cluster, SASL_CONFIGS) as consumer:
         values = filled(cluster)
         consumer.fetcher.assign({T0: 0})
         assert consumer.until(T0, 50) == values
@@ -210,7 +210,7 @@ def test_sasl_session_expiry_amid_other_faults_causes_no_loss_or_duplicates(seed
     rng = random.Random(seed)
     troubles = [rng.choice([None, None, None, DROP, LOSE, MOVE, 6, 20]) for _ in range(40)]
     with LogCluster({"t": 3}, nodes=2, troubles=troubles, session_ms=60, throttle_ms=rng.choice([0, 3])) as cluster:
-        sender = Sender(cluster, LOGIN | {"linger.ms": "0", "batch.size": "30"})
+        sender = Sender(cluster, SASL_CONFIGS | {"linger.ms": "0", "batch.size": "30"})
         with sender.network:
             for value in VALUES:
                 sender.producer.send("t", None, value)

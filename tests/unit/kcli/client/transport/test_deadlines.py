@@ -13,7 +13,7 @@ from kcli.client.transport.deadlines import in_seconds
 from kcli.errors import Unreachable
 from kcli_protocol.messages.metadata import MetadataRequest
 from tests.support.dripping import dripping
-from tests.support.login_frames import VERSIONS, WELCOME, plain
+from tests.support.sasl_frames import VERSIONS, WELCOME, plain
 
 TIMEOUT_S = 0.3
 SOME_FRAME = struct.pack(">ii", 400, 0)

@@ -145,7 +145,7 @@ PASSWORD = "{scram-sha-512: x}"
 
 
 @pytest.mark.parametrize(
-    ("login", "before", "after", "expected"),
+    ("authentication", "before", "after", "expected"),
     [
         (CI, f"users: {{ci: {PASSWORD}}}", "users: {}", "You are authenticated as ci"),
         (CI, f"users: {{node: {PASSWORD}}}", "users: {}", "The brokers authenticate as node"),
@@ -159,10 +159,12 @@ PASSWORD = "{scram-sha-512: x}"
         (ANONYMOUS, "acls: {ann: [read a]}", "acls: {}", None),
     ],
 )
-def test_prune_keeps_the_credentials_of_the_current_user_and_the_brokers(login, before, after, expected):
+def test_prune_keeps_the_credentials_of_the_current_user_and_the_brokers(authentication, before, after, expected):
     manifest = read(f"{after}\nmanages: {{users: ['*']}}")
     plan = diff.make_plan(manifest, read(before).resources, prune=True)
-    rejections = pruning.with_safeguards(plan, manifest, login, Authentication("User:node", "SCRAM-SHA-512")).rejections
+    rejections = pruning.with_safeguards(
+        plan, manifest, authentication, Authentication("User:node", "SCRAM-SHA-512")
+    ).rejections
     assert [rejection[: len(expected or "")] for rejection in rejections] == ([expected] if expected else [])
 
 

@@ -27,7 +27,7 @@ class World(OneNode):
     async def connect(self) -> Connection:
         return await self.network.host("client").dial(Connection, "node", PORT)
 
-    async def log_in(
+    async def authenticate(
         self, user: str, password: str, mechanism: str = "PLAIN", connection: Connection | None = None
     ) -> Any:
         """Run a complete SASL authentication, and return the last response."""
