@@ -1,7 +1,7 @@
 """python -m tests.chaos: cause faults in a real cluster under load, then check its clients' histories and its files.
 
-Exit 0: no anomaly. Exit 1: anomalies, printed; the histories and the nodes' folders are kept. Exit 2: void, because too
-few faults or records came to pass to say anything. Gaps are printed beside what is allowed; `--strict` fails for them.
+Exit 0: no anomaly. Exit 1: anomalies, printed; the histories and the nodes' directories are kept. Exit 2: void, because
+there were too few faults or records. Gaps are printed beside their limits; `--strict` fails if a gap is too long.
 """
 
 import argparse

@@ -3,7 +3,7 @@
 Each seed writes new topics on a source of three brokers, and clones them into one broker or three. `cluster up --from`
 and then `cluster pull` are ended by SIGKILL, SIGINT or SIGTERM a few times before they may finish. In between, the
 half-done clone is sometimes started and killed, and a broker of the source is killed while it is read. After each of
-the two commands the clone must answer as the source does.
+the two commands the clone must respond as the source does.
 """
 
 import argparse

@@ -4,7 +4,7 @@ A cluster of three; copiers of librdkafka read `source` as one group, write each
 they have read in the same transaction. Brokers are killed -9 and come back, and copiers are dropped in the middle of a
 transaction. In the end every record of the source is in the copy exactly once, as readers of committed data see it.
 
-Exit 0: exactly once. 1: not, or the copy never came to its end; the nodes' folders are kept.
+Exit 0: exactly once. 1: not, or the copy never came to its end; the nodes' directories are kept.
 """
 
 import argparse

@@ -1,6 +1,6 @@
 """python -m tests.chaos.moving: reassignments under load, while brokers are killed.
 
-All that a campaign judges, and: every reassignment ends, and no folder of a replica is left where none belongs.
+All that a campaign judges, and: every reassignment ends, and no broker keeps the directory of a replica that it lost.
 `--rate BYTES` moves one partition at that rate instead, as a user does it (`kcli reassign-partitions --throttle`), and
 holds the time that it takes against what the rate says. `--apply` drains a broker with `kcli reassign apply` instead,
 which is interrupted, resumed while a broker is killed, and rolled back.

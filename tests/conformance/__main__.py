@@ -1,7 +1,7 @@
-"""python -m tests.conformance: Apache Kafka's tools against our broker, kcli against Kafka's, data folders both ways.
+"""python -m tests.conformance: Apache Kafka's tools against our broker, kcli against Kafka's, stored data both ways.
 
 Prints a table; exit 1 if a check fails. `--only WORD` runs the checks with WORD in their name, `--disk PATH` adds a
-data folder that Apache Kafka wrote (or an archive of one), `--record NAME ...` makes golden records anew instead.
+data directory that Apache Kafka wrote (or an archive of one), `--record NAME ...` rewrites golden records instead.
 """
 
 import argparse

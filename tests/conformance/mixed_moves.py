@@ -82,10 +82,10 @@ def _reassign(cluster: Mixed, topic: str, target: Member) -> None:
     plan.write_text(json.dumps({"version": 1, "partitions": moves}))
     command = ("reassign-partitions", "--bootstrap-server", cluster.of(THEIRS).bootstrap)
     for _ in range(MAX_ATTEMPTS):
-        partition = kafka.tool(*command, "--execute", "--reassignment-json-file", str(plan))
-        if b"UnsupportedVersionException" not in partition.stdout:  # where this tool prints its errors
+        result = kafka.tool(*command, "--execute", "--reassignment-json-file", str(plan))
+        if b"UnsupportedVersionException" not in result.stdout:  # where this tool prints its errors
             break
-    assert partition.returncode == 0, partition.stdout.decode()[-600:]
+    assert result.returncode == 0, result.stdout.decode()[-600:]
 
     def moved() -> bool:
         partition = cluster.metadata_of(target, topic).topics[topic].partitions[0]

@@ -1,6 +1,6 @@
 """python -m tests.conformance.release 4.3.1 4.4.0: what a new release of Apache Kafka changes.
 
-Compares the definitions of two releases: API versions and their fields, error codes, settings with their defaults and
+Compares the definitions of two releases: API versions and their fields, error codes, configs with their defaults and
 descriptions, features, records of the metadata log and the coordinators, and the options and texts of the tools. The
 jars come from Maven.
 """

@@ -9,7 +9,7 @@ from tests.support.clients import create_topic
 
 RECORD = b'{"id":%d,"status":"s%d","amount":%d.5,"customer":{"name":"customer-%d","country":"DE"}}\n'
 COUNT = "SELECT {value}status, count(*) FROM {table} GROUP BY 1"
-EXPORT = "COPY (SELECT {value}* FROM {table}) TO '{folder}/orders.parquet'"
+EXPORT = "COPY (SELECT {value}* FROM {table}) TO '{directory}/orders.parquet'"
 DUCKDB = "import duckdb, sys; duckdb.execute(sys.argv[1]).fetchall()"
 
 
@@ -28,7 +28,7 @@ def _compare(bench: Bench, name: str, query: str) -> Row:
     kcli, topic = [sys.executable, "-m", "kcli"], create_topic(bootstrap)
     source = ("--bootstrap-server", bootstrap)
     process(["sh", "-c", '"$@" < "$0"', str(path), *kcli, "console-producer", "--topic", topic, *source])
-    ours = [*kcli, "sql", query.format(value="value.", table=topic, folder=bench.directory), *source]
-    theirs = [sys.executable, "-c", DUCKDB, query.format(value="", table=f"'{path}'", folder=bench.directory)]
+    ours = [*kcli, "sql", query.format(value="value.", table=topic, directory=bench.directory), *source]
+    theirs = [sys.executable, "-c", DUCKDB, query.format(value="", table=f"'{path}'", directory=bench.directory)]
     runs = in_turn(bench.rounds, lambda: process(ours), lambda: process(theirs))
     return processes(f"{count:,} JSON records, {name}", runs)._replace(table=Table.SQL)

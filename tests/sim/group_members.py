@@ -156,7 +156,7 @@ class Member:
             self._client = None
 
     async def _call(self, key: int, request: Any) -> Any:
-        """Send a request to the coordinator. Raises Broken, and Refused for an error of the whole request."""
+        """Send a request to the coordinator. Raises Broken, and BrokerError for a top-level error code."""
         if self.dead:
             raise Broken("dead")
         if self._client is None:

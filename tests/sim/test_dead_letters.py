@@ -26,7 +26,7 @@ async def test_rejected_record_is_written_to_the_dead_letter_topic() -> None:
     await world.create("dlq.orders", ENABLED, partitions=2)
     await world.produce(b"one", b"two")
     await world.take(REJECT, 2)
-    dead_letters = await world.letters()
+    dead_letters = await world.dead_letters()
     assert [texts(record) for record in dead_letters] == [
         {
             "topic": "orders",
@@ -51,7 +51,7 @@ async def test_record_over_the_delivery_limit_is_dead_lettered_with_its_content(
     await world.produce(b"one")
     await world.take(RELEASE, 1)
     await world.take(RELEASE, 1)
-    (record,) = await world.letters()
+    (record,) = await world.dead_letters()
     assert texts(record)["message"] == "Offset delivery count exceeded the threshold."
     assert (record.key, record.value) == (b"key", b"one")
     await world.node.stop()
@@ -63,7 +63,7 @@ async def test_dead_letter_topic_is_auto_created_when_enabled() -> None:
     await world.set(BROKER, "", {"errors.deadletterqueue.auto.create.topics.enable": "true"})
     await world.produce(b"one")
     await world.take(REJECT, 1)
-    assert len(await world.letters()) == 1
+    assert len(await world.dead_letters()) == 1
     configs = world.node.broker.image.config(ResourceType.TOPIC, "dlq.orders")
     assert configs == {"errors.deadletterqueue.group.enable": "true", "message.timestamp.type": "CreateTime"}
     await world.node.stop()
@@ -80,7 +80,7 @@ async def test_missing_dead_letter_topic_loses_the_records_and_is_logged_once(
     await world.create("dlq.orders", ENABLED)
     await world.produce(b"three")
     await world.take(REJECT, 1)
-    (record,) = await world.letters()
+    (record,) = await world.dead_letters()
     assert texts(record)["offset"] == "2"
     errors = [record.getMessage() for record in caplog.records if record.levelno == logging.ERROR]
     assert errors == [
@@ -139,7 +139,7 @@ async def test_unavailable_dead_letter_topic_is_logged_once_and_group_continues(
     await world.start()
     await world.fetch_once()
     await asyncio.sleep(10)
-    assert [texts(record)["offset"] for record in await world.letters()] == ["0"]
+    assert [texts(record)["offset"] for record in await world.dead_letters()] == ["0"]
     await world.node.stop()
 
 
@@ -153,7 +153,7 @@ async def test_dead_letter_pending_at_shutdown_is_written_after_restart() -> Non
     await world.node.stop()
     await world.start()
     await world.fetch_once()  # a group's partitions are loaded when members fetch
-    (record,) = await world.letters()
+    (record,) = await world.dead_letters()
     assert texts(record)["message"] == "Offset rejected by client."
     await world.node.stop()
 

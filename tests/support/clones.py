@@ -35,7 +35,7 @@ def admin_of(bootstrap: str, configs: Mapping[str, str] = {}) -> Admin:
 
 
 class RandomTopics:
-    """One topic of each kind in SETTINGS, and a group with offsets in them. The seed decides their records."""
+    """One topic of each kind in CONFIGS, and a group with offsets in them. The seed decides their records."""
 
     def __init__(self, bootstrap: str, seed: int, replicas: int = 1) -> None:
         self.bootstrap, self.rng, self.group = bootstrap, Random(seed), f"group-{seed}"

@@ -59,7 +59,7 @@ ln -s "$2" usr/local/bin/python
 sed -i '/^[^:]*:[^:]*:1000:/d' etc/passwd etc/group
 """
 # $1: a new container's directory; $2: its image; $3: its name; $4: the top-level directory that holds the sources; $5:
-# its volumes, as NAME:PATH, or FOLDER:PATH for a bind mount. A volume starts with the image's content at PATH.
+# its volumes, as NAME:PATH, or DIR:PATH for a bind mount. A volume starts with the image's content at PATH.
 CONTAINER = """
 set -e
 mkdir "$1" "$1/upper" "$1/work" "$1/root"
@@ -218,7 +218,7 @@ class Engine:
     ) -> Container:
         """Start a container, as by docker run, in a network where others can resolve its name.
 
-        volumes  NAME:PATH, or FOLDER:PATH for a bind mount from this machine
+        volumes  NAME:PATH, or DIR:PATH for a bind mount from this machine
         """
         number = str(len(self._containers) + 2)
         self._names[name] = address = f"{NETWORK}.{number}"

@@ -121,7 +121,7 @@ class ShareNode(OneNode):
         await self.join()
         await self.fetch(0, 1)
 
-    async def letters(self) -> list[Record]:
+    async def dead_letters(self) -> list[Record]:
         """Wait a second, and return the records in all partitions of `dlq.orders`."""
         await asyncio.sleep(1)
         records = []

@@ -92,7 +92,7 @@ def test_new_producer_epoch_must_start_at_sequence_zero() -> None:
 
 
 def test_an_unknown_producer_may_continue_its_sequence() -> None:
-    """KIP-360: the producer's earlier batches may have been deleted, expired, or written to a former topic of the same
+    """KIP-360: the producer's earlier batches may have been deleted, expired, or written to a deleted topic of the same
     name.
     """
     assert Appender().append(head_of(5)) is None
