@@ -31,7 +31,7 @@ def server() -> Iterator[AuthorizationServer]:
         yield running
 
 
-def configs(url: str, **more: str) -> dict[str, str]:
+def endpoint_configs(url: str, **more: str) -> dict[str, str]:
     endpoint = {"sasl.login.callback.handler.class": HANDLER, "sasl.oauthbearer.token.endpoint.url": url}
     return endpoint | {"sasl.login.retry.backoff.ms": "1", "sasl.login.retry.backoff.max.ms": "1"} | more
 
@@ -59,9 +59,9 @@ def test_invalid_claims_in_the_jaas_entry_are_reported(options: dict[str, str]) 
 
 def test_a_token_is_reused_for_further_connections(server: AuthorizationServer) -> None:
     tokens, before = TokenCache(), len(server.requests)
-    first = tokens.get(configs(server.url), BY_CLIENT | {"scope": "kafka"})
+    first = tokens.get(endpoint_configs(server.url), BY_CLIENT | {"scope": "kafka"})
     assert claims(first)["sub"] == "ann"
-    assert tokens.get(configs(server.url), BY_CLIENT | {"scope": "kafka"}) == first
+    assert tokens.get(endpoint_configs(server.url), BY_CLIENT | {"scope": "kafka"}) == first
     assert server.requests[before:] == [{"grant_type": "client_credentials", "scope": "kafka"}]
 
 
@@ -69,11 +69,11 @@ def test_token_request_is_retried_on_transient_http_errors(server: Authorization
     """408 and 429 are retried too, since many clients may start at the same time."""
     server.troubles = [503, 429, 408]
     patient = {"sasl.login.retry.backoff.max.ms": "60000"}
-    assert TokenCache().get(configs(server.url) | patient, BY_CLIENT)
+    assert TokenCache().get(endpoint_configs(server.url) | patient, BY_CLIENT)
     assert not server.troubles
     server.troubles = [503] * 9
     with pytest.raises(SecurityError, match="returned a server error: HTTP status 503") as rejected:
-        TokenCache().get(configs(server.url), BY_CLIENT)
+        TokenCache().get(endpoint_configs(server.url), BY_CLIENT)
     server.troubles = []
     assert rejected.value.advice == "Try again later, or contact its administrators."
 
@@ -82,7 +82,7 @@ def test_token_request_is_retried_on_transient_http_errors(server: Authorization
 def test_token_is_accepted_with_any_expires_in_value(server: AuthorizationServer, lasts: object) -> None:
     """Apache Kafka ignores expires_in; the expiry comes from the token itself."""
     server.lasts = lasts
-    assert claims(TokenCache().get(configs(server.url), BY_CLIENT))["sub"] == "ann"
+    assert claims(TokenCache().get(endpoint_configs(server.url), BY_CLIENT))["sub"] == "ann"
     server.lasts = 3600
 
 
@@ -91,18 +91,18 @@ def test_a_token_that_is_still_valid_is_used_while_its_renewal_fails(server, las
     monkeypatch.setattr(token_sources, "USED_LIFETIME", 0)
     monkeypatch.setattr(server, "lasts", lasts)
     tokens = TokenCache()
-    first = tokens.get(configs(server.url), BY_CLIENT)
+    first = tokens.get(endpoint_configs(server.url), BY_CLIENT)
     monkeypatch.setattr(server, "troubles", [503] * 9)
     if lasts > 1:
-        assert tokens.get(configs(server.url), BY_CLIENT) == first
+        assert tokens.get(endpoint_configs(server.url), BY_CLIENT) == first
     else:
         with pytest.raises(ProviderUnavailable):
-            tokens.get(configs(server.url), BY_CLIENT)
+            tokens.get(endpoint_configs(server.url), BY_CLIENT)
 
 
 def test_a_wrong_secret_is_reported_with_the_servers_message(server: AuthorizationServer) -> None:
     with pytest.raises(SecurityError, match="rejected the request: invalid_client: wrong secret"):
-        TokenCache().get(configs(server.url), {"clientId": CLIENT, "clientSecret": "no"})
+        TokenCache().get(endpoint_configs(server.url), {"clientId": CLIENT, "clientSecret": "no"})
 
 
 def test_strimzis_options_are_supported(server: AuthorizationServer) -> None:
@@ -115,9 +115,9 @@ def test_strimzis_options_are_supported(server: AuthorizationServer) -> None:
 def test_a_token_file_is_read_again_when_the_token_has_expired(tmp_path: Path, server: AuthorizationServer) -> None:
     path, tokens = tmp_path / "token", TokenCache()
     path.write_text(server.token(exp=time.time_ns() // 10**9 - 1) + "\n")
-    first = tokens.get(configs(path.as_uri()), {})
+    first = tokens.get(endpoint_configs(path.as_uri()), {})
     path.write_text(server.token(sub="bob"))
-    second = tokens.get(configs(path.as_uri()), {})
+    second = tokens.get(endpoint_configs(path.as_uri()), {})
     assert (claims(first)["sub"], claims(second)["sub"]) == ("ann", "bob")
 
 
@@ -144,7 +144,7 @@ def test_an_assertion_gets_a_token_with_its_scope(
 ) -> None:
     retriever = "org.apache.kafka.common.security.oauthbearer.JwtBearerJwtRetriever"
     configs = {"sasl.oauthbearer.jwt.retriever.class": retriever, "sasl.oauthbearer.scope": "kafka"}
-    assert TokenCache().get(configs(server.url) | signing[1] | configs, {})
+    assert TokenCache().get(endpoint_configs(server.url) | signing[1] | configs, {})
     form, token_claims = last_request(server, "assertion", signing[0])
     assert form == {"grant_type": "urn:ietf:params:oauth:grant-type:jwt-bearer", "scope": "kafka"}
     assert token_claims["sub"] == "service"
@@ -157,7 +157,7 @@ def test_an_assertion_can_replace_a_secret(
     template = tmp_path / "template.json"
     template.write_text('{"header": {"kid": "7", "alg": "none"}, "payload": {"sub": "other", "exp": 1, "x": true}}')
     configs = {f"{ASSERTION}template.file": str(template), "sasl.oauthbearer.client.credentials.client.id": "kcli"}
-    assert TokenCache().get(configs(server.url) | signing[1] | configs, {})
+    assert TokenCache().get(endpoint_configs(server.url) | signing[1] | configs, {})
     header = jwt.get_unverified_header(server.requests[-1]["client_assertion"])
     form, token_claims = last_request(server, "client_assertion", signing[0])
     assert form == {
@@ -190,7 +190,7 @@ def test_assertion_errors_mention_the_offending_config(
 ) -> None:
     own = {f"{ASSERTION}{name}": text for name, text in changes.items()}
     with pytest.raises(SecurityError, match=complaint):
-        TokenCache().get(configs(server.url) | signing[1] | own, {})
+        TokenCache().get(endpoint_configs(server.url) | signing[1] | own, {})
 
 
 def test_aws_msk_iam_token_is_signed_for_the_brokers_region(monkeypatch: pytest.MonkeyPatch) -> None:
