@@ -76,7 +76,7 @@ def error_entries(
     array, struct = array_field
     request_entries = _request_entries(schema, f"{ALL[key][1]}Request", version, request)
     if key == ApiKey.ALTER_REPLICA_LOG_DIRS:
-        request_entries = [topic for directory in request_entries for topic in directory["rows"]]
+        request_entries = [topic for directory in request_entries for topic in directory["entries"]]
     elif key == ApiKey.ALTER_USER_SCRAM_CREDENTIALS:
         request_entries = list({entry["name"]: entry for entry in request_entries}.values())
     return array, [_error_entry(module, struct, version, entry, code, message, innermost) for entry in request_entries]
@@ -92,12 +92,12 @@ def _error_entry(
             setattr(response_entry, field.name, entry[alias])
     code_field = _error_code_field(module.SCHEMA, struct, version)
     array_field = _array_with_error_codes(module.SCHEMA, struct, version)
-    if code_field is not None and not (innermost and array_field and entry["rows"]):
+    if code_field is not None and not (innermost and array_field and entry["entries"]):
         _set_error(response_entry, code_field, code, message)
         return response_entry
     assert array_field is not None
     children = [
-        _error_entry(module, array_field[1], version, inner, code, message, innermost) for inner in entry["rows"]
+        _error_entry(module, array_field[1], version, inner, code, message, innermost) for inner in entry["entries"]
     ]
     setattr(response_entry, array_field[0], children)
     return response_entry
@@ -117,7 +117,7 @@ def _set_error(response: Any, field: str, code: ErrorCode, message: str | None) 
 
 
 def _request_entries(schema: Rows, struct: str, version: int, message: Any) -> list[dict[str, Any]]:
-    """Return the array entries of a request, or of one of its entries, as dicts. Nested entries are under "rows"."""
+    """Return the array entries of a request, or of one of its entries, as dicts. Nested entries are under "entries"."""
     entries: list[dict[str, Any]] = []
     for field, type_, first, last, *_ in schema[struct]:
         if not first <= version <= last or not type_.startswith("[]") or field == FORGOTTEN:
@@ -126,9 +126,9 @@ def _request_entries(schema: Rows, struct: str, version: int, message: Any) -> l
         for entry in getattr(message, field) or ():
             if inner in schema:
                 scalars = {ALIASES.get(f.name, f.name): getattr(entry, f.name) for f in fields(entry)}
-                entries.append(scalars | {"rows": _request_entries(schema, inner, version, entry)})
+                entries.append(scalars | {"entries": _request_entries(schema, inner, version, entry)})
             elif type_ in BARE:
-                entries.append(dict.fromkeys(BARE[type_], entry) | {"rows": []})
+                entries.append(dict.fromkeys(BARE[type_], entry) | {"entries": []})
     return entries
 
 

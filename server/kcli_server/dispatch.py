@@ -29,7 +29,7 @@ from kcli_protocol.long_messages import Portions
 from kcli_protocol.messages.api_versions import ApiVersion, ApiVersionsResponse
 from kcli_server.apis import BROKER, CONTROLLER, TABLE, Api, Route, advertised, route
 from kcli_server.authorization.request_authorizer import RequestAuthorizer
-from kcli_server.background.loop_turns import SHORT_REQUEST_ROWS
+from kcli_server.background.loop_turns import SHORT_REQUEST_ENTRIES
 from kcli_server.broker.broker import Broker
 from kcli_server.broker.membership.repeated_requests import lost_controller
 from kcli_server.broker.request_metrics import FETCH_CONSUMER, FETCH_FOLLOWER, ApiMetrics
@@ -49,7 +49,7 @@ START = Struct(">hhi")  # api key, api version, correlation id: the same in ever
 MAX_ROWS_BYTES = 16 * 1024 * 1024
 # API key -> the list field whose length is limited
 OPAQUE = {ApiKey.PRODUCE: "", ApiKey.JOIN_GROUP: "protocols", ApiKey.SYNC_GROUP: "assignments", ApiKey.ENVELOPE: ""}
-MAX_OPAQUE_ROWS = 100_000
+MAX_OPAQUE_ENTRIES = 100_000
 LONG_REQUEST_BYTES = 64 * 1024  # longer requests are decoded in several turns of the event loop
 
 
@@ -118,7 +118,9 @@ class ClientSession:
             return None
         key, version, _ = START.unpack_from(frame)
         api_route = route(self._plane, key, version)
-        return self._broker.request_turns.reserve(SHORT_REQUEST_ROWS) if api_route and api_route.takes_turns else None
+        return (
+            self._broker.request_turns.reserve(SHORT_REQUEST_ENTRIES) if api_route and api_route.takes_turns else None
+        )
 
     def __call__(self, frame: memoryview) -> ServiceResult:
         """Handle one request frame, and return its response. Raises Disconnect."""
@@ -162,9 +164,9 @@ class ClientSession:
             request = end.value
         except Malformed as e:
             raise Disconnect(f"{api_route.api.handler} version {version}: {e.message}") from e
-        if len(frame) > MAX_ROWS_BYTES and len(getattr(request, OPAQUE[key], ())) > MAX_OPAQUE_ROWS:
+        if len(frame) > MAX_ROWS_BYTES and len(getattr(request, OPAQUE[key], ())) > MAX_OPAQUE_ENTRIES:
             raise Disconnect(
-                f"a {api_route.api.handler} request of {len(frame)} bytes in more than {MAX_OPAQUE_ROWS} rows"
+                f"a {api_route.api.handler} request of {len(frame)} bytes in more than {MAX_OPAQUE_ENTRIES} rows"
             )
         response = self._dispatch(
             api_route, self._context_of(version, header.client_id), correlation_id, request, len(frame)
@@ -400,7 +402,7 @@ class Call(AfterWrite[Settled]):
                 result = await response
                 if self.route.api.key not in (ApiKey.PRODUCE, ApiKey.FETCH):
                     # Thousands of group members may get their responses at once.
-                    await self.broker.request_turns.next_turn(SHORT_REQUEST_ROWS)
+                    await self.broker.request_turns.next_turn(SHORT_REQUEST_ENTRIES)
             if isinstance(result, AfterWrite):
                 self.broker.staged_writes.flush()
                 result = result.settle()

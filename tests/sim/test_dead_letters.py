@@ -89,7 +89,7 @@ async def test_missing_dead_letter_topic_loses_the_records_and_is_logged_once(
     ]
     counts = world.node.broker.dead_letters.counts["workers"]
     assert (counts.lost, counts.written) == (2, 1)
-    metrics = {metric.prometheus_name: list(metric.rows) for metric in of_dead_letters(world.node.broker)}
+    metrics = {metric.prometheus_name: list(metric.samples) for metric in of_dead_letters(world.node.broker)}
     group = (("group", "workers"),)
     assert metrics == {
         "kafka_server_sharegroupmetrics_deadletterqueuerecordcount": [(group, 1)],

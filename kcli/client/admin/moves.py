@@ -140,8 +140,8 @@ def describe_log_dirs(
     response_values.raise_error(response)
     return tuple(
         LogDirectory(
-            path=row.log_dir,
-            error_code=row.error_code,
+            path=directory.log_dir,
+            error_code=directory.error_code,
             replicas=tuple(
                 sorted(
                     response_values.make_tuple(
@@ -154,16 +154,16 @@ def describe_log_dirs(
                             partition.is_future_key,
                         ),
                     )
-                    for topic in row.topics
+                    for topic in directory.topics
                     for partition in topic.partitions
                 )
             ),
-            total_bytes=row.total_bytes,
-            usable_bytes=row.usable_bytes,
-            is_cordoned=row.is_cordoned,
+            total_bytes=directory.total_bytes,
+            usable_bytes=directory.usable_bytes,
+            is_cordoned=directory.is_cordoned,
         )
-        for row in response.results
-        if remote or "://" not in row.log_dir
+        for directory in response.results
+        if remote or "://" not in directory.log_dir
     )
 
 

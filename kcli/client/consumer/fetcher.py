@@ -104,7 +104,7 @@ class _PartitionState:
 
 class _FetchedData(NamedTuple):
     node: int
-    rows: Sequence[tuple[_PartitionState, FetchedPartition]]
+    partitions: Sequence[tuple[_PartitionState, FetchedPartition]]
 
 
 class Fetcher:
@@ -310,7 +310,7 @@ class Fetcher:
         self._nodes_with_data.discard(response.node)
         self._send_requests()
         self._network.flush()  # the broker prepares the next response while this one is read
-        for state, data in response.rows:
+        for state, data in response.partitions:
             if self._partitions.get(state.key) is state:
                 # Partitions with data come last in the next request, so that each is first at some time: brokers return
                 # a large batch completely only for the first partition.

@@ -331,7 +331,9 @@ class Network:
                     f"The cluster at {connection.named} has moved; looking for it at {self._connection.named}"
                 )
                 return
-            if may_create and any(row.error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION for row in response.topics):
+            if may_create and any(
+                topic.error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION for topic in response.topics
+            ):
                 self._next_metadata_ms = 0.0  # a new topic is never in the first response, and often in the second
                 self._metadata_is_stale = True
                 return

@@ -17,7 +17,7 @@ from typing import Any, TypeVar
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import NO_LEADER, NodeId
-from kcli_server.background.loop_turns import ROWS_PER_TURN, LoopTurns
+from kcli_server.background.loop_turns import ENTRIES_PER_TURN, LoopTurns
 from kcli_server.metadata.controller.controller_result import ControllerResult
 from kcli_server.metadata.delta import Delta
 from kcli_server.metadata.image import Image
@@ -35,7 +35,7 @@ logger = logging.getLogger(__name__)
 R = TypeVar("R")
 Request = TypeVar("Request")
 FRAMES = (BeginTransactionRecord, EndTransactionRecord)
-ROWS_PER_PIECE = 100
+ENTRIES_PER_PIECE = 100
 RECORDS_PER_TURN = 500  # records encoded per event loop iteration
 
 
@@ -178,7 +178,7 @@ class ActiveController:
         request_field: str,
         response_field: str,
         key: Callable[[Any], Hashable],
-        max_entries: int = ROWS_PER_PIECE,
+        max_entries: int = ENTRIES_PER_PIECE,
     ) -> R:
         """Process a request whose entries succeed or fail independently, in batches, using `decide_in_turns`.
 
@@ -190,9 +190,9 @@ class ActiveController:
         if len(entries) <= max_entries:
             return await self.decide(lambda image: decide(image, request))
         groups: dict[Hashable, list[Any]] = {}
-        for at in range(0, len(entries), ROWS_PER_TURN):
+        for at in range(0, len(entries), ENTRIES_PER_TURN):
             await self._loop_turns.next_turn()
-            for entry in entries[at : at + ROWS_PER_TURN]:
+            for entry in entries[at : at + ENTRIES_PER_TURN]:
                 groups.setdefault(key(entry), []).append(entry)
 
         def piece(part: list[Any], image: Image) -> ControllerResult[R]:

@@ -14,7 +14,7 @@ from kcli_server.authorization.filtered_request import (
     AuthorizationRule,
     FilteredRequest,
     append_entries,
-    remove_rejected_rows,
+    remove_rejected_entries,
 )
 from kcli_server.model.configs.definition import ResourceType
 
@@ -61,12 +61,12 @@ def require_on_configs(operation: Operation) -> AuthorizationRule:
     """A rule that requires an operation on each resource whose configs are described or changed."""
 
     def rule(access: AccessCheck, request: Any) -> FilteredRequest | None:
-        def check(row: Any) -> ErrorCode | None:
-            resource = CONFIGURED.get(row.resource_type, Resource.CLUSTER)
-            name = CLUSTER_NAME if resource is Resource.CLUSTER else row.resource_name
+        def check(entry: Any) -> ErrorCode | None:
+            resource = CONFIGURED.get(entry.resource_type, Resource.CLUSTER)
+            name = CLUSTER_NAME if resource is Resource.CLUSTER else entry.resource_name
             return None if access.authorize(operation, resource, name) else ERROR_CODES[resource]
 
-        return remove_rejected_rows(access, request, "resources", check)
+        return remove_rejected_entries(access, request, "resources", check)
 
     return rule
 

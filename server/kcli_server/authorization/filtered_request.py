@@ -26,12 +26,12 @@ class FilteredRequest(NamedTuple):
 
 # None: neither the request nor its response is changed. Raises Rejected: the whole request is rejected.
 AuthorizationRule = Callable[[AccessCheck, Any], FilteredRequest | None]
-RowCheck = Callable[[Any], ErrorCode | None]  # None: the request's entry is allowed
+EntryCheck = Callable[[Any], ErrorCode | None]  # None: the request's entry is allowed
 # In the responses of all other APIs, the rejected entries come last.
 REJECTED_FIRST = (ApiKey.OFFSET_COMMIT, ApiKey.TXN_OFFSET_COMMIT)
 
 
-def remove_rejected_rows(access: AccessCheck, request: Any, field: str, check: RowCheck) -> FilteredRequest | None:
+def remove_rejected_entries(access: AccessCheck, request: Any, field: str, check: EntryCheck) -> FilteredRequest | None:
     """Remove unauthorized entries from a request's array `field`, and give each an error in the response."""
     allowed = []
     rejected = dict[ErrorCode, list[Any]]()

@@ -31,7 +31,7 @@ from kcli_server.authorization.filtered_request import (
     append_entries,
     filter_response,
     keep_visible_entries,
-    remove_rejected_rows,
+    remove_rejected_entries,
 )
 from kcli_server.authorization.topic_rules import TOPIC_REJECTED, topic_check, topic_name_of
 from kcli_server.groups.streams.topology import topics_in
@@ -49,7 +49,9 @@ def require_on_group(operation: Operation, topics: Operation | None = None) -> A
 
     def rule(access: AccessCheck, request: Any) -> FilteredRequest | None:
         access.require(operation, Resource.GROUP, request.group_id)
-        return None if topics is None else remove_rejected_rows(access, request, "topics", topic_check(access, topics))
+        return (
+            None if topics is None else remove_rejected_entries(access, request, "topics", topic_check(access, topics))
+        )
 
     return rule
 
@@ -226,7 +228,7 @@ def offset_fetch(access: AccessCheck, request: Any) -> FilteredRequest | None:
         access.require(Operation.DESCRIBE, Resource.GROUP, request.group_id)
         if request.topics is None:
             return FilteredRequest(request, keep_visible_entries("topics", lambda topic: _is_visible(access, topic)))
-        return remove_rejected_rows(access, request, "topics", topic_check(access, Operation.DESCRIBE))
+        return remove_rejected_entries(access, request, "topics", topic_check(access, Operation.DESCRIBE))
 
     def rejected_group(group_id: str) -> OffsetFetchResponseGroup:
         return OffsetFetchResponseGroup(group_id, error_code=GROUP_REJECTED)
@@ -293,11 +295,11 @@ def find_coordinator(access: AccessCheck, request: Any) -> FilteredRequest | Non
         if access.authorize(Operation.CLUSTER_ACTION, Resource.CLUSTER, CLUSTER_NAME):
             return None
         code = ErrorCode.CLUSTER_AUTHORIZATION_FAILED
-        rows = [
+        coordinators = [
             Coordinator(key=key, node_id=-1, host="", port=-1, error_code=code, error_message=code.words)
             for key in request.coordinator_keys
         ]
-        return FilteredRequest(None, append_entries("coordinators", rows))
+        return FilteredRequest(None, append_entries("coordinators", coordinators))
     if access.api_version < FIRST_KEYS_VERSION:
         access.require(Operation.DESCRIBE, resource, request.key)
         return None

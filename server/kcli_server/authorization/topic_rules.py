@@ -12,12 +12,12 @@ from kcli_protocol.ids import ZERO_UUID, TopicId
 from kcli_server.authorization.access_check import AccessCheck
 from kcli_server.authorization.filtered_request import (
     AuthorizationRule,
+    EntryCheck,
     FilteredRequest,
-    RowCheck,
     append_entries,
     filter_response,
     keep_visible_entries,
-    remove_rejected_rows,
+    remove_rejected_entries,
 )
 
 TOPIC_REJECTED = ErrorCode.TOPIC_AUTHORIZATION_FAILED
@@ -42,13 +42,13 @@ def topic_name_of(access: AccessCheck, topic: Any) -> str | None:
     return name or access.image.topic_names.get(TopicId(getattr(topic, "topic_id", ZERO_UUID)))
 
 
-def topic_check(access: AccessCheck, operation: Operation) -> RowCheck:
+def topic_check(access: AccessCheck, operation: Operation) -> EntryCheck:
     """Return a check that authorizes `operation` on each topic entry of a request."""
     partitions_field = PARTITION_FIELDS.get(access.api_key)
 
-    def check(row: Any) -> ErrorCode | None:
-        name = topic_name_of(access, row)
-        count = len(getattr(row, partitions_field)) if partitions_field else 1
+    def check(topic: Any) -> ErrorCode | None:
+        name = topic_name_of(access, topic)
+        count = len(getattr(topic, partitions_field)) if partitions_field else 1
         return None if name is None or access.authorize(operation, Resource.TOPIC, name, count) else TOPIC_REJECTED
 
     return check
@@ -60,7 +60,7 @@ def require_on_topics(field: str, operation: Operation, *cluster_operations: Ope
     def rule(access: AccessCheck, request: Any) -> FilteredRequest | None:
         if cluster_operations and access.allows_on_cluster(*cluster_operations):
             return None
-        return remove_rejected_rows(access, request, field, topic_check(access, operation))
+        return remove_rejected_entries(access, request, field, topic_check(access, operation))
 
     return rule
 
@@ -70,7 +70,7 @@ def produce(access: AccessCheck, request: Any) -> FilteredRequest | None:
         if request.transactional_id is None:
             raise Rejected(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
         access.require(Operation.WRITE, Resource.TRANSACTIONAL_ID, request.transactional_id)
-    return remove_rejected_rows(access, request, "topic_data", topic_check(access, Operation.WRITE))
+    return remove_rejected_entries(access, request, "topic_data", topic_check(access, Operation.WRITE))
 
 
 def _is_transactional(records: Buffer | None) -> bool:
@@ -95,15 +95,15 @@ def fetch(access: AccessCheck, request: Any) -> FilteredRequest | None:
         )
     if request.session_epoch != FINAL_EPOCH:
         return None
-    return remove_rejected_rows(access, request, "topics", topic_check(access, Operation.READ))
+    return remove_rejected_entries(access, request, "topics", topic_check(access, Operation.READ))
 
 
 def metadata(access: AccessCheck, request: Any) -> FilteredRequest | None:
     is_for_all_topics = request.topics is None or (not request.topics and access.api_version < FIRST_EMPTY_LIST_VERSION)
     may_create = request.allow_auto_topic_creation and access.creates_topics
 
-    def check(row: Any) -> ErrorCode | None:
-        name = topic_name_of(access, row)
+    def check(topic: Any) -> ErrorCode | None:
+        name = topic_name_of(access, topic)
         if name is None:
             return None
         if not access.authorize(Operation.DESCRIBE, Resource.TOPIC, name):
@@ -112,7 +112,7 @@ def metadata(access: AccessCheck, request: Any) -> FilteredRequest | None:
             return None if access.authorize(Operation.CREATE, Resource.TOPIC, name) else TOPIC_REJECTED
         return None
 
-    filtered = None if is_for_all_topics else remove_rejected_rows(access, request, "topics", check)
+    filtered = None if is_for_all_topics else remove_rejected_entries(access, request, "topics", check)
     is_empty = filtered is not None and filtered.request is None
 
     def filter_topics(response: Any) -> Any:
@@ -132,7 +132,7 @@ def metadata(access: AccessCheck, request: Any) -> FilteredRequest | None:
 
 
 def describe_topic_partitions(access: AccessCheck, request: Any) -> FilteredRequest:
-    filtered = remove_rejected_rows(access, request, "topics", topic_check(access, Operation.DESCRIBE))
+    filtered = remove_rejected_entries(access, request, "topics", topic_check(access, Operation.DESCRIBE))
     return filter_response(
         filtered, request, lambda response: replace(response, topics=_visible_topics(access, response))
     )
@@ -172,15 +172,15 @@ def delete_topics(access: AccessCheck, request: Any) -> FilteredRequest | None:
     if access.allows_on_cluster(Operation.DELETE):
         return None
 
-    def check(row: Any) -> ErrorCode | None:
-        name = topic_name_of(access, row)
+    def check(topic: Any) -> ErrorCode | None:
+        name = topic_name_of(access, topic)
         if name is None:
             return None
         if name not in access.image.topics and access.allows(Operation.DESCRIBE, Resource.TOPIC, name):
             return None  # the handler reports that there is no such topic, which the client may know
         return None if access.authorize(Operation.DELETE, Resource.TOPIC, name) else TOPIC_REJECTED
 
-    return remove_rejected_rows(access, request, "topics" if request.topics else "topic_names", check)
+    return remove_rejected_entries(access, request, "topics" if request.topics else "topic_names", check)
 
 
 def list_transactions(access: AccessCheck, request: Any) -> FilteredRequest:

@@ -12,7 +12,7 @@ from kcli_server.authorization.filtered_request import (
     FilteredRequest,
     append_entries,
     filter_response,
-    remove_rejected_rows,
+    remove_rejected_entries,
 )
 from kcli_server.authorization.topic_rules import topic_check
 
@@ -32,7 +32,7 @@ def add_partitions(access: AccessCheck, request: Any) -> FilteredRequest | None:
         access.require_on_cluster(Operation.CLUSTER_ACTION)
         return None
     access.require(Operation.WRITE, Resource.TRANSACTIONAL_ID, request.v3_and_below_transactional_id)
-    filtered = remove_rejected_rows(access, request, "v3_and_below_topics", topic_check(access, Operation.WRITE))
+    filtered = remove_rejected_entries(access, request, "v3_and_below_topics", topic_check(access, Operation.WRITE))
     if filtered is None or filtered.request is None:
         return filtered
     array, entries = error_entries(
@@ -52,7 +52,7 @@ def end_transaction(access: AccessCheck, request: Any) -> None:
 
 def commit_offsets(access: AccessCheck, request: Any) -> FilteredRequest | None:
     add_offsets(access, request)
-    return remove_rejected_rows(access, request, "topics", topic_check(access, Operation.READ))
+    return remove_rejected_entries(access, request, "topics", topic_check(access, Operation.READ))
 
 
 def describe_transactions(access: AccessCheck, request: Any) -> FilteredRequest:

@@ -16,8 +16,8 @@ from kcli_server.background.steps import Step
 
 T = TypeVar("T")
 
-ROWS_PER_TURN = 1_000  # entries or partitions that are processed in one turn of the loop: a few milliseconds
-SHORT_REQUEST_ROWS = ROWS_PER_TURN // 50  # the cost of a short request, as hundreds can arrive at once
+ENTRIES_PER_TURN = 1_000  # entries or partitions that are processed in one turn of the loop: a few milliseconds
+SHORT_REQUEST_ENTRIES = ENTRIES_PER_TURN // 50  # the cost of a short request, as hundreds can arrive at once
 MAX_LONG_RESPONSES = 4  # built concurrently; each holds memory until it is complete
 
 
@@ -25,19 +25,19 @@ class LoopTurns:
     """Limits the work that is done in one turn (iteration) of the running event loop."""
 
     def __init__(self) -> None:
-        self._room = ROWS_PER_TURN  # budget left in this turn
+        self._room = ENTRIES_PER_TURN  # budget left in this turn
         self._waiting: deque[tuple[int, asyncio.Future[None]]] = deque()
         self._renewing = False
         self.long_responses = asyncio.Semaphore(MAX_LONG_RESPONSES)
 
-    async def next_turn(self, rows: int = ROWS_PER_TURN) -> None:
-        """Wait for an event loop turn with the budget to process `rows` entries. An unused turn admits any number."""
-        turn = self.reserve(rows)
+    async def next_turn(self, entries: int = ENTRIES_PER_TURN) -> None:
+        """Wait for an event loop turn with the budget to process `entries` entries. An unused turn admits any number."""
+        turn = self.reserve(entries)
         if turn is not None:
             await turn
 
-    def reserve(self, rows: int) -> asyncio.Future[None] | None:
-        """Reserve budget for `rows` entries.
+    def reserve(self, entries: int) -> asyncio.Future[None] | None:
+        """Reserve budget for `entries` entries.
 
         Returns a future for a later loop turn, or None if the current turn has room.
         """
@@ -45,10 +45,10 @@ class LoopTurns:
             self._renewing = True
             asyncio.get_running_loop().call_soon(self._renew)
         if self._room > 0 and not self._waiting:
-            self._room -= rows
+            self._room -= entries
             return None
         turn = asyncio.get_running_loop().create_future()
-        self._waiting.append((rows, turn))
+        self._waiting.append((entries, turn))
         return turn
 
     async def one_per_turn(self, pieces: Iterator[T]) -> AsyncIterator[T]:
@@ -58,13 +58,15 @@ class LoopTurns:
             yield piece
             await self.next_turn()
 
-    async def gather(self, coroutines: Iterable[Coroutine[Any, Any, T]], rows: int = ROWS_PER_TURN // 50) -> list[T]:
-        """Like asyncio.gather, but start only a few coroutines per loop turn. Each counts as `rows` entries of work."""
+    async def gather(
+        self, coroutines: Iterable[Coroutine[Any, Any, T]], entries: int = ENTRIES_PER_TURN // 50
+    ) -> list[T]:
+        """Like asyncio.gather, but start only a few coroutines per loop turn. Each counts as `entries` entries of work."""
         results, tasks = list[T](), deque[asyncio.Task[T]]()
         async with asyncio.TaskGroup() as group:
             for coroutine in coroutines:
                 try:
-                    await self.next_turn(rows)
+                    await self.next_turn(entries)
                 except asyncio.CancelledError:  # for example, an earlier coroutine has failed
                     coroutine.close()
                     raise
@@ -75,13 +77,13 @@ class LoopTurns:
         return results + [task.result() for task in tasks]
 
     def _renew(self) -> None:
-        self._room = ROWS_PER_TURN
+        self._room = ENTRIES_PER_TURN
         while self._waiting and self._room > 0:
-            rows, future = self._waiting.popleft()
+            entries, future = self._waiting.popleft()
             if not future.done():  # it is done if it was cancelled
-                self._room -= rows
+                self._room -= entries
                 future.set_result(None)
-        self._renewing = self._room < ROWS_PER_TURN
+        self._renewing = self._room < ENTRIES_PER_TURN
         if self._renewing:
             asyncio.get_running_loop().call_soon(self._renew)
 

@@ -20,7 +20,7 @@ API = AlterApi(
     ApiKey.ALTER_CONFIGS,
     changes_of=lambda image, _, resource: configs.replacement_changes(image, resource),
     decide=configs.replace_configs,
-    row=AlterConfigsResourceResponse,
+    build_response=AlterConfigsResourceResponse,
     sets_loggers=False,
 )
 

@@ -19,7 +19,7 @@ from kcli_protocol.messages.alter_replica_log_dirs import (
     AlterReplicaLogDirsResponse,
     AlterReplicaLogDirTopicResult,
 )
-from kcli_server.background.loop_turns import ROWS_PER_TURN
+from kcli_server.background.loop_turns import ENTRIES_PER_TURN
 from kcli_server.broker.broker import Broker
 from kcli_server.request_context import RequestContext
 
@@ -32,7 +32,7 @@ async def handle(
     for directory in request.dirs:
         for topic in directory.topics:
             for index in topic.partitions:
-                if next(number) % ROWS_PER_TURN == 0:
+                if next(number) % ENTRIES_PER_TURN == 0:
                     await broker.loop_turns.next_turn()
                 code = _move(broker, topic.name, index, directory.path)
                 results_by_topic.setdefault(topic.name, []).append(AlterReplicaLogDirPartitionResult(index, code))

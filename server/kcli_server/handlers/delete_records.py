@@ -31,7 +31,7 @@ from kcli_server.request_context import RequestContext
 class Deleted(NamedTuple):
     """A partition's DeleteRecords result, which is valid once the log start offset of all replicas reaches `offset`."""
 
-    row: DeleteRecordsPartitionResult
+    result: DeleteRecordsPartitionResult
     partition: Partition
     leader_epoch: LeaderEpoch
     offset: int

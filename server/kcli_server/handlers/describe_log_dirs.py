@@ -17,7 +17,7 @@ from kcli_protocol.messages.describe_log_dirs import (
     DescribeLogDirsResult,
     DescribeLogDirsTopic,
 )
-from kcli_server.background.loop_turns import ROWS_PER_TURN
+from kcli_server.background.loop_turns import ENTRIES_PER_TURN
 from kcli_server.broker.broker import Broker
 from kcli_server.log.log_manager import DirDescription
 from kcli_server.model.features import CORDONED_SINCE
@@ -42,9 +42,9 @@ async def _described(
     if directory.error is not None:
         return DescribeLogDirsResult(ErrorCode.KAFKA_STORAGE_ERROR, directory.path)
     by_topic: dict[str, list[DescribeLogDirsPartition]] = {}
-    for start in range(0, len(directory.logs), ROWS_PER_TURN):
+    for start in range(0, len(directory.logs), ENTRIES_PER_TURN):
         await broker.loop_turns.next_turn()
-        for log in directory.logs[start : start + ROWS_PER_TURN]:
+        for log in directory.logs[start : start + ENTRIES_PER_TURN]:
             if log.topic != METADATA_TOPIC and (requested is None or (log.topic, log.partition) in requested):
                 partition = DescribeLogDirsPartition(log.partition, log.size, log.lag, log.is_future)
                 by_topic.setdefault(log.topic, []).append(partition)

@@ -14,7 +14,7 @@ from kcli_protocol.messages.describe_producers import (
     ProducerState,
     TopicResponse,
 )
-from kcli_server.background.loop_turns import ROWS_PER_TURN
+from kcli_server.background.loop_turns import ENTRIES_PER_TURN
 from kcli_server.broker.broker import Broker
 from kcli_server.model import topic_names
 from kcli_server.request_context import RequestContext
@@ -27,7 +27,7 @@ async def handle(broker: Broker, ctx: RequestContext, request: DescribeProducers
     for topic in request.topics:
         topics.append(TopicResponse(topic.name, partitions := []))
         for index in topic.partition_indexes:
-            await broker.loop_turns.next_turn(ROWS_PER_TURN // A_TURN)
+            await broker.loop_turns.next_turn(ENTRIES_PER_TURN // A_TURN)
             partitions.append(_describe(broker, topic.name, index))
     return response
 

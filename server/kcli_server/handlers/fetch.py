@@ -221,7 +221,7 @@ def _has_new_records(result: FetchResult) -> bool:
     """
     return any(
         (partition.hw, partition.lso) != (data.high_watermark, data.last_stable_offset)
-        for partition, data in result.rows_without_error()
+        for partition, data in result.responses_without_error()
     )
 
 
@@ -242,7 +242,7 @@ def _response(
     leaders: set[int] = set()
     topic: str | UUID | None = None
     partitions: list[PartitionData] = []
-    for tracked, data in plan.changed_partitions(result.rows):
+    for tracked, data in plan.changed_partitions(result.responses):
         if (next_topic := tracked.topic_id if by_id else tracked.topic) is not topic:
             topic = next_topic
             partitions = by_topic.setdefault(next_topic, [])

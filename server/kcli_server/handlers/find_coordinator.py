@@ -35,10 +35,10 @@ async def handle(broker: Broker, ctx: RequestContext, request: FindCoordinatorRe
         live_brokers = sum(not node.fenced for node in broker.image.brokers.values())
         reason = await broker.internal_topics.create(shards.topic, live_brokers)
     keys = request.coordinator_keys if batched else [request.key]
-    rows = [_find(broker, ctx, kind=request.key_type, shards=shards, key=key, reason=reason) for key in keys]
+    coordinators = [_find(broker, ctx, kind=request.key_type, shards=shards, key=key, reason=reason) for key in keys]
     if batched:
-        return FindCoordinatorResponse(coordinators=rows)
-    result = rows[0]
+        return FindCoordinatorResponse(coordinators=coordinators)
+    result = coordinators[0]
     name = ErrorCode(result.error_code).name
     return FindCoordinatorResponse(
         throttle_time_ms=0,

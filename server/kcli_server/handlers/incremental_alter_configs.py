@@ -21,7 +21,7 @@ API = AlterApi(
     ApiKey.INCREMENTAL_ALTER_CONFIGS,
     changes_of=configs.incremental_changes,
     decide=configs.alter_configs_incrementally,
-    row=AlterConfigsResourceResponse,
+    build_response=AlterConfigsResourceResponse,
     sets_loggers=True,
 )
 

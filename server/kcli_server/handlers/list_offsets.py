@@ -34,7 +34,7 @@ from kcli_protocol.special_timestamps import (
     LATEST_TIERED,
     MAX_TIMESTAMP,
 )
-from kcli_server.background.loop_turns import ROWS_PER_TURN
+from kcli_server.background.loop_turns import ENTRIES_PER_TURN
 from kcli_server.broker.broker import Broker
 from kcli_server.broker.partitions import timestamp_lookup as lookups
 from kcli_server.broker.partitions.partition import Partition
@@ -64,7 +64,7 @@ async def handle(broker: Broker, ctx: RequestContext, request: ListOffsetsReques
     for topic in request.topics:
         responses = by_topic.setdefault(topic.name, {})
         for requested in topic.partitions:
-            if next(number) % ROWS_PER_TURN == 0:
+            if next(number) % ENTRIES_PER_TURN == 0:
                 await broker.loop_turns.next_turn()
             index = requested.partition_index
             if counts[topic.name, index] > 1:

@@ -133,7 +133,7 @@ class DelayedBatch(NamedTuple):
     need  what it waits for: its examination, a sync of its log, or None for the next turn of the event loop
     """
 
-    row: PartitionProduceResponse
+    response: PartitionProduceResponse
     topic: str | UUID
     records: bytes
     need: ExamineBatch | PartitionLog | None
@@ -188,7 +188,7 @@ class Staging:
                 await asyncio.sleep(0)
             self._begin_turn()
             for late, examined in zip(delayed, results, strict=True):
-                self._stage(late.row, late.topic, None, late.records, examined)
+                self._stage(late.response, late.topic, None, late.records, examined)
             self.broker.staged_writes.flush()  # before any other work runs
         return self.build_response()
 

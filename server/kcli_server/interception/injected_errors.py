@@ -15,7 +15,7 @@ from kcli_protocol.error_response import CODES, error_entries, has_per_entry_err
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.schema import Struct
 from kcli_server.interception.selector import Selector
-from kcli_server.interception.subjects import PARTITION, TOPIC, Subject, TopicNames, keep_rows, subjects
+from kcli_server.interception.subjects import PARTITION, TOPIC, Subject, TopicNames, keep_entries, subjects
 
 FIRST_FETCH_WITH_IDS = 13
 PARTITION_ERRORS = frozenset({
@@ -49,11 +49,11 @@ def inject_error(
 ) -> InjectedError:
     """Build the error response for the request entries that `selector` matches. At least one must match."""
     struct = wire.request_struct(api_key, version)
-    selected = keep_rows(struct, request, topic_names, selector.selects_subject)
+    selected = keep_entries(struct, request, topic_names, selector.selects_subject)
     is_for_topics = not {TOPIC, PARTITION}.isdisjoint(selector.subject) or (
         code in PARTITION_ERRORS and any(TOPIC in subject for subject in subjects(struct, selected, topic_names))
     )
-    has_others = keep_rows(struct, request, topic_names, is_not_selected(selector)) is not None
+    has_others = keep_entries(struct, request, topic_names, is_not_selected(selector)) is not None
     if not (is_for_topics or has_others) or not has_per_entry_errors(api_key, version):
         return InjectedError(error_response(api_key, version, request, code), is_whole=True)
     array, entries = error_entries(api_key, version, selected, code, code.words, innermost=is_for_topics)

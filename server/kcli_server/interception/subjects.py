@@ -61,11 +61,11 @@ def subjects(struct: Struct, message: Any, topic_names: TopicNames) -> list[Subj
         all_subjects.append(subject)
         return False
 
-    keep_rows(struct, message, topic_names, note)
+    keep_entries(struct, message, topic_names, note)
     return all_subjects
 
 
-def keep_rows(
+def keep_entries(
     struct: Struct,
     message: Any,
     topic_names: TopicNames,
@@ -85,7 +85,7 @@ def keep_rows(
         if not (entries := getattr(message, field.name)):
             continue
         if isinstance(field.type, Struct):
-            pruned = (keep_rows(field.type, entry, topic_names, is_kept, subject) for entry in entries)
+            pruned = (keep_entries(field.type, entry, topic_names, is_kept, subject) for entry in entries)
             remaining[field.name] = [entry for entry in pruned if entry is not None]
         else:
             remaining[field.name] = [

@@ -22,7 +22,7 @@ from kcli_server.interception.altered_responses import alter
 from kcli_server.interception.injected_errors import FIRST_FETCH_WITH_IDS, inject_error, is_not_selected, merge
 from kcli_server.interception.rules import Effect
 from kcli_server.interception.selector import Selector
-from kcli_server.interception.subjects import Subject, keep_rows, without_rows
+from kcli_server.interception.subjects import Subject, keep_entries, without_rows
 from kcli_server.interception.true_errors import TRUE_ERRORS, StateChange
 from kcli_server.local_control.active_rules import ActiveRule
 from kcli_server.local_control.exchange import Exchange
@@ -138,7 +138,9 @@ class FaultyCall:
 
     def _keep(self, request: Any | None, is_kept: Callable[[Subject], bool]) -> Any | None:
         exchange = self._exchange
-        return None if request is None else keep_rows(exchange.request_struct, request, exchange.topic_names, is_kept)
+        return (
+            None if request is None else keep_entries(exchange.request_struct, request, exchange.topic_names, is_kept)
+        )
 
     def serve(
         self, service: Service, frame: memoryview, earlier: Collection[asyncio.Future[Bytes]]

@@ -32,8 +32,8 @@ class SnapshotEntry(NamedTuple):
     txn_first_offset: int
 
 
-def format(rows: Iterable[SnapshotEntry]) -> bytes:
-    body = [_ENTRY.pack(*entry) for entry in rows]
+def format(entries: Iterable[SnapshotEntry]) -> bytes:
+    body = [_ENTRY.pack(*entry) for entry in entries]
     data = bytearray(_HEAD.pack(VERSION, 0, len(body)) + b"".join(body))
     data[2:_CRC_FROM] = crc32c(memoryview(data)[_CRC_FROM:]).to_bytes(4, "big")
     return bytes(data)

@@ -90,7 +90,7 @@ class Controller:
     zk_migration_ready: bool = False
 
 
-class PartitionRow(NamedTuple):
+class PartitionEntry(NamedTuple):
     topic: Topic
     partition_id: int
     partition: Partition
@@ -152,7 +152,7 @@ class Image:
         broker = self.brokers.get(broker_id)
         return broker is not None and broker.active
 
-    def all_partitions(self) -> Iterator[PartitionRow]:
+    def all_partitions(self) -> Iterator[PartitionEntry]:
         for topic in self.topics.values():
             for index, partition in topic.partitions.items():
-                yield PartitionRow(topic, index, partition)
+                yield PartitionEntry(topic, index, partition)

@@ -47,7 +47,7 @@ def text(metrics: Iterable[Metric | None], process: CollectorRegistry) -> Iterat
                 yield "".join(lines).encode()
                 lines = []
     yield "".join(lines).encode()
-    family = Family(LEFT_OUT, f"Rows that are omitted here, as their metric has more than {MAX_ROWS}.", "gauge")
+    family = Family(LEFT_OUT, f"Samples that are omitted here, as their metric has more than {MAX_ROWS}.", "gauge")
     family.add_sample(LEFT_OUT, {}, writer.left_out)
     yield generate_latest(_Heads(family)) + generate_latest(process)
 
@@ -65,7 +65,7 @@ class _Writer:
         if metric.jmx_only:
             return
         name, labels = metric.prometheus_name + "_total" * metric.is_counter, self._labels
-        for index, (tags, value) in enumerate(metric.rows):
+        for index, (tags, value) in enumerate(metric.samples):
             if not index:
                 kind = "counter" if metric.is_counter else "gauge"
                 yield generate_latest(_Heads(Family(metric.prometheus_name, metric.help, kind))).decode()
@@ -107,7 +107,7 @@ def beans(metrics: Iterable[Metric | None], patterns: Sequence[Pattern]) -> Iter
         ):
             yield b""
             continue
-        for number, (tags, value) in enumerate(metric.rows):
+        for number, (tags, value) in enumerate(metric.samples):
             name = metric.object_name(tags)
             if any(pattern.matches(name) for pattern in patterns):
                 bean = objects.setdefault(name, {"name": name})

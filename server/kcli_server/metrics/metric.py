@@ -2,7 +2,7 @@
 
     Metric("kafka.server:type=ReplicaManager,name=LeaderCount", "Partitions led here.", [(NO_TAGS, 3)])
 
-Samples (`rows`) are created as they are read, so that thousands of them are never in memory at once.
+Samples are created as they are read, so that thousands of them are never in memory at once.
 
 The names for Prometheus are those of its JMX exporter with Strimzi's rules, which most public dashboards use. Metrics
 that these rules do not cover have the names of the exporter's own examples.
@@ -16,7 +16,7 @@ from kcli_server.model.duration_histogram import DurationSummary
 
 Tags = tuple[tuple[str, str], ...]
 Value = int | float | str | DurationSummary
-Rows = Iterable[tuple[Tags, Value]]
+Samples = Iterable[tuple[Tags, Value]]
 
 NO_TAGS: Tags = ()
 VALUE, COUNT = "Value", "Count"
@@ -38,7 +38,7 @@ class Metric:
 
     bean: str
     help: str
-    rows: Rows
+    samples: Samples
     attribute: str = VALUE
     jmx_only: bool = False
     named_for_prometheus: bool = False

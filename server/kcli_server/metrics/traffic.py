@@ -7,7 +7,7 @@ from operator import attrgetter
 from kcli_protocol.errors import ErrorCode
 from kcli_server.broker.broker import Broker
 from kcli_server.broker.request_metrics import FETCH_CONSUMER, FETCH_FOLLOWER, ApiMetrics
-from kcli_server.metrics.metric import COUNT, NO_TAGS, Metric, Rows, Tags, counter, gauge
+from kcli_server.metrics.metric import COUNT, NO_TAGS, Metric, Samples, Tags, counter, gauge
 from kcli_server.model.duration_histogram import DurationHistogram, DurationSummary, summary
 
 TOPICS = "kafka.server:type=BrokerTopicMetrics"
@@ -121,7 +121,7 @@ def titles(name: str) -> tuple[str, ...]:
     return (FETCHES[name], "Fetch") if name in FETCHES else (name.title().replace("_", ""),)
 
 
-def _times(requests: list[tuple[str, ApiMetrics]], field: str, now_ms: int) -> Rows:
+def _times(requests: list[tuple[str, ApiMetrics]], field: str, now_ms: int) -> Samples:
     by_title: dict[str, list[ApiMetrics]] = {}
     for title, served in requests:
         by_title.setdefault(title, []).append(served)

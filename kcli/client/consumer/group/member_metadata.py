@@ -95,8 +95,8 @@ def read_assignment(data: bytes) -> list[TopicPartition]:
         raise Failure(f"The assignment by the group leader is invalid: {error.message}") from error
 
 
-def _grouped_by_topic(keys: Iterable[TopicPartition]) -> list[TopicPartitions]:
-    return [TopicPartitions(topic, partitions) for topic, partitions in partitions_by_topic(keys).items()]
+def _grouped_by_topic(partitions: Iterable[TopicPartition]) -> list[TopicPartitions]:
+    return [TopicPartitions(topic, partitions) for topic, partitions in partitions_by_topic(partitions).items()]
 
 
 def _flatten_partitions(topics: Iterable[TopicPartitions]) -> list[TopicPartition]:

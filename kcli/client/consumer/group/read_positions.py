@@ -68,9 +68,9 @@ class ReadPositions:
         self._ends[partition] = NO_END
         self._discard({partition})
 
-    def forget(self, keys: Iterable[TopicPartition]) -> None:
+    def forget(self, partitions: Iterable[TopicPartition]) -> None:
         """Discard the state of partitions that were assigned to other members, or will be read from another offset."""
-        partitions = set(keys)
+        partitions = set(partitions)
         self._discard(partitions)
         for partition in partitions:
             self._firsts.pop(partition, None)

@@ -16,7 +16,7 @@ from kcli_protocol.messages.share_acknowledge import ShareAcknowledgeRequest, Sh
 from kcli_protocol.messages.share_fetch import ShareFetchRequest
 from kcli_protocol.messages.share_group_heartbeat import ShareGroupHeartbeatResponse
 
-Row = TypeVar("Row")
+Batch = TypeVar("Batch")
 RENEWAL_VERSION = 2  # the version of ShareFetch and ShareAcknowledge that supports renewal
 
 
@@ -76,8 +76,8 @@ def acknowledge_request(config: ShareConfig, member_id: str, request: ShareAckno
 
 
 def _encode_acknowledgements(
-    make: Callable[[int, int, tuple[int]], Row], acknowledgements: Iterable[Acknowledgement]
-) -> list[Row]:
+    make: Callable[[int, int, tuple[int]], Batch], acknowledgements: Iterable[Acknowledgement]
+) -> list[Batch]:
     """Build acknowledgement batches, each with a single acknowledgement type for its whole offset range."""
     return [make(first, last, (acknowledge_type,)) for first, last, acknowledge_type in acknowledgements]
 

@@ -10,7 +10,7 @@ import logging
 from functools import partial
 
 from kcli_protocol.errors import Rejected
-from kcli_server.background.loop_turns import ROWS_PER_TURN, LoopTurns
+from kcli_server.background.loop_turns import ENTRIES_PER_TURN, LoopTurns
 from kcli_server.broker.coordinators.coordinator_shard import CoordinatorShard
 from kcli_server.broker.coordinators.regex_matcher import RegexMatcher
 from kcli_server.groups.consumer.consumer_group_update import ResolveRegexes
@@ -45,9 +45,9 @@ class RegexSubscriptions:
                 logger.warning("The regular expression %.80s of group %s matches nothing: %s", regex, group_id, error)
                 topics = []
             visible = set[str]()
-            for position in range(0, len(topics), ROWS_PER_TURN):
+            for position in range(0, len(topics), ENTRIES_PER_TURN):
                 await self._lane.next_turn()
-                visible.update(filter(request.can_see_topic, topics[position : position + ROWS_PER_TURN]))
+                visible.update(filter(request.can_see_topic, topics[position : position + ENTRIES_PER_TURN]))
             matches[regex] = frozenset(visible)
         shard.decide_unawaited(
             lambda core, now: core.on_regexes_resolved(group_id, matches, request.topic_changes, now)

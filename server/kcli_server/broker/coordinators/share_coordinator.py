@@ -48,8 +48,8 @@ from kcli_server.shares.share_coordinator_shard import (
 )
 from kcli_server.shares.state_batches import StateBatch
 
-Rows = Sequence[tuple[SharePartitionKey, Any]]  # each share partition with its entry in a request
-Decide = Callable[[ShareCoordinatorShard, Rows, Now], Decision[Any]]
+Entries = Sequence[tuple[SharePartitionKey, Any]]  # each share partition with its entry in a request
+Decide = Callable[[ShareCoordinatorShard, Entries, Now], Decision[Any]]
 
 
 def shard_key(share_partition: SharePartitionKey) -> str:
@@ -86,7 +86,7 @@ class ShareCoordinator:
             shard.decide_unawaited(lambda core, _: core.on_topics_deleted(deleted))
 
     async def initialize(self, request: InitializeShareGroupStateRequest) -> InitializeShareGroupStateResponse:
-        def decide(core: ShareCoordinatorShard, entries: Rows, now: Now) -> Decision[Any]:
+        def decide(core: ShareCoordinatorShard, entries: Entries, now: Now) -> Decision[Any]:
             return core.initialize_states(
                 [(share_partition, entry.state_epoch, entry.start_offset) for share_partition, entry in entries], now
             )
@@ -96,7 +96,7 @@ class ShareCoordinator:
         return InitializeShareGroupStateResponse(results)
 
     async def write(self, request: WriteShareGroupStateRequest) -> WriteShareGroupStateResponse:
-        def decide(core: ShareCoordinatorShard, entries: Rows, now: Now) -> Decision[Any]:
+        def decide(core: ShareCoordinatorShard, entries: Entries, now: Now) -> Decision[Any]:
             return core.write_states([_write(share_partition, entry) for share_partition, entry in entries], now)
 
         m = write_share_group_state
@@ -105,7 +105,7 @@ class ShareCoordinator:
     async def read(self, request: ReadShareGroupStateRequest) -> ReadShareGroupStateResponse:
         m = read_share_group_state
 
-        def decide(core: ShareCoordinatorShard, entries: Rows, now: Now) -> Decision[Any]:
+        def decide(core: ShareCoordinatorShard, entries: Entries, now: Now) -> Decision[Any]:
             return core.read_states([(share_partition, entry.leader_epoch) for share_partition, entry in entries], now)
 
         def make_result(index: int, state: Any) -> Any:
@@ -119,7 +119,7 @@ class ShareCoordinator:
     async def summary(self, request: ReadShareGroupStateSummaryRequest) -> ReadShareGroupStateSummaryResponse:
         m = read_share_group_state_summary
 
-        def decide(core: ShareCoordinatorShard, entries: Rows, now: Now) -> Decision[Any]:
+        def decide(core: ShareCoordinatorShard, entries: Entries, now: Now) -> Decision[Any]:
             return core.read_summaries(share_partition for share_partition, _ in entries)
 
         def make_result(index: int, state: Any) -> Any:
@@ -133,7 +133,7 @@ class ShareCoordinator:
         )
 
     async def delete(self, request: DeleteShareGroupStateRequest) -> DeleteShareGroupStateResponse:
-        def decide(core: ShareCoordinatorShard, entries: Rows, now: Now) -> Decision[Any]:
+        def decide(core: ShareCoordinatorShard, entries: Entries, now: Now) -> Decision[Any]:
             return core.delete_states(share_partition for share_partition, _ in entries)
 
         m = delete_share_group_state
@@ -161,12 +161,14 @@ class ShareCoordinator:
                 )
         outcomes: dict[SharePartitionKey, Any] = {}
 
-        async def run(index: int, rows: Rows) -> None:
+        async def run(index: int, shard_entries: Entries) -> None:
             try:
-                shard_outcomes = await self.shards.shard_at(index).decide(lambda core, now: decide(core, rows, now))
+                shard_outcomes = await self.shards.shard_at(index).decide(
+                    lambda core, now: decide(core, shard_entries, now)
+                )
             except Rejected as error:
-                shard_outcomes = [error] * len(rows)
-            outcomes.update(zip((share_partition for share_partition, _ in rows), shard_outcomes, strict=True))
+                shard_outcomes = [error] * len(shard_entries)
+            outcomes.update(zip((share_partition for share_partition, _ in shard_entries), shard_outcomes, strict=True))
 
         if len(shards) == 1:
             await run(*next(iter(shards.items())))

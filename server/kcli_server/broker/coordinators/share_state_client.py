@@ -108,9 +108,9 @@ class ShareStateClient:
         result: _R.PartitionResult = results[key]
         return result
 
-    async def write(self, key: SharePartitionKey, row: _W.PartitionData) -> None:
+    async def write(self, key: SharePartitionKey, entry: _W.PartitionData) -> None:
         """Have the share coordinator store the state of a share partition. Raises Rejected if that may have failed."""
-        _raise_first_error(await self._request(WRITE, {key: row}))
+        _raise_first_error(await self._request(WRITE, {key: entry}))
 
     async def delete(self, keys: Iterable[SharePartitionKey]) -> Mapping[SharePartitionKey, _D.PartitionResult]:
         """Delete the state of the given share partitions, and return the result for each."""

@@ -23,7 +23,7 @@ from kcli_protocol.messages.write_txn_markers import (
     WriteTxnMarkersResponse,
 )
 from kcli_protocol.records import control
-from kcli_server.background.loop_turns import ROWS_PER_TURN, LoopTurns
+from kcli_server.background.loop_turns import ENTRIES_PER_TURN, LoopTurns
 from kcli_server.broker.coordinators.coordinator_runtime import CoordinatorRuntime
 from kcli_server.broker.partitions.delayed_produce import replication_error
 from kcli_server.broker.partitions.partition import Partition
@@ -46,7 +46,7 @@ NOT_READY = (
 class WrittenMarker(NamedTuple):
     """A marker that is written, but perhaps not replicated yet."""
 
-    row: WritableTxnMarkerPartitionResult
+    result: WritableTxnMarkerPartitionResult
     partition: Partition
     leader_epoch: LeaderEpoch
     next_offset: int
@@ -82,7 +82,7 @@ class TxnMarkerWriter:
                     if topic.name == OFFSETS_TOPIC:
                         offset_tasks.append(asyncio.ensure_future(self._end_offsets(result, marker)))
                     else:
-                        await self._loop_turns.next_turn(ROWS_PER_TURN // MARKERS_PER_TURN)
+                        await self._loop_turns.next_turn(ENTRIES_PER_TURN // MARKERS_PER_TURN)
                         self._write(topic.name, result, marker, written)
         await self._wait_for_replication(written)
         if offset_tasks:

@@ -26,27 +26,29 @@ from kcli_server.request_context import RequestContext
 FORWARDED_AT_ONCE = 500
 # The error code and the message for one resource.
 ResourceResult = tuple[int, str | None]
-Row = TypeVar("Row")
+ResourceResponse = TypeVar("ResourceResponse")
 
 
 @value_class
-class AlterApi(Generic[Row]):
+class AlterApi(Generic[ResourceResponse]):
     """What differs between AlterConfigs and IncrementalAlterConfigs.
 
-    changes_of    says what a resource of the request changes, or raises Rejected
-    decide        is the controller's decision about a request
-    row           makes the response for a resource from an error code, a message, its type and its name
-    sets_loggers  says whether the API can set the levels of a node's loggers
+    changes_of      says what a resource of the request changes, or raises Rejected
+    decide          is the controller's decision about a request
+    build_response  makes the response for a resource from an error code, a message, its type and its name
+    sets_loggers    says whether the API can set the levels of a node's loggers
     """
 
     key: int
     changes_of: Callable[[Image, StaticConfigs, Any], Changes]
     decide: Callable[[Image, StaticConfigs, Any], ControllerResult[Any]]
-    row: Callable[[int, str | None, int, str], Row]
+    build_response: Callable[[int, str | None, int, str], ResourceResponse]
     sets_loggers: bool
 
 
-async def alter(broker: Broker, ctx: RequestContext, api: AlterApi[Row], request: Any) -> list[Row]:
+async def alter(
+    broker: Broker, ctx: RequestContext, api: AlterApi[ResourceResponse], request: Any
+) -> list[ResourceResponse]:
     """Handle AlterConfigs or IncrementalAlterConfigs, and return the response for each resource of the request.
 
     If this broker's cordoned log directories change, the response waits until the controller honors the change.
@@ -82,10 +84,12 @@ async def alter(broker: Broker, ctx: RequestContext, api: AlterApi[Row], request
         if results.get(key, missing)[0] == ErrorCode.NONE:
             await broker.lifecycle.wait_for_cordons(value)
     keys = ((resource.resource_type, resource.resource_name) for resource in request.resources)
-    return [api.row(*results.get(key, missing), *key) for key in keys]
+    return [api.build_response(*results.get(key, missing), *key) for key in keys]
 
 
-async def _forward_to_controller(broker: Broker, ctx: RequestContext, api: AlterApi[Row], request: Any) -> Any:
+async def _forward_to_controller(
+    broker: Broker, ctx: RequestContext, api: AlterApi[ResourceResponse], request: Any
+) -> Any:
     if not ctx.controller:
         return await broker.controller_channel.forward(ctx, api.key, request)
     return await broker.controller.decide_by_entries(
@@ -97,7 +101,9 @@ async def _forward_to_controller(broker: Broker, ctx: RequestContext, api: Alter
     )
 
 
-def _check_broker_resource(broker: Broker, ctx: RequestContext, api: AlterApi[Row], resource: Any) -> Changes:
+def _check_broker_resource(
+    broker: Broker, ctx: RequestContext, api: AlterApi[ResourceResponse], resource: Any
+) -> Changes:
     """Validate a broker config change on the node that received it from a client, and return the changes for this node.
 
     Raises Rejected: INVALID_CONFIG, INVALID_REQUEST.

@@ -67,7 +67,7 @@ class FetchResult:
         self.replica_id = request.replica_id
         self.follows = request.replica_id >= 0
         self.committed = request.isolation_level == READ_COMMITTED
-        self.rows: list[PartitionData | None] = []  # None: the partition is now idle
+        self.responses: list[PartitionData | None] = []  # None: the partition is now idle
         self.partitions: list[Partition] = []  # partitions with response data and no error, to wait on
         self.size = 0
         self.must_respond = False
@@ -76,13 +76,13 @@ class FetchResult:
         self.is_delayed = False  # the throttle delays further records
         self.uncached: list[UncachedPart] = []  # data that was left out, as it is not in the page cache
 
-    def rows_without_error(self) -> list[tuple[Partition, PartitionData]]:
-        responses = [response for response in self.rows if response is not None and not response.error_code]
+    def responses_without_error(self) -> list[tuple[Partition, PartitionData]]:
+        responses = [response for response in self.responses if response is not None and not response.error_code]
         return list(zip(self.partitions, responses, strict=True))
 
     def count(self) -> None:
         """Update the topics' fetch metrics for this result, which is about to be sent."""
-        for partition, response in self.rows_without_error():
+        for partition, response in self.responses_without_error():
             metrics = partition.metrics
             metrics.fetches += 1
             if self.follows:
@@ -201,7 +201,7 @@ class FetchReader:
                         and not tracked.is_new(response)
                         and _mark_idle(result, partition, session, tracked)
                     ):
-                        result.rows.append(None)
+                        result.responses.append(None)
                         continue
             except Rejected as e:
                 response = _rejection(
@@ -215,7 +215,7 @@ class FetchReader:
                     response.high_watermark, response.log_start_offset
                 ):
                     result.lags = True
-            result.rows.append(response)
+            result.responses.append(response)
 
     def _refer_or_read(self, result: FetchResult, partition: Partition, requested: FetchPartition) -> PartitionData:
         """Refer a consumer to a nearer replica, if there is one. Raises Rejected."""

@@ -11,7 +11,7 @@ from dataclasses import replace
 from functools import partial, wraps
 from typing import Any
 
-from kcli_server.background.loop_turns import ROWS_PER_TURN, split_topics
+from kcli_server.background.loop_turns import ENTRIES_PER_TURN, split_topics
 from kcli_server.broker.broker import Broker
 from kcli_server.request_context import RequestContext
 
@@ -19,28 +19,28 @@ Handler = Callable[[Broker, RequestContext, Any], Any]
 
 
 def in_slices(
-    rows: str, *, within: str = "", response_field: str | None = None, most: int = ROWS_PER_TURN
+    request_field: str, *, within: str = "", response_field: str | None = None, most: int = ENTRIES_PER_TURN
 ) -> Callable[[Handler], Handler]:
     """Decorate a handler so that it processes a long request in slices, one in each turn of the event loop.
 
-    rows            the name of the request's list
+    request_field   the name of the request's list
     within          the name of the nested list in each entry of that list
     response_field  the response's list, if it has another name; with `within`, its entries have a list `partitions`
     most            how many entries are handled in one turn; with `within`, how many entries of the nested lists
     """
 
     def split(request: Any) -> Iterator[Any]:
-        entries: Sequence[Any] = getattr(request, rows)
+        entries: Sequence[Any] = getattr(request, request_field)
         slices = (entries[start : start + most] for start in range(0, len(entries), most))
         for slice_entries in split_topics(entries, most, within) if within else slices:
-            yield replace(request, **{rows: slice_entries})
+            yield replace(request, **{request_field: slice_entries})
 
     def is_long(request: Any) -> bool:
-        entries: Sequence[Any] = getattr(request, rows) or ()
+        entries: Sequence[Any] = getattr(request, request_field) or ()
         return len(entries) > most or (bool(within) and sum(len(getattr(entry, within)) for entry in entries) > most)
 
     def merge(responses: Sequence[Any]) -> Any:
-        name, merged = response_field or rows, list[Any]()
+        name, merged = response_field or request_field, list[Any]()
         for response in responses:
             slice_entries = getattr(response, name)
             if within and merged and slice_entries and _is_same_topic(merged[-1], slice_entries[0]):
@@ -54,7 +54,7 @@ def in_slices(
             try:
                 return merge(
                     await broker.loop_turns.gather(
-                        map(partial(_handle, handle, broker, ctx), split(request)), ROWS_PER_TURN
+                        map(partial(_handle, handle, broker, ctx), split(request)), ENTRIES_PER_TURN
                     )
                 )
             except ExceptionGroup as failed:  # every slice would be rejected in the same way

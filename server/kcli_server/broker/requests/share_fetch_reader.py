@@ -71,7 +71,7 @@ class ReadBatches(NamedTuple):
 class ShareFetchReader:
     """Reads the partitions of one ShareFetch request.
 
-    rows         the result for each partition
+    responses    the result for each partition
     throttle_ms  how long the client is throttled, because its quota is used up; it gets no records then
     """
 
@@ -79,7 +79,7 @@ class ShareFetchReader:
     ctx: RequestContext
     request: ShareFetchRequest
     session: ShareSession
-    rows: dict[TopicIdPartition, PartitionData] = field(default_factory=dict)
+    responses: dict[TopicIdPartition, PartitionData] = field(default_factory=dict)
     throttle_ms: int = 0
     _shared: dict[TopicIdPartition, SharePartitionLeader] = field(default_factory=dict)
     _uncached: list[UncachedPart] = field(default_factory=list)  # ranges that the last read skipped as uncached
@@ -88,7 +88,7 @@ class ShareFetchReader:
     async def run(self) -> dict[TopicIdPartition, PartitionData]:
         request, clock = self.request, self.broker.clock
         if request.max_records <= 0 or request.max_bytes <= 0:
-            return self.rows
+            return self.responses
         deadline_ms = clock.now_ms() + request.max_wait_ms
         while True:
             wait_ms = deadline_ms - clock.now_ms()
@@ -97,7 +97,7 @@ class ShareFetchReader:
                 await self._load_uncached()
                 continue
             if not waiting_for:
-                return self.rows
+                return self.responses
             fetch = DelayedFetch(waiting_for, 1, wait_ms, follows=False)
             for partition in waiting_for:
                 partition.watch()
@@ -143,21 +143,21 @@ class ShareFetchReader:
                     share_partition, max_bytes - size, request.max_records - records, first=not read_batches
                 )
             except Rejected as error:
-                self.rows[tp] = self._rejected(tp, error)
+                self.responses[tp] = self._rejected(tp, error)
                 continue
             if batches is not None:
                 read_batches.append((tp, share_partition, batches))
                 size += batches.size
                 records += batches.batches[-1][4] - batches.offset + 1
-        if self._uncached and not self.rows:
+        if self._uncached and not self.responses:
             return None
-        if not last and not self.rows and size < max(min(request.min_bytes, max_bytes), 1):
+        if not last and not self.responses and size < max(min(request.min_bytes, max_bytes), 1):
             return partitions
         if meter is not None and read_batches:
             self.throttle_ms = meter.record_fetched(size, self.broker.clock.now_ms())
         if not self.throttle_ms:
             self._acquire(read_batches)
-        if self.rows or self.throttle_ms:
+        if self.responses or self.throttle_ms:
             return []
         return None if read_batches else [] if last else partitions
 
@@ -239,7 +239,7 @@ class ShareFetchReader:
                 records = batches.records(log, acquired[0].first_offset, acquired[-1].last_offset, max(in_memory, 0))
                 in_memory -= sum(map(len, records))
                 share_partition.partition.metrics.bytes_out += sum(map(len, records))
-                self.rows[tp] = PartitionData(
+                self.responses[tp] = PartitionData(
                     tp[1],
                     records=records,
                     acquired_records=[AcquiredRecords(*record_range) for record_range in acquired],

@@ -29,7 +29,7 @@ from kcli_server.metadata.controller.leader_election import (
     partitions_without_leader,
 )
 from kcli_server.metadata.delta import apply_records
-from kcli_server.metadata.image import Broker, Image, PartitionRow
+from kcli_server.metadata.image import Broker, Image, PartitionEntry
 from kcli_server.metadata.metadata_records import (
     BrokerRegistrationChangeRecord,
     EndPoint,
@@ -48,7 +48,7 @@ from kcli_server.model.features import (
 
 FENCE, UNFENCE = 1, -1
 PIECE = 1_000  # partitions per decision, which takes about 20 ms
-PartitionUpdate = Callable[[Image, Iterable[PartitionRow]], Iterable[PartitionChangeRecord]]
+PartitionUpdate = Callable[[Image, Iterable[PartitionEntry]], Iterable[PartitionChangeRecord]]
 
 
 def register_broker(
@@ -76,9 +76,13 @@ def register_broker(
         is_migrating_zk_broker=False,
         incarnation_id=request.incarnation_id,
         broker_epoch=new_epoch if same is None else same.epoch,
-        end_points=tuple(EndPoint(row.name, row.host, row.port, row.security_protocol) for row in request.listeners),
+        end_points=tuple(
+            EndPoint(listener.name, listener.host, listener.port, listener.security_protocol)
+            for listener in request.listeners
+        ),
         features=tuple(
-            FeatureRange(row.name, row.min_supported_version, row.max_supported_version) for row in request.features
+            FeatureRange(feature.name, feature.min_supported_version, feature.max_supported_version)
+            for feature in request.features
         ),
         rack=request.rack,
         fenced=same is None or same.fenced,
@@ -119,7 +123,7 @@ def _check_registration(
 
 def _previous_incarnation(
     image: Image, previous: Broker | None, request: BrokerRegistrationRequest
-) -> tuple[Iterator[PartitionRow], dict[str, NodeId]]:
+) -> tuple[Iterator[PartitionEntry], dict[str, NodeId]]:
     """Return the partitions whose ISR may still contain the broker's previous incarnation, and the keyword arguments
     for `partition_changes` that remove it.
 
@@ -180,7 +184,7 @@ def _check_directories(image: Image, request: BrokerRegistrationRequest) -> None
 
 
 def _split_update(
-    entries: Iterable[PartitionRow], update: PartitionUpdate
+    entries: Iterable[PartitionEntry], update: PartitionUpdate
 ) -> list[Callable[[Image], ControllerResult[None]]]:
     """Split an update into one decision per PIECE partitions.
 
@@ -190,7 +194,9 @@ def _split_update(
 
     def decide(image: Image, piece: list[tuple[TopicId, int]]) -> ControllerResult[None]:
         topics = ((image.topic_of(topic_id), index) for topic_id, index in piece)
-        current = (PartitionRow(topic, index, topic.partitions[index]) for topic, index in topics if topic is not None)
+        current = (
+            PartitionEntry(topic, index, topic.partitions[index]) for topic, index in topics if topic is not None
+        )
         return ControllerResult(tuple(update(image, current)), None)
 
     return [partial(decide, piece=partitions[start : start + PIECE]) for start in range(0, len(partitions), PIECE)]
@@ -246,7 +252,7 @@ def prepare_fencing(
     If the controller stops in between, the next one continues: the broker is still to be fenced, or shutting down.
     """
 
-    def update(image: Image, entries: Iterable[PartitionRow]) -> Iterable[PartitionChangeRecord]:
+    def update(image: Image, entries: Iterable[PartitionEntry]) -> Iterable[PartitionChangeRecord]:
         broker = image.brokers.get(broker_id)
         if broker is None or broker.fenced:
             return ()  # it may have registered again

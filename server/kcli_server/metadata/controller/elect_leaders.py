@@ -31,7 +31,7 @@ from kcli_server.metadata.controller.leader_election import (
     leadership_check,
     partitions_without_leader,
 )
-from kcli_server.metadata.image import Image, PartitionRow
+from kcli_server.metadata.image import Image, PartitionEntry
 from kcli_server.metadata.metadata_records import PartitionChangeRecord
 
 ELECTIONS_PER_BATCH = 200
@@ -119,7 +119,7 @@ def _elect(
     if partition.leader == partition.replicas[0] or (election is Election.UNCLEAN and partition.leader != NO_LEADER):
         raise Rejected(ErrorCode.ELECTION_NOT_NEEDED, "Leader election not needed for topic partition.")
     rules = replace(rules, election=election)
-    entry = PartitionRow(topic, index, partition)
+    entry = PartitionEntry(topic, index, partition)
     record = _election_record(image, entry, rules)
     if record is None and election is Election.UNCLEAN:
         record = _restart_with_empty_log(image, entry, rules)
@@ -161,7 +161,7 @@ def elect_next_leaders(image: Image, static: StaticConfigs, name: str) -> Contro
 
 
 def _elect_batch(
-    image: Image, static: StaticConfigs, entries: Iterable[PartitionRow], election: Election
+    image: Image, static: StaticConfigs, entries: Iterable[PartitionEntry], election: Election
 ) -> ControllerResult[bool]:
     records: list[PartitionChangeRecord] = []
     rules_by_topic: dict[str, ElectionRules] = {}
@@ -183,14 +183,14 @@ def _elect_batch(
     return ControllerResult(tuple(records), len(records) == ELECTIONS_PER_BATCH)
 
 
-def _election_record(image: Image, entry: PartitionRow, rules: ElectionRules) -> PartitionChangeRecord | None:
+def _election_record(image: Image, entry: PartitionEntry, rules: ElectionRules) -> PartitionChangeRecord | None:
     """The record of an election among the current replicas; None if it changes nothing."""
     topic, index, partition = entry
     rules = replace(rules, can_lead=leadership_check(image, partition))
     return change_partition(topic.topic_id, index, partition, partition.isr, rules)
 
 
-def _restart_with_empty_log(image: Image, entry: PartitionRow, rules: ElectionRules) -> PartitionChangeRecord | None:
+def _restart_with_empty_log(image: Image, entry: PartitionEntry, rules: ElectionRules) -> PartitionChangeRecord | None:
     """Let the only replica of a partition lead with an empty log, because its directory has been lost.
 
     Returns None if the partition has other replicas, or its broker is not active.

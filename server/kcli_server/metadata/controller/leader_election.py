@@ -20,7 +20,7 @@ from functools import cache
 from kcli_protocol.ids import LOST_DIR, NO_LEADER, RESERVED_UUIDS, DirectoryId, NodeId, TopicId
 from kcli_protocol.values import value_class
 from kcli_server.metadata.configs_lookup import StaticConfigs, topic_config
-from kcli_server.metadata.image import RECOVERED, RECOVERING, Image, Partition, PartitionRow
+from kcli_server.metadata.image import RECOVERED, RECOVERING, Image, Partition, PartitionEntry
 from kcli_server.metadata.metadata_records import NO_LEADER_CHANGE, PartitionChangeRecord
 from kcli_server.model.features import DIRECTORIES_SINCE, ELR_VERSION, LEVELS
 
@@ -236,7 +236,7 @@ def is_lost(partition: Partition) -> bool:
 def partition_changes(
     image: Image,
     static: StaticConfigs,
-    rows: Iterable[PartitionRow],
+    partitions: Iterable[PartitionEntry],
     *,
     remove: NodeId | None = None,
     add: NodeId | None = None,
@@ -252,7 +252,7 @@ def partition_changes(
     unclean_replicas = frozenset() if unclean is None else frozenset({unclean})
     rules_by_topic: dict[str, ElectionRules] = {}
     rules_cache = ElectionRulesCache(image, removed, add)
-    for topic, index, partition in rows:
+    for topic, index, partition in partitions:
         rules = rules_by_topic.get(topic.name)
         if rules is None:
             rules = replace(election_rules(image, static, topic.name), unclean_replicas=unclean_replicas)
@@ -334,12 +334,12 @@ def leads_any_partition(image: Image, broker_id: NodeId) -> bool:
     return any(entry.partition.leader == broker_id for entry in image.all_partitions())
 
 
-def partitions_in_isr(image: Image, broker_id: NodeId) -> Iterator[PartitionRow]:
+def partitions_in_isr(image: Image, broker_id: NodeId) -> Iterator[PartitionEntry]:
     """The partitions whose ISR contains this broker."""
     return (entry for entry in image.all_partitions() if broker_id in entry.partition.isr)
 
 
-def partitions_in_isr_or_elr(image: Image, broker_id: NodeId) -> Iterator[PartitionRow]:
+def partitions_in_isr_or_elr(image: Image, broker_id: NodeId) -> Iterator[PartitionEntry]:
     return (
         entry
         for entry in image.all_partitions()
@@ -347,5 +347,5 @@ def partitions_in_isr_or_elr(image: Image, broker_id: NodeId) -> Iterator[Partit
     )
 
 
-def partitions_without_leader(image: Image) -> Iterator[PartitionRow]:
+def partitions_without_leader(image: Image) -> Iterator[PartitionEntry]:
     return (entry for entry in image.all_partitions() if entry.partition.leader == NO_LEADER)

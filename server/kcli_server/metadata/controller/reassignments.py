@@ -44,7 +44,7 @@ from kcli_server.metadata.controller.leader_election import (
 from kcli_server.metadata.controller.new_partitions import check_assignment
 from kcli_server.metadata.controller.replica_placement import new_directory
 from kcli_server.metadata.delta import apply_partition_change
-from kcli_server.metadata.image import Image, Partition, PartitionRow, Topic
+from kcli_server.metadata.image import Image, Partition, PartitionEntry, Topic
 from kcli_server.metadata.metadata_records import PartitionChangeRecord
 
 
@@ -78,7 +78,7 @@ def alter_reassignments(
                 partition = changed_partitions.get(index) or topic.partitions.get(index)
                 if partition is None:
                     raise Rejected(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"Unable to find partition {name}:{index}.")
-                entry = PartitionRow(topic, index, partition)
+                entry = PartitionEntry(topic, index, partition)
                 record = _reassign(image, entry, requested, rules, allows_other_factor=allows_other_factor)
                 if record is not None and len(records) >= max_changes:
                     raise Rejected(ErrorCode.POLICY_VIOLATION, "Unable to perform excessively large batch operation.")
@@ -98,7 +98,7 @@ def alter_reassignments(
 
 def _reassign(
     image: Image,
-    entry: PartitionRow,
+    entry: PartitionEntry,
     request: ReassignablePartition,
     rules: "_TopicRules",
     *,
@@ -187,7 +187,7 @@ def _directories(image: Image, partition: Partition, replicas: Iterable[NodeId])
         yield partition.directory(replica) if is_existing else new_directory(image, replica)
 
 
-def _cancel(entry: PartitionRow, rules: ElectionRules) -> PartitionChangeRecord | None:
+def _cancel(entry: PartitionEntry, rules: ElectionRules) -> PartitionChangeRecord | None:
     """Restore the original replicas. Raises Rejected: there is no reassignment, or no original replica is in sync."""
     topic, index, partition = entry
     if not is_reassigning(partition):

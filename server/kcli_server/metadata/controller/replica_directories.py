@@ -25,7 +25,7 @@ from kcli_server.metadata.controller.brokers import require_broker
 from kcli_server.metadata.controller.controller_result import ControllerResult
 from kcli_server.metadata.controller.leader_election import is_online, partition_changes
 from kcli_server.metadata.delta import apply_records
-from kcli_server.metadata.image import Image, PartitionRow
+from kcli_server.metadata.image import Image, PartitionEntry
 from kcli_server.metadata.metadata_records import PartitionChangeRecord, Record
 from kcli_server.model.features import ELR_VERSION
 
@@ -94,7 +94,7 @@ def _assign_directory(
             last_known_elr=_without_replica(partition.last_known_elr, broker_id),
         )
     changed_partition = apply_records(image, (change,)).topics[topic.name].partitions[index]
-    entry = PartitionRow(topic, index, changed_partition)
+    entry = PartitionEntry(topic, index, changed_partition)
     if not is_online(image, changed_partition, broker_id):
         if broker_id not in changed_partition.isr:
             return (change,)

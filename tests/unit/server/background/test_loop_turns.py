@@ -6,7 +6,7 @@ from weakref import WeakSet
 
 import pytest
 
-from kcli_server.background.loop_turns import ROWS_PER_TURN, LoopTurns
+from kcli_server.background.loop_turns import ENTRIES_PER_TURN, LoopTurns
 from tests.sim.loop import SimLoop
 
 
@@ -34,10 +34,10 @@ def test_each_event_loop_turn_runs_at_most_one_turn_of_rows() -> None:
                 await loop_turns.next_turn(rows)
                 turns.append(turn())
 
-        await asyncio.gather(*(work(ROWS_PER_TURN, 5) for _ in range(3)))
+        await asyncio.gather(*(work(ENTRIES_PER_TURN, 5) for _ in range(3)))
         assert len(turns) == len(set(turns)) == 15
         turns.clear()
-        await asyncio.gather(*(work(ROWS_PER_TURN // 5, 1) for _ in range(23)))
+        await asyncio.gather(*(work(ENTRIES_PER_TURN // 5, 1) for _ in range(23)))
         assert [turns.count(number) for number in sorted(set(turns))] == [5, 5, 5, 5, 3]
 
     loop = Counting()
@@ -79,7 +79,7 @@ def test_gather_releases_finished_tasks_while_it_starts_others() -> None:
         tasks.add(asyncio.current_task())
         return len(tasks)
 
-    assert max(asyncio.run(LoopTurns().gather((count_tasks() for _ in range(100)), ROWS_PER_TURN))) < 10
+    assert max(asyncio.run(LoopTurns().gather((count_tasks() for _ in range(100)), ENTRIES_PER_TURN))) < 10
 
 
 async def test_gather_raises_the_error_of_an_early_coroutine_once() -> None:
@@ -87,4 +87,4 @@ async def test_gather_raises_the_error_of_an_early_coroutine_once() -> None:
         return 1 / number
 
     with pytest.RaisesGroup(ZeroDivisionError):
-        await LoopTurns().gather((invert(number) for number in range(-2, 100)), ROWS_PER_TURN)
+        await LoopTurns().gather((invert(number) for number in range(-2, 100)), ENTRIES_PER_TURN)

@@ -17,7 +17,7 @@ from kcli_protocol.messages.offset_for_leader_epoch import (
     OffsetForLeaderPartition,
     OffsetForLeaderTopic,
 )
-from kcli_server.background.loop_turns import ROWS_PER_TURN
+from kcli_server.background.loop_turns import ENTRIES_PER_TURN
 from tests.support.one_node import OneNode
 
 MANY = 5_000
@@ -61,7 +61,7 @@ async def test_large_request_does_not_block_other_clients(key: int) -> None:
     world = OneNode()
     await world.start()
     _, turns = await request_counting_turns(world, key, REQUESTS[key])
-    assert turns >= MANY // ROWS_PER_TURN - 1
+    assert turns >= MANY // ENTRIES_PER_TURN - 1
     await world.node.stop()
 
 

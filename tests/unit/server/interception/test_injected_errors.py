@@ -13,7 +13,7 @@ from kcli_server.authorization import cluster_rules
 from kcli_server.interception.descriptions import describe_errors
 from kcli_server.interception.injected_errors import inject_error, is_not_selected, merge
 from kcli_server.interception.selector import CLIENT_APIS, Selector, is_exempt
-from kcli_server.interception.subjects import keep_rows, subject_kinds, subjects
+from kcli_server.interception.subjects import keep_entries, subject_kinds, subjects
 from tests.support.error_places import (
     ONLY_IN_KCLI,
     TOPIC_NAMES,
@@ -74,7 +74,7 @@ def test_injected_error_hits_only_the_selected_resources_of_a_request(kind, valu
                 failing_as_a_whole.add(name)
                 continue
             # A second error code stands in for the handler's response to the unselected resources.
-            others = keep_rows(struct, request, TOPIC_NAMES, is_not_selected(selector))
+            others = keep_entries(struct, request, TOPIC_NAMES, is_not_selected(selector))
             assert not any(map(selector.selects_subject, subjects(struct, others, TOPIC_NAMES))), (name, version)
             served = inject_error(
                 key, version, others, Selector(**{kind: 0 if value == 1 else "a"}), OTHER_CODE, TOPIC_NAMES

@@ -118,7 +118,7 @@ def test_uncleanable_log_is_reported_and_its_recreated_topic_is_compacted() -> N
         return log
 
     def uncleanable() -> list[object]:
-        samples = {metric.prometheus_name: list(metric.rows) for metric in compaction.metrics(dirs)}
+        samples = {metric.prometheus_name: list(metric.samples) for metric in compaction.metrics(dirs)}
         return [value for _, value in samples["kafka_log_logcleanermanager_uncleanable_partitions_count"]]
 
     corrupt_log(b"!!")
