@@ -17,7 +17,7 @@ from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.codec import Decoder, Encoder, Scatterer, decoder, encoder, scatterer
 from kcli_protocol.errors import ErrorCode, Rejected
-from kcli_protocol.long_messages import ROWS, Portions, read_with_pauses, write_in_pieces
+from kcli_protocol.long_messages import ENTRIES_PER_PAUSE, Portions, read_with_pauses, write_in_pieces
 from kcli_protocol.messages.by_hand import ALL
 from kcli_protocol.schema import Field, Rows, Struct
 
@@ -53,7 +53,7 @@ def split_long_response(api_key: int, version: int, message: Any) -> Portions | 
     """Wrap a response for encoding in portions if one of its arrays is long. Return None if no array is long."""
     for name in _struct_array_fields(api_key, version):
         elements = getattr(message, name)
-        if elements is not None and len(elements) > ROWS:
+        if elements is not None and len(elements) > ENTRIES_PER_PAUSE:
             return Portions.of(message, name)
     return None
 

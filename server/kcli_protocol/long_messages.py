@@ -13,7 +13,7 @@ from kcli_protocol.codec import decoder, encoder, value_decoder
 from kcli_protocol.primitives import read_uvarint, short, uvarint
 from kcli_protocol.schema import FORMATS, Field, Struct, element_bytes
 
-ROWS = 1_000  # list entries decoded between two pauses
+ENTRIES_PER_PAUSE = 1_000  # list entries decoded between two pauses
 PIECE_BYTES = 1 << 17  # size of a piece of the encoded message, unless one entry is longer
 
 
@@ -35,7 +35,12 @@ class Portions(NamedTuple):
     def of(cls, message: Any, field: str) -> "Portions":
         """Split the list `field` of a complete message into portions."""
         entries = getattr(message, field)
-        return cls(message, field, len(entries), (entries[at : at + ROWS] for at in range(0, len(entries), ROWS)))
+        return cls(
+            message,
+            field,
+            len(entries),
+            (entries[at : at + ENTRIES_PER_PAUSE] for at in range(0, len(entries), ENTRIES_PER_PAUSE)),
+        )
 
     def whole(self) -> Any:
         setattr(self.message, self.field, [entry for portion in self.portions for entry in portion])
@@ -51,7 +56,7 @@ def read_with_pauses(struct: Struct, buffer: Buffer, at: int) -> Generator[None,
     for field in struct.plain[:index]:
         values[field.name], position = value_decoder(struct, field)(buffer, position)
     count, position = _read_count(struct, buffer, position)
-    if count <= ROWS:
+    if count <= ENTRIES_PER_PAUSE:
         return decoder(struct)(buffer, at)[0]
     if count * element_bytes(struct, first_list) > len(buffer) - position:
         raise short(f"{struct.name} {first_list.name}")
@@ -59,7 +64,7 @@ def read_with_pauses(struct: Struct, buffer: Buffer, at: int) -> Generator[None,
     for number in range(1, count + 1):
         entry, position = read(buffer, position)
         entries.append(entry)
-        if number % ROWS == 0:
+        if number % ENTRIES_PER_PAUSE == 0:
             yield
     values[first_list.name] = tuple(entries)
     message, _ = decoder(_part(struct, index + 1, None))(buffer, position)

@@ -46,7 +46,7 @@ requests = logging.getLogger("kcli_server.requests")
 START = Struct(">hhi")  # api key, api version, correlation id: the same in every header version
 # Decoded list entries take about fifteen times their encoded size. So only requests with few entries and opaque bytes
 # may be as large as a frame: records, data of group members, and forwarded requests.
-MAX_ROWS_BYTES = 16 * 1024 * 1024
+MAX_STRUCTURED_BYTES = 16 * 1024 * 1024
 # API key -> the list field whose length is limited
 OPAQUE = {ApiKey.PRODUCE: "", ApiKey.JOIN_GROUP: "protocols", ApiKey.SYNC_GROUP: "assignments", ApiKey.ENVELOPE: ""}
 MAX_OPAQUE_ENTRIES = 100_000
@@ -134,7 +134,7 @@ class ClientSession:
             return self._fall_back(correlation_id)
         if not api_route.api.stages:
             self._broker.staged_writes.flush()  # its handler reads what was staged
-        if key not in OPAQUE and len(frame) > MAX_ROWS_BYTES:
+        if key not in OPAQUE and len(frame) > MAX_STRUCTURED_BYTES:
             raise Disconnect(f"a {api_route.api.handler} request of {len(frame)} bytes")
         if len(frame) > LONG_REQUEST_BYTES and key not in (ApiKey.PRODUCE, ApiKey.FETCH):
             return self._serve_long(api_route, bytes(frame), correlation_id)
@@ -164,7 +164,7 @@ class ClientSession:
             request = end.value
         except Malformed as e:
             raise Disconnect(f"{api_route.api.handler} version {version}: {e.message}") from e
-        if len(frame) > MAX_ROWS_BYTES and len(getattr(request, OPAQUE[key], ())) > MAX_OPAQUE_ENTRIES:
+        if len(frame) > MAX_STRUCTURED_BYTES and len(getattr(request, OPAQUE[key], ())) > MAX_OPAQUE_ENTRIES:
             raise Disconnect(
                 f"a {api_route.api.handler} request of {len(frame)} bytes in more than {MAX_OPAQUE_ENTRIES} rows"
             )

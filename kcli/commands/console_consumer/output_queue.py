@@ -25,56 +25,56 @@ class OutputQueue:
     """A queue of formatted records that await writing. A record counts as printed once its last byte is written."""
 
     def __init__(self) -> None:
-        self._rows: deque[PrintedRecords] = deque()
+        self._entries: deque[PrintedRecords] = deque()
         self._written = 0  # bytes of the first entry
         self.size = 0  # bytes that are not written yet
 
     def __bool__(self) -> bool:
-        return bool(self._rows)
+        return bool(self._entries)
 
     def add(self, printed: PrintedRecords) -> None:
-        self._rows.append(printed)
+        self._entries.append(printed)
         self.size += len(printed.text)
 
     def text(self) -> bytes:
         """All text that is not written yet."""
-        text = b"".join(entry.text for entry in self._rows)
+        text = b"".join(entry.text for entry in self._entries)
         return text[self._written :] if self._written else text
 
     @property
     def partial_record(self) -> bytes:
         """The unwritten rest of a partly written record, or b""."""
-        return self._rows[0].text[self._written :] if self._written else b""
+        return self._entries[0].text[self._written :] if self._written else b""
 
     @property
     def partial_keys(self) -> frozenset[TopicPartition]:
         """The partition of the partly written record, if there is one."""
-        return frozenset({self._rows[0].key} if self._written else ())
+        return frozenset({self._entries[0].key} if self._written else ())
 
     def mark_written(self, size: int) -> dict[TopicPartition, int]:
         """Count `size` more bytes as written. Returns the next offsets of partitions with newly printed records."""
         next_offsets: dict[TopicPartition, int] = {}
         self._written += size
         self.size -= size
-        while self._rows:
-            entry = self._rows[0]
+        while self._entries:
+            entry = self._entries[0]
             if self._written >= len(entry.text):
-                self._rows.popleft()
+                self._entries.popleft()
                 self._written -= len(entry.text)
                 next_offsets[entry.key] = entry.next_offset
             elif self._written and entry.split:
-                self._rows.popleft()
-                self._rows.extendleft(reversed(entry.split()))
+                self._entries.popleft()
+                self._entries.extendleft(reversed(entry.split()))
             else:
                 break
         return next_offsets
 
     def drop(self, partitions: Collection[TopicPartition] | None = None) -> int:
         """Drop the queued records of these partitions (None: all), except a partly written record. Return how many."""
-        partial = [self._rows.popleft()] if self._written else []
-        dropped = [entry for entry in self._rows if partitions is None or entry.key in partitions]
-        self._rows = deque(
-            [*partial, *(entry for entry in self._rows if partitions is not None and entry.key not in partitions)]
+        partial = [self._entries.popleft()] if self._written else []
+        dropped = [entry for entry in self._entries if partitions is None or entry.key in partitions]
+        self._entries = deque(
+            [*partial, *(entry for entry in self._entries if partitions is not None and entry.key not in partitions)]
         )
         self.size -= sum(len(entry.text) for entry in dropped)
         return sum(entry.count for entry in dropped)

@@ -44,15 +44,16 @@ def remove_rejected_entries(access: AccessCheck, request: Any, field: str, check
     if not rejected:
         return None
     array = ""
-    error_rows = list[Any]()
+    rejected_entries = list[Any]()
     for code, entries in rejected.items():
         message = rejection_message(code, access.api_key)
         rejected_request = replace(request, **{field: entries})
         array, new_entries = error_entries(access.api_key, access.api_version, rejected_request, code, message)
-        error_rows += new_entries
+        rejected_entries += new_entries
     is_first = access.api_key in REJECTED_FIRST
     return FilteredRequest(
-        replace(request, **{field: allowed}) if allowed else None, append_entries(array, error_rows, first=is_first)
+        replace(request, **{field: allowed}) if allowed else None,
+        append_entries(array, rejected_entries, first=is_first),
     )
 
 

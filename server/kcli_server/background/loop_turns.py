@@ -31,13 +31,13 @@ class LoopTurns:
         self.long_responses = asyncio.Semaphore(MAX_LONG_RESPONSES)
 
     async def next_turn(self, entries: int = ENTRIES_PER_TURN) -> None:
-        """Wait for an event loop turn with the budget to process `entries` entries. An unused turn admits any number."""
+        """Wait for an event loop turn with the budget for this many entries. An unused turn admits any number."""
         turn = self.reserve(entries)
         if turn is not None:
             await turn
 
     def reserve(self, entries: int) -> asyncio.Future[None] | None:
-        """Reserve budget for `entries` entries.
+        """Reserve budget for this many entries.
 
         Returns a future for a later loop turn, or None if the current turn has room.
         """
@@ -61,7 +61,7 @@ class LoopTurns:
     async def gather(
         self, coroutines: Iterable[Coroutine[Any, Any, T]], entries: int = ENTRIES_PER_TURN // 50
     ) -> list[T]:
-        """Like asyncio.gather, but start only a few coroutines per loop turn. Each counts as `entries` entries of work."""
+        """Like asyncio.gather, but start only a few coroutines per loop turn. `entries` is the cost of each."""
         results, tasks = list[T](), deque[asyncio.Task[T]]()
         async with asyncio.TaskGroup() as group:
             for coroutine in coroutines:

@@ -23,7 +23,7 @@ from kcli_server.request_context import RequestContext
 
 KEPT_BYTES = 32 << 20  # for all clients together; beyond that, the oldest pushes are dropped
 KEPT_MS = 15 * 60_000
-ROW_BYTES = 1_000  # the memory for a push besides its metrics
+PUSH_OVERHEAD_BYTES = 1_000  # the memory for a push besides its metrics
 
 
 @value_class
@@ -102,12 +102,12 @@ class ClientTelemetry:
         )
         self._pushes.append(push)
         self._next += 1
-        self._size += len(metrics) + ROW_BYTES
+        self._size += len(metrics) + PUSH_OVERHEAD_BYTES
         self._forget(now_ms)
 
     def _forget(self, now_ms: int) -> None:
         while self._size > KEPT_BYTES or (self._pushes and now_ms - self._pushes[0].timestamp_ms > KEPT_MS):
-            self._size -= len(self._pushes.popleft().metrics) + ROW_BYTES
+            self._size -= len(self._pushes.popleft().metrics) + PUSH_OVERHEAD_BYTES
 
     def since(self, number: int) -> Iterator[TelemetryPush]:
         """The stored pushes from `number` on, the oldest first."""

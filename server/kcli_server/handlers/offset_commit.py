@@ -23,7 +23,7 @@ from kcli_server.background.loop_turns import split_topics
 from kcli_server.broker.broker import Broker
 from kcli_server.broker.coordinators.coordinator_runtime import ShardState
 from kcli_server.broker.coordinators.coordinator_shard import StagedDecision
-from kcli_server.broker.requests.topic_rows import merge_topic_entries
+from kcli_server.broker.requests.topic_entries import merge_topic_entries
 from kcli_server.groups.group_coordinator_shard import GroupCoordinatorShard
 from kcli_server.model.coordination import Decision, Now
 from kcli_server.request_context import RequestContext

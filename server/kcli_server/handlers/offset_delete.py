@@ -16,7 +16,7 @@ from kcli_protocol.messages.offset_delete import (
     OffsetDeleteResponseTopic,
 )
 from kcli_server.broker.broker import Broker
-from kcli_server.broker.requests.topic_rows import merge_topic_entries
+from kcli_server.broker.requests.topic_entries import merge_topic_entries
 from kcli_server.request_context import RequestContext
 
 

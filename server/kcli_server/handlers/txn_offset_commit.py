@@ -25,7 +25,7 @@ from kcli_protocol.messages.txn_offset_commit import (
 from kcli_server.background.loop_turns import split_topics
 from kcli_server.broker.broker import Broker
 from kcli_server.broker.coordinators.txn_verification import TxnSupport
-from kcli_server.broker.requests.topic_rows import merge_topic_entries
+from kcli_server.broker.requests.topic_entries import merge_topic_entries
 from kcli_server.groups.group_coordinator_shard import GroupCoordinatorShard
 from kcli_server.log.transaction_verifications import PendingVerification
 from kcli_server.model.coordination import Decision, Now, Producer

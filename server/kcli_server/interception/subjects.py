@@ -19,13 +19,13 @@ TopicNames = Mapping[TopicId, str]
 
 TOPIC, PARTITION, GROUP, TRANSACTIONAL_ID = KINDS = "topic", "partition", "group", "transactional_id"
 # The arrays whose entries are subjects. Other arrays hold details, such as configs, or a session's forgotten topics.
-ROW_ARRAYS = frozenset({
+ENTRY_ARRAYS = frozenset({
     "coordinator_keys", "dirs", "group_ids", "groups", "groups_names", "markers", "partition_data", "partition_indexes",
     "partitions", "resources", "topic_data", "topic_names", "topic_partitions", "topics", "transactional_ids",
     "transactions", "v3_and_below_topics",
 })  # fmt: skip
 # A member lists its partitions only when they have changed, so its heartbeats are not about them.
-WITHOUT_ROWS = frozenset({"ConsumerGroupHeartbeatRequest"})
+WITHOUT_ENTRIES = frozenset({"ConsumerGroupHeartbeatRequest"})
 # The kind of value that a field has, or each element of an array.
 FIELD_KINDS = {
     name: kind
@@ -81,7 +81,7 @@ def keep_entries(
         if not field.array:
             subject |= _value(field, message, getattr(message, field.name), topic_names)
     remaining = {}
-    for field in _row_arrays(struct):
+    for field in _entry_arrays(struct):
         if not (entries := getattr(message, field.name)):
             continue
         if isinstance(field.type, Struct):
@@ -96,8 +96,8 @@ def keep_entries(
     return replace(message, **remaining) if any(remaining.values()) else None
 
 
-def without_rows(struct: Struct, message: Any) -> Any:
-    return replace(message, **{field.name: () for field in _row_arrays(struct)})
+def without_entries(struct: Struct, message: Any) -> Any:
+    return replace(message, **{field.name: () for field in _entry_arrays(struct)})
 
 
 def _value(field: Field, message: Any, value: Any, topic_names: TopicNames) -> dict[str, object]:
@@ -117,16 +117,16 @@ def _value(field: Field, message: Any, value: Any, topic_names: TopicNames) -> d
 
 
 @cache
-def _row_arrays(struct: Struct) -> tuple[Field, ...]:
-    if struct.name in WITHOUT_ROWS:
+def _entry_arrays(struct: Struct) -> tuple[Field, ...]:
+    if struct.name in WITHOUT_ENTRIES:
         return ()
-    return tuple(field for field in struct.fields if field.array and field.name in ROW_ARRAYS)
+    return tuple(field for field in struct.fields if field.array and field.name in ENTRY_ARRAYS)
 
 
 def _kinds(struct: Struct) -> Iterator[str]:
     for field in struct.fields:
         if isinstance(field.type, Struct):
-            yield from _kinds(field.type) if field in _row_arrays(struct) else ()
+            yield from _kinds(field.type) if field in _entry_arrays(struct) else ()
         elif field.name in TYPED_FIELDS:
             yield from TYPED_FIELDS[field.name][1].values()
         elif field.name in FIELD_KINDS:

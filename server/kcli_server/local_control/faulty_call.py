@@ -22,7 +22,7 @@ from kcli_server.interception.altered_responses import alter
 from kcli_server.interception.injected_errors import FIRST_FETCH_WITH_IDS, inject_error, is_not_selected, merge
 from kcli_server.interception.rules import Effect
 from kcli_server.interception.selector import Selector
-from kcli_server.interception.subjects import Subject, keep_entries, without_rows
+from kcli_server.interception.subjects import Subject, keep_entries, without_entries
 from kcli_server.interception.true_errors import TRUE_ERRORS, StateChange
 from kcli_server.local_control.active_rules import ActiveRule
 from kcli_server.local_control.exchange import Exchange
@@ -214,7 +214,7 @@ class FaultyCall:
         if exchange.api_key == ApiKey.SHARE_FETCH:
             return self._remaining_share_fetch(exchange.request)
         if self._carried_out is None and exchange.api_key in SERVED_WITHOUT_ENTRIES:
-            return without_rows(exchange.request_struct, exchange.request)
+            return without_entries(exchange.request_struct, exchange.request)
         return self._carried_out
 
     def _remaining_share_fetch(self, request: ShareFetchRequest) -> ShareFetchRequest:

@@ -16,7 +16,7 @@ LOG_STARTS = "log-start-offset-checkpoint"
 CLEANED = "cleaner-offset-checkpoint"
 CLEAN_SHUTDOWN = ".kafka_cleanshutdown"
 VERSION = "0"
-MAX_ROWS = 10_000_000
+MAX_ENTRIES = 10_000_000
 
 PartitionName = tuple[str, int]
 
@@ -61,7 +61,7 @@ def _parse(data: bytes) -> Iterable[list[str]]:
         raise ValueError(f"unknown checkpoint version {lines[0][:20]!r}")
     count = int(lines[1])
     entries = [line.split() for line in lines[2:] if line.strip()]
-    if count != len(entries) or count > MAX_ROWS:
+    if count != len(entries) or count > MAX_ENTRIES:
         raise ValueError(f"a checkpoint says {count} rows and has {len(entries)}")
     return entries
 

@@ -19,7 +19,7 @@ from kcli_server.metrics.object_name_pattern import Pattern
 from kcli_server.model.duration_histogram import QUANTILES, DurationSummary
 
 SAMPLES_PER_PORTION = 400  # about half a millisecond of work
-MAX_ROWS = 50_000  # samples per metric; LEFT_OUT counts the omitted samples
+MAX_SAMPLES = 50_000  # samples per metric; LEFT_OUT counts the omitted samples
 LEFT_OUT = "kcli_metrics_rows_left_out"
 QUANTILE_LABELS = ("0.50", "0.75", "0.95", "0.98", "0.99", "0.999")
 PERCENTILES = tuple(f"{label[2:]}thPercentile" for label in QUANTILE_LABELS)
@@ -47,7 +47,7 @@ def text(metrics: Iterable[Metric | None], process: CollectorRegistry) -> Iterat
                 yield "".join(lines).encode()
                 lines = []
     yield "".join(lines).encode()
-    family = Family(LEFT_OUT, f"Samples that are omitted here, as their metric has more than {MAX_ROWS}.", "gauge")
+    family = Family(LEFT_OUT, f"Samples that are omitted here, as their metric has more than {MAX_SAMPLES}.", "gauge")
     family.add_sample(LEFT_OUT, {}, writer.left_out)
     yield generate_latest(_Heads(family)) + generate_latest(process)
 
@@ -69,7 +69,7 @@ class _Writer:
             if not index:
                 kind = "counter" if metric.is_counter else "gauge"
                 yield generate_latest(_Heads(Family(metric.prometheus_name, metric.help, kind))).decode()
-            elif index >= MAX_ROWS:
+            elif index >= MAX_SAMPLES:
                 self.left_out += 1
                 yield ""
                 continue

@@ -7,13 +7,13 @@ import pytest
 from kcli_protocol import api
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.codec import Malformed
-from kcli_protocol.long_messages import ROWS, Portions
+from kcli_protocol.long_messages import ENTRIES_PER_PAUSE, Portions
 from kcli_protocol.messages import metadata, offset_commit
 from kcli_protocol.messages.describe_groups import DescribeGroupsRequest
 from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
 
-NAMES = [f"name-{number}" for number in range(2 * ROWS + 1)]
+NAMES = [f"name-{number}" for number in range(2 * ENTRIES_PER_PAUSE + 1)]
 TOPICS = [offset_commit.OffsetCommitRequestTopic(name) for name in NAMES]
 VERSIONS = range(api.served_versions(ApiKey.METADATA)[0], api.served_versions(ApiKey.METADATA)[1] + 1)
 
@@ -47,12 +47,12 @@ def read(api_key: int, version: int, data: bytes) -> tuple[object, int]:
 
 @pytest.mark.parametrize("version", VERSIONS)
 def test_a_request_read_with_pauses_is_the_same_message(version: int) -> None:
-    for count in (0, 1, ROWS, 2 * ROWS + 1):
+    for count in (0, 1, ENTRIES_PER_PAUSE, 2 * ENTRIES_PER_PAUSE + 1):
         request = MetadataRequest([MetadataRequestTopic(name=f"t{n}") for n in range(count)])
         data = bytes(api.encode_request(ApiKey.METADATA, version, request))
         assert read(ApiKey.METADATA, version, data) == (
             api.decode_request(ApiKey.METADATA, version, data),
-            2 * (count > ROWS),
+            2 * (count > ENTRIES_PER_PAUSE),
         )
     with pytest.raises(Malformed):
         read(ApiKey.METADATA, version, data[: len(data) // 2])

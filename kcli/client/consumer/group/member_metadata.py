@@ -96,7 +96,7 @@ def read_assignment(data: bytes) -> list[TopicPartition]:
 
 
 def _grouped_by_topic(partitions: Iterable[TopicPartition]) -> list[TopicPartitions]:
-    return [TopicPartitions(topic, partitions) for topic, partitions in partitions_by_topic(partitions).items()]
+    return [TopicPartitions(topic, indexes) for topic, indexes in partitions_by_topic(partitions).items()]
 
 
 def _flatten_partitions(topics: Iterable[TopicPartitions]) -> list[TopicPartition]:

@@ -83,7 +83,7 @@ class ShareReader:
         self._connections: dict[int, BrokerConnection] = {}  # the connections of the sessions
         # The session that has the acquired records of a partition.
         self._sessions_by_partition: dict[TopicIdPartition, ShareSession] = {}
-        self._rows: list[DeliveredRecords] = []
+        self._delivered: list[DeliveredRecords] = []
         self._failure: Failure | None = None
         self._refreshed_ms = network.now_ms()
         self._missing_reported = False
@@ -96,13 +96,13 @@ class ShareReader:
 
     def poll(self, timeout_ms: float) -> list[DeliveredRecords]:
         """Wait up to `timeout_ms` for records. Raises Failure."""
-        if not self._rows:
+        if not self._delivered:
             self._send_due_requests(wants_records=True)
             self._network.poll(max(0.0, min(timeout_ms, self._wait_ms)))
-            self._send_due_requests(wants_records=not self._rows)
+            self._send_due_requests(wants_records=not self._delivered)
         self._raise_failure()
-        records = self._rows
-        self._rows = []
+        records = self._delivered
+        self._delivered = []
         return records
 
     def acknowledge(self, tp: TopicPartition, first: int, last: int, acknowledge_type: int) -> None:
@@ -136,7 +136,7 @@ class ShareReader:
         network = self._network
         member = self._member
         deadline_ms = network.now_ms() + CLOSE_MS
-        self._rows = []
+        self._delivered = []
         while any(session.request_pending or not session.closed for session in self._sessions.values()):
             for node, session in self._sessions.items():
                 connection = self._connection(node, session)
@@ -337,7 +337,7 @@ class ShareReader:
                 if record.offset in delivery_counts
             ]
             if records:
-                self._rows.append(DeliveredRecords(partition, head.has_append_time, records))
+                self._delivered.append(DeliveredRecords(partition, head.has_append_time, records))
         for offset in delivery_counts:
             acquired.acknowledge(offset, offset, GAP)
 

@@ -38,7 +38,7 @@ def test_duration_metric_without_events_has_no_samples() -> None:
 
 def test_samples_beyond_the_page_limit_are_dropped_and_counted(monkeypatch: pytest.MonkeyPatch) -> None:
     limit = 3 * SAMPLES_PER_PORTION
-    monkeypatch.setattr(exposition, "MAX_ROWS", limit)
+    monkeypatch.setattr(exposition, "MAX_SAMPLES", limit)
     series = [((("topic", f"t{number}"),), number) for number in range(limit + 5)]
     metric = Metric("kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec", "", series, COUNT)
     samples = read(metric)
