@@ -204,11 +204,11 @@ class _GroupRun(VerifiableRun, GroupListener):
 
     # --- GroupListener
 
-    def assigned(self, keys: Collection[TopicPartition]) -> None:
-        self.add_lines(render.partitions(wall_clock_ms(), "partitions_assigned", keys))
+    def assigned(self, partitions: Collection[TopicPartition]) -> None:
+        self.add_lines(render.partitions(wall_clock_ms(), "partitions_assigned", partitions))
 
-    def revoked(self, keys: Collection[TopicPartition]) -> None:
-        self.add_lines(render.partitions(wall_clock_ms(), "partitions_revoked", keys))
+    def revoked(self, partitions: Collection[TopicPartition]) -> None:
+        self.add_lines(render.partitions(wall_clock_ms(), "partitions_revoked", partitions))
 
     def committed(self, offsets: Mapping[TopicPartition, int], error: int) -> None:
         # The member also commits the start offsets of partitions without records; Kafka's tool does not.

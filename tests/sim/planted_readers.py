@@ -33,8 +33,8 @@ READER_BUGS = (
         "partitions-that-are-lost-are-read-on",
         "reader",
         "kcli/commands/console_consumer/group_printer.py",
-        "    def stop(self, keys: Collection[TopicPartition]) -> None:\n        self._revoke(keys)",
-        """    def stop(self, keys: Collection[TopicPartition]) -> None:
+        "    def stop(self, partitions: Collection[TopicPartition]) -> None:\n        self._revoke(partitions)",
+        """    def stop(self, partitions: Collection[TopicPartition]) -> None:
         pass""",
         "two members print the same records",
         8,

@@ -102,7 +102,7 @@ def abort_transaction(
     topic = WritableTxnMarkerTopic(partition.topic, [partition.partition])
     marker = WritableTxnMarker(producer_id, producer_epoch, False, [topic], coordinator_epoch)
 
-    def send(broker: int, keys: list[TopicPartition]) -> dict[TopicPartition, BrokerError | None]:
+    def send(broker: int, partitions: list[TopicPartition]) -> dict[TopicPartition, BrokerError | None]:
         response: WriteTxnMarkersResponse = kafka.change_at(broker, WriteTxnMarkersRequest([marker]))
         (result,) = (
             result

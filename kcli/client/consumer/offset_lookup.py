@@ -94,23 +94,25 @@ class OffsetRequests:
                 topics=[ListOffsetsTopic(topic, partitions) for topic, partitions in topics.items()],
                 timeout_ms=timeout_ms,
             )
-            keys = [
+            node_partitions = [
                 TopicPartition(topic, entry.partition_index)
                 for topic, partitions in topics.items()
                 for entry in partitions
             ]
 
             def on_response(
-                response: ListOffsetsResponse | None, node: int = node, keys: list[TopicPartition] = keys
+                response: ListOffsetsResponse | None,
+                node: int = node,
+                node_partitions: list[TopicPartition] = node_partitions,
             ) -> None:
                 self._nodes_in_flight.discard(node)
-                offsets = dict.fromkeys(keys, NO_RESPONSE) if response is None else _read_offsets(response)
+                offsets = dict.fromkeys(node_partitions, NO_RESPONSE) if response is None else _read_offsets(response)
                 if any(result.error in STALE_METADATA for result in offsets.values()):
                     self._network.refresh_metadata()
                 on_offsets(offsets)
 
             connection.request(ApiKey.LIST_OFFSETS, request, self._network.now_ms() + timeout_ms, on_response)
-            requested += keys
+            requested += node_partitions
         return requested
 
 

@@ -234,20 +234,20 @@ class StoppedCluster:
                 if (log := node.logs.get(*tp)) is not None:
                     log.truncate_to(offset)
 
-    def open_log(self, key: TopicPartition, start: int = 0) -> None:
+    def open_log(self, tp: TopicPartition, start: int = 0) -> None:
         """Open the log of the chosen leader, after `save_metadata`. If it has no records, it begins at `start`."""
-        node = self._longest_replica(key)
-        topic = self._image.topics[key.topic]
+        node = self._longest_replica(tp)
+        topic = self._image.topics[tp.topic]
         with self._changing_logs():
-            log = node.logs.get(*key)
+            log = node.logs.get(*tp)
             if log is None:
                 configs = node.log_configs(self._image, topic.name)
-                directory = topic.partitions[key.partition].directory(node.id)
-                log = node.logs.create_log(*key, topic.topic_id, configs, directory, log_start=start)
+                directory = topic.partitions[tp.partition].directory(node.id)
+                log = node.logs.create_log(*tp, topic.topic_id, configs, directory, log_start=start)
             elif log.topic_id is None:  # a crash came between its directory and its partition.metadata
                 log.assign_topic_id(topic.topic_id)
-        self._writable[key] = log
-        self.skip_to(key, start)
+        self._writable[tp] = log
+        self.skip_to(tp, start)
 
     def skip_to(self, tp: TopicPartition, offset: int) -> None:
         """Move an empty log's start offset forward to `offset`.
@@ -260,12 +260,12 @@ class StoppedCluster:
                 log.truncate_fully_and_start_at(offset, self._clock.timestamp_ms())
                 log.hw = offset
 
-    def append(self, key: TopicPartition, batches: Buffer, verified: Sequence[batch.Header] = ()) -> None:
+    def append(self, tp: TopicPartition, batches: Buffer, verified: Sequence[batch.Header] = ()) -> None:
         """Append whole batches with their own offsets and leader epochs, as a follower does.
 
         verified  the headers of all batches, if the caller has checked their CRCs
         """
-        log = self._writable[key]
+        log = self._writable[tp]
         now_ms = self._clock.timestamp_ms()
         with self._changing_logs():
             log.append_as_follower(batches, now_ms, verified=verified)

@@ -124,8 +124,8 @@ class GroupPrinter(Printer, GroupListener):
     def busy(self) -> frozenset[TopicPartition]:  # type: ignore[override]
         return self._queue.partial_keys
 
-    def stop(self, keys: Collection[TopicPartition]) -> None:
-        self._revoke(keys)
+    def stop(self, partitions: Collection[TopicPartition]) -> None:
+        self._revoke(partitions)
 
-    def revoked(self, keys: Collection[TopicPartition]) -> None:
-        self._revoke(keys)
+    def revoked(self, partitions: Collection[TopicPartition]) -> None:
+        self._revoke(partitions)

@@ -42,10 +42,10 @@ class LastRecords:
     def counting(self) -> set[TopicPartition]:
         return set(self._windows)
 
-    def start(self, key: TopicPartition, first: int, end: int) -> int:
+    def start(self, partition: TopicPartition, first: int, end: int) -> int:
         """Start counting the records of a partition from `first` up to `end`; return the offset to read from."""
         if self._requested and first < end:
-            window = self._windows[key] = _Window(first, end, self._requested, [])
+            window = self._windows[partition] = _Window(first, end, self._requested, [])
             return window.start
         return end
 

@@ -85,10 +85,10 @@ class TargetWriter:
         self._producer = BatchProducer(cluster.network, config)
         self.written: dict[TopicPartition, LogPosition] = {}
 
-    def check(self, keys: Collection[TopicPartition]) -> None:
+    def check(self, partitions: Collection[TopicPartition]) -> None:
         """Check that these partitions' topics were not replaced, and still have the written records. Raises Failure."""
-        self._cluster.check_identity(topic for topic, _ in keys)
-        self._cluster.check_positions({tp: self.written[tp] for tp in keys if tp in self.written})
+        self._cluster.check_identity(topic for topic, _ in partitions)
+        self._cluster.check_positions({tp: self.written[tp] for tp in partitions if tp in self.written})
 
     def starts(self, partitions: Collection[TopicPartition]) -> dict[TopicPartition, WriteStart]:
         """Return where the next write to each partition starts, to be saved before writing. Raises Failure."""

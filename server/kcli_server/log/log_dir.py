@@ -223,7 +223,7 @@ class LogDir:
 
     def create(
         self,
-        key: PartitionName,
+        partition: PartitionName,
         configs: LogConfig,
         topic_id: UUID | None,
         now_ms: int,
@@ -238,25 +238,27 @@ class LogDir:
         If `lazily`, the log's directory is created only with its first record.
         """
         self.sync_names()  # a log of this name may just have been deleted
-        if key in self._checkpointed:
+        if partition in self._checkpointed:
             self.checkpoint()  # the new log must not get the offsets of an earlier one of this name
-        if lazily and self._loaded and key not in self._unopened:
-            path = f"{self.path}/{file_names.directory(*key)}"
-            self.logs[key] = PartitionLog.create_lazily(self._context, path, configs, now_ms, timestamp_ms, topic_id)
-            return self.logs[key]
+        if lazily and self._loaded and partition not in self._unopened:
+            path = f"{self.path}/{file_names.directory(*partition)}"
+            self.logs[partition] = PartitionLog.create_lazily(
+                self._context, path, configs, now_ms, timestamp_ms, topic_id
+            )
+            return self.logs[partition]
         unique = self._rng.uuid().hex if future else ""
         name = (
-            file_names.marked_directory(*key, unique, file_names.DIRECTORY_FUTURE)
+            file_names.marked_directory(*partition, unique, file_names.DIRECTORY_FUTURE)
             if future
-            else file_names.directory(*key)
+            else file_names.directory(*partition)
         )
         path = f"{self.path}/{name}"
         checkpoint = LogCheckpoint(log_start=log_start)
         opened = PartitionLog.open(self._context, path, configs, now_ms, timestamp_ms, topic_id, checkpoint)
-        if key[0] == METADATA_TOPIC:
+        if partition[0] == METADATA_TOPIC:
             self.metadata_log = opened
         else:
-            (self.futures if future else self.logs)[key] = opened
+            (self.futures if future else self.logs)[partition] = opened
         return opened
 
     def promote(self, partition: PartitionName, now_ms: int, timestamp_ms: int) -> PartitionLog:

@@ -42,11 +42,11 @@ def balance_leaders(layout: ReplicaLayout) -> Moves:
     # transferable[a][b]: the partitions that a leads and b could lead
     transferable: dict[int, dict[int, dict[TopicPartition, None]]] = {broker: {} for broker in leaders}
 
-    def add(key: TopicPartition, replicas: Replicas) -> None:
+    def add(partition: TopicPartition, replicas: Replicas) -> None:
         if replicas and replicas[0] in transferable:
             for follower in replicas[1:]:
                 if follower in transferable:
-                    transferable[replicas[0]].setdefault(follower, {})[key] = None
+                    transferable[replicas[0]].setdefault(follower, {})[partition] = None
 
     def remove(partition: TopicPartition, replicas: Replicas) -> None:
         for follower in replicas[1:]:

@@ -101,27 +101,35 @@ class ShareStateClient:
         }
         _raise_first_error(await self._request(INITIALIZE, entries))
 
-    async def read(self, key: SharePartitionKey, leader_epoch: int) -> _R.PartitionResult:
+    async def read(self, share_partition: SharePartitionKey, leader_epoch: int) -> _R.PartitionResult:
         """Read a share partition's state on behalf of its leader in `leader_epoch`. Raises Rejected."""
-        results = await self._request(READ, {key: _R.PartitionData(key.partition, leader_epoch)})
+        results = await self._request(
+            READ, {share_partition: _R.PartitionData(share_partition.partition, leader_epoch)}
+        )
         _raise_first_error(results)
-        result: _R.PartitionResult = results[key]
+        result: _R.PartitionResult = results[share_partition]
         return result
 
-    async def write(self, key: SharePartitionKey, entry: _W.PartitionData) -> None:
+    async def write(self, share_partition: SharePartitionKey, entry: _W.PartitionData) -> None:
         """Have the share coordinator store the state of a share partition. Raises Rejected if that may have failed."""
-        _raise_first_error(await self._request(WRITE, {key: entry}))
+        _raise_first_error(await self._request(WRITE, {share_partition: entry}))
 
-    async def delete(self, keys: Iterable[SharePartitionKey]) -> Mapping[SharePartitionKey, _D.PartitionResult]:
+    async def delete(
+        self, share_partitions: Iterable[SharePartitionKey]
+    ) -> Mapping[SharePartitionKey, _D.PartitionResult]:
         """Delete the state of the given share partitions, and return the result for each."""
         return await self._request(
-            DELETE, {share_partition: _D.PartitionData(share_partition.partition) for share_partition in keys}
+            DELETE,
+            {share_partition: _D.PartitionData(share_partition.partition) for share_partition in share_partitions},
         )
 
-    async def summaries(self, keys: Iterable[SharePartitionKey]) -> Mapping[SharePartitionKey, _S.PartitionResult]:
+    async def summaries(
+        self, share_partitions: Iterable[SharePartitionKey]
+    ) -> Mapping[SharePartitionKey, _S.PartitionResult]:
         """Return the state summary of each share partition, or its error."""
         return await self._request(
-            SUMMARY, {share_partition: _S.PartitionData(share_partition.partition, -1) for share_partition in keys}
+            SUMMARY,
+            {share_partition: _S.PartitionData(share_partition.partition, -1) for share_partition in share_partitions},
         )
 
     async def _request(self, api: _Api, entries: Mapping[SharePartitionKey, Any]) -> dict[SharePartitionKey, Any]:

@@ -65,9 +65,9 @@ class SharePartitionManager:
         share_partition.retiring = False
         return share_partition
 
-    def get(self, group_id: str, key: TopicIdPartition) -> SharePartitionLeader | None:
+    def get(self, group_id: str, partition: TopicIdPartition) -> SharePartitionLeader | None:
         """Return the group's share-partition, or None if the group does not read this partition."""
-        return self._share_partitions.get(key, {}).get(group_id)
+        return self._share_partitions.get(partition, {}).get(group_id)
 
     def _forget(self, share_partition: SharePartitionLeader) -> None:
         tp = share_partition.partition.topic_id, share_partition.partition.index
