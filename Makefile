@@ -109,7 +109,7 @@ docs: $(DOCS_BIN)/.installed
 help:                  ; @sed -n 's/^## \{0,1\}//p' Makefile
 demo: $(READY)         ; @$(BIN)/python -m tests.support.demo
 pictures: $(READY)     ; $(BIN)/python -m tests.support.pictures
-lint: $(READY)         ; $(BIN)/ruff format --check . && $(BIN)/ruff check . && nice $(BIN)/mypy && $(BIN)/lint-imports
+lint: $(READY)         ; $(BIN)/ruff format --check . && $(BIN)/ruff check . && nice $(BIN)/mypy && $(BIN)/lint-imports && $(BIN)/python -m tests.support.vocabulary
 fmt: $(READY)          ; $(BIN)/ruff format . && $(BIN)/ruff check --fix .
 test: $(READY)         ; @$(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS=-rfEs
 thorough: $(READY)     ; @THOROUGH=1 $(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS=-rfEs
