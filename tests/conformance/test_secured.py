@@ -139,7 +139,7 @@ def test_stalled_tls_handshakes_do_not_block_other_clients(node: Node, secured: 
 
 
 def test_keystore_can_be_replaced_while_the_broker_runs(node: Node, secured: Secured, tmp_path: Path) -> None:
-    """KIP-226: setting the same path again reloads the keystore."""
+    """KIP-226: the keystore is reloaded when the same path is set again."""
     name = "listener.name.ssl.ssl.keystore.location"
     unverified = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     unverified.check_hostname, unverified.verify_mode = False, ssl.CERT_NONE

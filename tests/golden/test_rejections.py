@@ -1,4 +1,4 @@
-"""The responses to clients without sufficient permissions are those of Apache Kafka 4.4.0 (tests/golden/refusals).
+"""The responses to clients without sufficient permissions are those of Apache Kafka 4.4.0 (`tests/golden/refusals`).
 
 The output of `--explain` for such responses is the same on both brokers (tests/golden/explained).
 

@@ -14,7 +14,7 @@ from typing import NamedTuple
 from kcli.printing import print_result
 
 ROOT = Path(__file__).parent.parent.parent
-DIRECTORIES = ("kcli", "server")
+DIRECTORIES = ("kcli", "server", "tests")
 GENERATED = "server/kcli_protocol/messages/"
 
 
@@ -26,15 +26,19 @@ class Rule(NamedTuple):
     exempt: tuple[str, ...] = ()
 
 
-# A program asks a user, who answers.
+# These modules deal with prompts.
 PROMPTS = (
     "kcli/command_line/prompts.py",
     "kcli/monitor/application.py",
     "kcli/monitor/command_",
     "kcli/monitor/released_routes.py",
+    "tests/support/terminal.py",
+    "tests/unit/kcli/commands/manifest/test_apply.py",
+    "tests/unit/kcli/commands/reassign_partitions/test_apply.py",
+    "tests/unit/kcli/commands/test_get_offsets.py",
     "tests/unit/kcli/monitor/test_command_runner.py",
 )
-# These modules deal with the letters of the alphabet.
+# These modules deal with the alphabet.
 ALPHABET = (
     "kcli/command_line/",
     "kcli/commands/console_producer/line_editor.py",
@@ -46,12 +50,14 @@ ALPHABET = (
 RULES = (
     Rule("settings?", "config"),
     Rule("folders?", "directory", exempt=("kcli/testing.py",)),  # a released parameter
-    Rule("refus(e[ds]?|als?|ing)", "reject", exempt=("kcli/errors.py",)),  # a released alias
+    # A released alias, and a command of the golden files.
+    Rule("refus(e[ds]?|als?|ing)", "reject", exempt=("kcli/errors.py", "tests/support/world.py")),
     Rule("damage[ds]?", "corrupt"),
     Rule("former", "previous"),
     Rule("rights", "permissions"),
     Rule("(un)?answer(s|ed|ing)?", "response or result", exempt=PROMPTS),
-    Rule("ask(s|ed|ers?|ing)?", "request or prompt", exempt=PROMPTS),
+    # A command of the golden dialogues.
+    Rule("ask(s|ed|ers?|ing)?", "request or prompt", exempt=(*PROMPTS, "tests/support/dialogue.py")),
     Rule("logins?", "authentication or credentials", exempt=("kcli/errors.py",)),  # a released alias
     Rule("letters?", "dead-letter record", exempt=ALPHABET),
 )

@@ -30,7 +30,7 @@ export const failureText = ({ message, advice }) => [message.replace(/\.?$/, "."
 
 const present = (fields) => Object.entries(fields).filter(([, value]) => ![null, undefined, "", false].includes(value));
 
-function noAnswer(error) {
+function noResponse(error) {
   throw error.name === "AbortError" ? error : new RequestError(NO_RESPONSE, 0);
 }
 
@@ -38,7 +38,7 @@ async function send(endpoint, query, options) {
   if (currentCluster !== null) query.set("cluster", currentCluster);
   const headers = { "x-kcli-key": localStorage.getItem(KEY) ?? "", "content-type": "application/json" };
   // With the origin: a page that was opened with a name and a password in its address may not fetch relative ones.
-  const response = await fetch(`${location.origin}/api/${endpoint}?${query}`, { ...options, headers }).catch(noAnswer);
+  const response = await fetch(`${location.origin}/api/${endpoint}?${query}`, { ...options, headers }).catch(noResponse);
   if (response.ok) return response;
   const isJson = response.headers.get("content-type")?.startsWith("application/json");
   throw new RequestError(isJson ? failureText(await response.json()) : await response.text(), response.status);
@@ -61,7 +61,7 @@ export const postJson = async (endpoint, fields) => (await sendForm(endpoint, fi
 export async function* streamJson(endpoint, fields, signal) {
   const reader = (await sendForm(endpoint, fields, signal)).body.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
-  const read = () => reader.read().catch(noAnswer);
+  const read = () => reader.read().catch(noResponse);
   for (let chunk = await read(); !chunk.done; chunk = await read()) {
     const lines = chunk.value.split("\n");
     lines[0] = rest + lines[0];

@@ -23,7 +23,7 @@ def test_records_and_bytes_are_counted(kcli: Kcli) -> None:
     fill(kcli.cluster, (b"key", b"value"), (None, None))
     (row,), err, code = perf(kcli, "--topic t --num-records 102")
     assert row.split(", ")[4] == "102"
-    assert row.split(", ")[2] == "0.0002"  # 190 digits and 8 letters
+    assert row.split(", ")[2] == "0.0002"  # 190 digits and 8 other characters
     assert (err, code) == ("", 0)
 
 

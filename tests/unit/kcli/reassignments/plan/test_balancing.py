@@ -35,7 +35,7 @@ KINDS = {
 
 
 def cluster(racks, partitions, sizes=(), **more) -> ReplicaLayout:
-    """Return a layout of topic t on brokers numbered from 0, one for each letter of `racks` (a dot: no rack)."""
+    """Return a layout of topic t on brokers numbered from 0, one for each character of `racks` (a dot: no rack)."""
     brokers = {number: Broker(number, "host", 9092, rack.strip(".") or None) for number, rack in enumerate(racks)}
     tps = [TopicPartition("t", partition) for partition in range(len(partitions))]
     return ReplicaLayout(brokers, dict(zip(tps, partitions, strict=True)), dict(zip(tps, sizes, strict=False)), **more)

@@ -20,7 +20,7 @@ OFFLINE = LogDirectory("/failed", ErrorCode.KAFKA_STORAGE_ERROR, ())
 
 
 def cluster(replica_lists, *, racks="....", lagging=None, change_directories=None):
-    """Return a layout with one 100 GB broker per letter of `racks` (a dot: no rack), and partitions of 10 GB.
+    """Return a layout with one 100 GB broker per character of `racks` (a dot: no rack), and partitions of 10 GB.
 
     lagging             for a partition and a broker, the bytes of that replica; None if the broker has not created it
     change_directories  for a broker, a function from its log directory to the directories that it reports

@@ -14,7 +14,7 @@ from kcli.text import exact_json
 DRAFT_4, DRAFT_7 = "http://json-schema.org/draft-04/schema#", "http://json-schema.org/draft-07/schema#"
 DRAFT_2020 = "https://json-schema.org/draft/2020-12/schema"
 CENTS = {"$schema": DRAFT_4, "multipleOf": 0.01}
-LETTERS = {"patternProperties": {r"^\p{L}+$": {"type": "integer"}}, "additionalProperties": False}
+ALPHABETIC = {"patternProperties": {r"^\p{L}+$": {"type": "integer"}}, "additionalProperties": False}
 NUMBERS = (
     *("0", "-0.0", "3", "0.07", "19.99", "0.071", "0.1", "0.10000000000000000001", "0.3", "9007199254740993"),
     *("-9223372036854775809", "123456789012345678901234567890", "1234567890123456789.25"),
@@ -38,8 +38,8 @@ def is_written(schema_text, text):
         ({"$schema": DRAFT_7, "multipleOf": 0.01, "items": {"$ref": "#"}}, [[0.07]], [[0.071]]),
         ({"pattern": r"^[\p{L} ]+$"}, "Zoë", "R2"),
         ({"pattern": r"^(?<area>\d{2})[\w-.]$"}, "10-", "\u0661\u0662a"),
-        (LETTERS, {"é": 1}, {"é": "1"}),
-        (LETTERS, {}, {"1": 1}),
+        (ALPHABETIC, {"é": 1}, {"é": "1"}),
+        (ALPHABETIC, {}, {"1": 1}),
         ({"format": "date-time"}, "2026-01-31T12:00:00.5+01:00", "tomorrow"),
         ({"format": "date"}, "2024-02-29", "2026-02-29"),
         ({"format": "time"}, "12:00:00Z", "24:00:00Z"),
