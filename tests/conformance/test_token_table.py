@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.support import kafka
-from tests.support.token_table import CONFIG, TABLE, UNSECURED, UNVERIFIED, Row, key_set, token
+from tests.support.token_table import CONFIG, TABLE, UNSECURED, UNVERIFIED, Case, key_set, token
 
 JUDGE = Path(__file__).with_name("clients") / "tokens" / "Judge.java"
 ALLOWED = "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls="
@@ -36,5 +36,5 @@ def test_apache_kafka_accepts_the_same_oauth_tokens(tmp_path: Path) -> None:
     }
 
 
-def line(configs: dict[str, str], case: Row) -> str:
+def line(configs: dict[str, str], case: Case) -> str:
     return ";".join(f"{name}={text}" for name, text in configs.items()) + "\t" + token(case, time.time_ns() / 1e9)

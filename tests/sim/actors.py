@@ -275,7 +275,7 @@ class Consumer:
             self.position = max(self.position, head.next_offset)
         if polled:
             start = polled[0][0] if self._seek else -1
-            self._scene.note("ok", "poll", self._name, str(self._place), rows=tuple(polled), start=start)
+            self._scene.note("ok", "poll", self._name, str(self._place), records=tuple(polled), start=start)
             self._seek = False
 
     async def _query_end_offset(self) -> None:

@@ -445,5 +445,5 @@ MUTANTS = (
         "            for topic, partitions in offsets.items():",
         "a copier goes on behind records that nobody has copied",
     ),
-    *(Mutant(*row) for row in (*GROUP_BUGS, *READER_BUGS)),
+    *(Mutant(*fields) for fields in (*GROUP_BUGS, *READER_BUGS)),
 )

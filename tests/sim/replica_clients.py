@@ -206,7 +206,7 @@ class Reader(_Client):
             polled += records
             self.position = max(self.position, head.next_offset)
         if polled:
-            self.world.note("ok", "poll", self.name, rows=tuple(polled), start=at)
+            self.world.note("ok", "poll", self.name, records=tuple(polled), start=at)
 
     def _find(self, target: "Replica", request_id: int) -> None:
         """On the broker: look up the latest offset with the production ListOffsets handler."""

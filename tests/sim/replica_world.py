@@ -338,7 +338,7 @@ class World:
         self.heal()
         self.judge()
         self.tally.acknowledged = history.acknowledged(self.events)
-        self.tally.read = sum(len(event.rows) for event in self.events)
+        self.tally.read = sum(len(event.records) for event in self.events)
         self.tally.elections = self.controller.elections
         return self.tally
 
@@ -377,7 +377,7 @@ class World:
         records = (
             (r.offset, bytes(r.value or b"").decode()) for at, _ in batch.headers(log) for r in body.of_batch(log, at)
         )
-        self.note("ok", "poll", FINAL, rows=tuple(records), start=0)
+        self.note("ok", "poll", FINAL, records=tuple(records), start=0)
         anomalies = history.check(self.events)
         assert not anomalies, "\n".join(map(str, anomalies[:10]))
         assert all(replica_log == log for replica_log in logs.values()), (

@@ -145,7 +145,7 @@ class World(quorum_world.World):
             await asyncio.gather(*self._actors)
         await self._judge()
         self.report.records = history.acknowledged(self.events)
-        self.report.read = sum(len(event.rows) for event in self.events)
+        self.report.read = sum(len(event.records) for event in self.events)
         self.report.elections = sum(
             registration.leader_epoch
             for topic in self.image.topics.values()

@@ -5,7 +5,7 @@ acknowledged it, `fail` only if it certainly had no effect, and `info` if the ou
 connection). Each value is sent only once, so it identifies its send. Operations:
 
     send        value, and with `ok` its offset            (client, partition)
-    poll        with `ok` rows: (offset, value) in the order of arrival; `start`: the requested offset
+    poll        with `ok` records: (offset, value) in the order of arrival; `start`: the requested offset
     end         with `ok` offset: the partition's end offset, exclusive, from ListOffsets
     power-cut   `info` by the world: what was acknowledged before may be gone, except in `durable` partitions
 
@@ -28,7 +28,7 @@ from typing import Literal
 FINAL = "final"
 FOUND_AT = r"\(at (\d+\.\d+) s\)"  # matches the time in an anomaly's message
 Partition = str
-Row = tuple[int, str]
+PolledRecord = tuple[int, str]
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +40,7 @@ class Event:
     partition: Partition = ""
     value: str = ""
     offset: int = -1
-    rows: tuple[Row, ...] = ()
+    records: tuple[PolledRecord, ...] = ()
     start: int = -1
 
     def json(self) -> str:
@@ -49,7 +49,7 @@ class Event:
     @staticmethod
     def parse(line: str) -> "Event":
         fields = json.loads(line)
-        return Event(**fields | {"rows": tuple((offset, value) for offset, value in fields["rows"])})
+        return Event(**fields | {"records": tuple((offset, value) for offset, value in fields["records"])})
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -115,7 +115,7 @@ def _check_offsets(partition: Partition, events: list[Event], *, survives: bool)
     for event in events:
         if event.operation == "power-cut":
             era += 1
-        records = ((event.offset, event.value),) if event.operation == "send" else event.rows
+        records = ((event.offset, event.value),) if event.operation == "send" else event.records
         for offset, value in records if event.kind == "ok" else ():
             before = eras[era].at.setdefault(offset, value)
             eras[era].times.setdefault(offset, event.time_ns)
@@ -156,7 +156,7 @@ def _check_kept(
 def _final(events: Iterable[Event]) -> tuple[dict[int, str], int | None]:
     """Return the final records of the partition and its log start offset; (empty, None) if no client read it."""
     polls = [event for event in events if event.client == FINAL and event.operation == "poll" and event.kind == "ok"]
-    records = {offset: value for poll in polls for offset, value in poll.rows}
+    records = {offset: value for poll in polls for offset, value in poll.records}
     return records, polls[0].start if polls else None
 
 
@@ -168,7 +168,7 @@ def _check_values(partition: Partition, events: list[Event]) -> Iterator[Anomaly
     for event in events:
         era += event.operation == "power-cut"
         if event.operation == "poll" and event.kind == "ok":
-            for offset, value in event.rows:
+            for offset, value in event.records:
                 places[era, value].add(offset)
     for value in sorted({value for _, value in places}):
         if value not in sent:
@@ -184,7 +184,9 @@ def _check_order(partition: Partition, events: list[Event]) -> Iterator[Anomaly]
     """Check that each client's sends get offsets in invocation order, and its polls are contiguous unless it seeks."""
     sent: dict[str, int] = {}
     highest: dict[str, tuple[int, int, str]] = {}
-    acknowledged = {record[0] for event in events if event.kind == "ok" for record in (*event.rows, (event.offset, ""))}
+    acknowledged = {
+        record[0] for event in events if event.kind == "ok" for record in (*event.records, (event.offset, ""))
+    }
     expected: dict[str, int] = {}
     for number, event in enumerate(events):
         if event.operation == "power-cut":
@@ -205,7 +207,7 @@ def _check_order(partition: Partition, events: list[Event]) -> Iterator[Anomaly]
 
 def _check_poll(event: Event, expected: dict[str, int], known: set[int]) -> Iterator[Anomaly]:
     at = event.start if event.start >= 0 else expected.get(event.client, -1)
-    for offset, _ in event.rows:
+    for offset, _ in event.records:
         if at >= 0 and offset < at:
             what = f"{event.client} was at {at} and got {offset}"
             yield Anomaly("nonmonotonic-poll", event.partition, what, event.time_ns)
@@ -236,4 +238,4 @@ def _check_ends(partition: Partition, events: list[Event], *, survives: bool) ->
                 what = f"{event.client} was told {event.offset}, after {sent[event.client]} was known to it"
                 yield Anomaly("end-offset-regression", partition, what, event.time_ns)
             end = event.offset if event.operation == "end" else event.offset + 1
-            floors[event.client] = max([floors[event.client], end, *(offset + 1 for offset, _ in event.rows)])
+            floors[event.client] = max([floors[event.client], end, *(offset + 1 for offset, _ in event.records)])

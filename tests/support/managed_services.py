@@ -22,7 +22,7 @@ from kcli_protocol.messages.by_hand import ALL
 from kcli_server.interception.injected_errors import error_response
 from tests.support.nodes import HOST, Node
 
-KEYS = {row[1]: key for key, row in ALL.items()}
+KEYS = {definition[1]: key for key, definition in ALL.items()}
 BROKER_RESOURCE = 4
 DISK, BUCKET = "/var/lib/redpanda/data", "remote://tiered-storage"
 BUCKET_BYTES = 500 * 10**9

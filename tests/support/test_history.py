@@ -30,11 +30,11 @@ class Story:
             self.add("invoke", "send", value=value)
         return self
 
-    def polled(self, *rows: tuple[int, str], start: int = -1, client: str = "r") -> "Story":
-        return self.add("ok", "poll", rows=rows, start=start, client=client)
+    def polled(self, *records: tuple[int, str], start: int = -1, client: str = "r") -> "Story":
+        return self.add("ok", "poll", records=records, start=start, client=client)
 
-    def final(self, *rows: tuple[int, str]) -> "Story":
-        return self.polled(*rows, start=0, client=FINAL)
+    def final(self, *records: tuple[int, str]) -> "Story":
+        return self.polled(*records, start=0, client=FINAL)
 
     def end(self, offset: int) -> "Story":
         return self.add("invoke", "end").add("ok", "end", offset=offset)
@@ -118,7 +118,7 @@ def test_loss_after_a_power_cut_is_an_anomaly_for_durable_partitions() -> None:
 def test_partitions_are_checked_independently() -> None:
     story = Story().sent("a", 0).add("invoke", "send", value="x", partition="t-1")
     story.add("ok", "send", value="x", offset=0, partition="t-1").final(A)
-    story.add("ok", "poll", rows=(), start=0, partition="t-1", client=FINAL)
+    story.add("ok", "poll", records=(), start=0, partition="t-1", client=FINAL)
     assert check(story.events) == [Anomaly("unseen", "t-1", "'x', acknowledged or read at offset 0")]
 
 

@@ -20,11 +20,11 @@ AUDIENCE, ISSUER, SKEW, SUBJECT, SCOPE = (
     for name in ("expected.audience", "expected.issuer", "clock.skew.seconds", "sub.claim.name", "scope.claim.name")
 )
 
-# Without these, a broker requires an expected audience and issuer. Those that a row sets are still checked.
+# Without these, a broker requires an expected audience and issuer. Those that a case sets are still checked.
 UNVERIFIED = {f"{CONFIG}allow.unverified.{claim}": "true" for claim in ("audience", "issuer")}
 
 
-class Row(NamedTuple):
+class Case(NamedTuple):
     """
     owner     the authenticated principal; None: the token is rejected
     claims    what differs from CLAIMS; None: the claim is missing
@@ -43,141 +43,141 @@ class Row(NamedTuple):
 
 
 NO_ID: Mapping[str, Any] = {"kid": None}
-TABLE: Mapping[str, Row] = {
+TABLE: Mapping[str, Case] = {
     # Key selection
-    "plain": Row("ann"),
-    "no kid, one key": Row("ann", header=NO_ID),
-    "no kid, the key has none either": Row("ann", header=NO_ID, keys={"rsa": {"kid": None}}),
-    "a kid, the key has none": Row(None, keys={"rsa": {"kid": None}}),
-    "an unknown kid": Row(None, header={"kid": "other"}),
-    "a kid that is a number": Row(None, header={"kid": 7}),
-    "no kid, the first of two keys signed": Row("ann", header=NO_ID, keys={"rsa": {}, "rsa2": {}}),
-    "no kid, the second of two keys signed": Row(None, header=NO_ID, keys={"rsa2": {}, "rsa": {}}),
-    "no kid, keys of other kinds before it": Row("ann", header=NO_ID, keys={"ec": {}, "ed": {}, "rsa": {}}),
-    "no kid, a key for encryption before it": Row("ann", header=NO_ID, keys={"rsa2": {"use": "enc"}, "rsa": {}}),
-    "no kid, a key that signs before it": Row("ann", header=NO_ID, keys={"rsa2": {"key_ops": ["sign"]}, "rsa": {}}),
-    "no kid, a key of another alg before it": Row("ann", header=NO_ID, keys={"rsa2": {"alg": "RS512"}, "rsa": {}}),
-    "the same kid twice, the first signed": Row("ann", keys={"rsa": {}, "rsa2": {"kid": "rsa"}}),
-    "a key for encryption signed": Row(None, keys={"rsa": {"use": "enc"}}),
-    "a key that says that it verifies": Row("ann", keys={"rsa": {"use": "sig", "key_ops": ["verify"]}}),
-    "a key of a kind that nobody knows beside it": Row("ann", keys={"rsa": {}, "strange": {}}),
-    "another key signed": Row(None, signer="rsa2", header={"kid": "rsa"}),
-    "nobody signed": Row(None, signer="nobody", header=NO_ID),
+    "plain": Case("ann"),
+    "no kid, one key": Case("ann", header=NO_ID),
+    "no kid, the key has none either": Case("ann", header=NO_ID, keys={"rsa": {"kid": None}}),
+    "a kid, the key has none": Case(None, keys={"rsa": {"kid": None}}),
+    "an unknown kid": Case(None, header={"kid": "other"}),
+    "a kid that is a number": Case(None, header={"kid": 7}),
+    "no kid, the first of two keys signed": Case("ann", header=NO_ID, keys={"rsa": {}, "rsa2": {}}),
+    "no kid, the second of two keys signed": Case(None, header=NO_ID, keys={"rsa2": {}, "rsa": {}}),
+    "no kid, keys of other kinds before it": Case("ann", header=NO_ID, keys={"ec": {}, "ed": {}, "rsa": {}}),
+    "no kid, a key for encryption before it": Case("ann", header=NO_ID, keys={"rsa2": {"use": "enc"}, "rsa": {}}),
+    "no kid, a key that signs before it": Case("ann", header=NO_ID, keys={"rsa2": {"key_ops": ["sign"]}, "rsa": {}}),
+    "no kid, a key of another alg before it": Case("ann", header=NO_ID, keys={"rsa2": {"alg": "RS512"}, "rsa": {}}),
+    "the same kid twice, the first signed": Case("ann", keys={"rsa": {}, "rsa2": {"kid": "rsa"}}),
+    "a key for encryption signed": Case(None, keys={"rsa": {"use": "enc"}}),
+    "a key that says that it verifies": Case("ann", keys={"rsa": {"use": "sig", "key_ops": ["verify"]}}),
+    "a key of a kind that nobody knows beside it": Case("ann", keys={"rsa": {}, "strange": {}}),
+    "another key signed": Case(None, signer="rsa2", header={"kid": "rsa"}),
+    "nobody signed": Case(None, signer="nobody", header=NO_ID),
     # Algorithms
-    "RS384": Row("ann", header={"alg": "RS384"}),
-    "RS512": Row("ann", header={"alg": "RS512"}),
-    "PS256": Row("ann", header={"alg": "PS256"}),
-    "PS384": Row("ann", header={"alg": "PS384"}),
-    "the key names its algorithm": Row("ann", keys={"rsa": {"alg": "RS256"}}),
-    "the key names another algorithm": Row("ann", header={"alg": "RS512"}, keys={"rsa": {"alg": "RS256"}}),
-    "the key names one for encryption": Row("ann", keys={"rsa": {"alg": "RSA-OAEP"}}),
-    "ES256": Row("ann", signer="ec", keys={"ec": {}}),
-    "ES384": Row("ann", signer="ec384", header={"alg": "ES384"}, keys={"ec384": {}}),
-    "ES384, no kid, a key of another curve before it": Row(
+    "RS384": Case("ann", header={"alg": "RS384"}),
+    "RS512": Case("ann", header={"alg": "RS512"}),
+    "PS256": Case("ann", header={"alg": "PS256"}),
+    "PS384": Case("ann", header={"alg": "PS384"}),
+    "the key names its algorithm": Case("ann", keys={"rsa": {"alg": "RS256"}}),
+    "the key names another algorithm": Case("ann", header={"alg": "RS512"}, keys={"rsa": {"alg": "RS256"}}),
+    "the key names one for encryption": Case("ann", keys={"rsa": {"alg": "RSA-OAEP"}}),
+    "ES256": Case("ann", signer="ec", keys={"ec": {}}),
+    "ES384": Case("ann", signer="ec384", header={"alg": "ES384"}, keys={"ec384": {}}),
+    "ES384, no kid, a key of another curve before it": Case(
         "ann", signer="ec384", header={"alg": "ES384", **NO_ID}, keys={"ec": {}, "ec384": {}}
     ),
-    "ES256 by a key of P-384": Row(None, signer="ec384", header={"alg": "ES256"}, keys={"ec384": {}}),
-    "EdDSA": Row("ann", signer="ed", keys={"ed": {}}),
-    "HS256": Row("ann", signer="secret", keys={"secret": {}}),
-    "HS256 by a short secret": Row(None, signer="short", keys={"short": {}}),
-    "HS256 by the text of a public key": Row(None, signer="public", header={"kid": "rsa"}),
-    "an RSA key of 1,024 bits": Row(None, signer="small", keys={"small": {}}),
-    "no alg": Row(None, header={"alg": None}),
-    "an algorithm that nobody knows": Row(None, header={"alg": "XX256"}),
+    "ES256 by a key of P-384": Case(None, signer="ec384", header={"alg": "ES256"}, keys={"ec384": {}}),
+    "EdDSA": Case("ann", signer="ed", keys={"ed": {}}),
+    "HS256": Case("ann", signer="secret", keys={"secret": {}}),
+    "HS256 by a short secret": Case(None, signer="short", keys={"short": {}}),
+    "HS256 by the text of a public key": Case(None, signer="public", header={"kid": "rsa"}),
+    "an RSA key of 1,024 bits": Case(None, signer="small", keys={"small": {}}),
+    "no alg": Case(None, header={"alg": None}),
+    "an algorithm that nobody knows": Case(None, header={"alg": "XX256"}),
     # Header
-    "typ at+jwt": Row("ann", header={"typ": "at+jwt"}),
-    "a critical parameter that nobody knows": Row(None, header={"crit": ["x"], "x": 1}),
+    "typ at+jwt": Case("ann", header={"typ": "at+jwt"}),
+    "a critical parameter that nobody knows": Case(None, header={"crit": ["x"], "x": 1}),
     # Audience and issuer
-    "an audience, none expected": Row("ann", {"aud": "billing"}),
-    "no audience in a list, none expected": Row("ann", {"aud": []}),
-    "the expected audience": Row("ann", {"aud": "kafka"}, configs={AUDIENCE: "kafka"}),
-    "the expected audience in a list": Row("ann", {"aud": ["billing", "kafka"]}, configs={AUDIENCE: "kafka"}),
-    "one of two expected audiences": Row("ann", {"aud": "b"}, configs={AUDIENCE: "a, b"}),
-    "another audience": Row(None, {"aud": "billing"}, configs={AUDIENCE: "kafka"}),
-    "no audience, one expected": Row(None, configs={AUDIENCE: "kafka"}),
-    "an audience that is a number": Row(None, {"aud": 7}, configs={AUDIENCE: "7"}),
-    "an issuer, none expected": Row("ann", {"iss": "x"}),
-    "an issuer that is a number, none expected": Row(None, {"iss": 7}),
-    "the expected issuer": Row("ann", {"iss": "x"}, configs={ISSUER: "x"}),
-    "another issuer": Row(None, {"iss": "x/"}, configs={ISSUER: "x"}),
-    "no issuer, one expected": Row(None, configs={ISSUER: "x"}),
+    "an audience, none expected": Case("ann", {"aud": "billing"}),
+    "no audience in a list, none expected": Case("ann", {"aud": []}),
+    "the expected audience": Case("ann", {"aud": "kafka"}, configs={AUDIENCE: "kafka"}),
+    "the expected audience in a list": Case("ann", {"aud": ["billing", "kafka"]}, configs={AUDIENCE: "kafka"}),
+    "one of two expected audiences": Case("ann", {"aud": "b"}, configs={AUDIENCE: "a, b"}),
+    "another audience": Case(None, {"aud": "billing"}, configs={AUDIENCE: "kafka"}),
+    "no audience, one expected": Case(None, configs={AUDIENCE: "kafka"}),
+    "an audience that is a number": Case(None, {"aud": 7}, configs={AUDIENCE: "7"}),
+    "an issuer, none expected": Case("ann", {"iss": "x"}),
+    "an issuer that is a number, none expected": Case(None, {"iss": 7}),
+    "the expected issuer": Case("ann", {"iss": "x"}, configs={ISSUER: "x"}),
+    "another issuer": Case(None, {"iss": "x/"}, configs={ISSUER: "x"}),
+    "no issuer, one expected": Case(None, configs={ISSUER: "x"}),
     # Times
-    "issued ahead of the clock": Row("ann", {"iat": 1000}),
-    "issued after its end": Row(None, {"iat": 4000}),
-    "issued at its end": Row("ann", {"iat": 3600}),
-    "issued before 1970": Row(None, {"iat": -1e12}),
-    "no iat": Row(None, {"iat": None}),
-    "an iat that is text": Row(None, {"iat": "now"}),
-    "no exp": Row(None, {"exp": None}),
-    "an exp that is text": Row(None, {"exp": "9999999999"}),
-    "an exp that is true": Row(None, {"exp": True}),
-    "an exp with a fraction": Row("ann", {"exp": 100.5}),
-    "ended within the skew": Row("ann", {"exp": -5}, configs={SKEW: "300"}),
-    "ended before the skew": Row(None, {"exp": -60, "iat": -100}),
-    "ended, without a skew": Row(None, {"exp": -5}, configs={SKEW: "0"}),
-    "begins within the skew": Row("ann", {"nbf": 20}),
-    "begins after the skew": Row(None, {"nbf": 1000}),
-    "ends in the year 31 million": Row("ann", {"exp": 10**15}),
-    "ends when no clock counts any more": Row(None, {"exp": 10**30}),
-    "begins after its end": Row(None, {"nbf": 4000}),
-    "an nbf that is text": Row(None, {"nbf": "now"}),
+    "issued ahead of the clock": Case("ann", {"iat": 1000}),
+    "issued after its end": Case(None, {"iat": 4000}),
+    "issued at its end": Case("ann", {"iat": 3600}),
+    "issued before 1970": Case(None, {"iat": -1e12}),
+    "no iat": Case(None, {"iat": None}),
+    "an iat that is text": Case(None, {"iat": "now"}),
+    "no exp": Case(None, {"exp": None}),
+    "an exp that is text": Case(None, {"exp": "9999999999"}),
+    "an exp that is true": Case(None, {"exp": True}),
+    "an exp with a fraction": Case("ann", {"exp": 100.5}),
+    "ended within the skew": Case("ann", {"exp": -5}, configs={SKEW: "300"}),
+    "ended before the skew": Case(None, {"exp": -60, "iat": -100}),
+    "ended, without a skew": Case(None, {"exp": -5}, configs={SKEW: "0"}),
+    "begins within the skew": Case("ann", {"nbf": 20}),
+    "begins after the skew": Case(None, {"nbf": 1000}),
+    "ends in the year 31 million": Case("ann", {"exp": 10**15}),
+    "ends when no clock counts any more": Case(None, {"exp": 10**30}),
+    "begins after its end": Case(None, {"nbf": 4000}),
+    "an nbf that is text": Case(None, {"nbf": "now"}),
     # Subject
-    "no sub": Row(None, {"sub": None}),
-    "an empty sub": Row(None, {"sub": ""}),
-    "a blank sub": Row(None, {"sub": " "}),
-    "a sub with blanks around it": Row("ann", {"sub": " ann "}),
-    "a sub that is a number": Row(None, {"sub": 7}),
-    "another claim names the client": Row("bob", {"user": "bob"}, configs={SUBJECT: "user"}),
-    "another claim names it, and there is no sub": Row("bob", {"sub": None, "user": "bob"}, configs={SUBJECT: "user"}),
-    "another claim names it, and sub is a number": Row(None, {"sub": 7, "user": "bob"}, configs={SUBJECT: "user"}),
-    "a jti that is a number": Row(None, {"jti": 7}),
+    "no sub": Case(None, {"sub": None}),
+    "an empty sub": Case(None, {"sub": ""}),
+    "a blank sub": Case(None, {"sub": " "}),
+    "a sub with blanks around it": Case("ann", {"sub": " ann "}),
+    "a sub that is a number": Case(None, {"sub": 7}),
+    "another claim names the client": Case("bob", {"user": "bob"}, configs={SUBJECT: "user"}),
+    "another claim names it, and there is no sub": Case("bob", {"sub": None, "user": "bob"}, configs={SUBJECT: "user"}),
+    "another claim names it, and sub is a number": Case(None, {"sub": 7, "user": "bob"}, configs={SUBJECT: "user"}),
+    "a jti that is a number": Case(None, {"jti": 7}),
     # Scope
-    "a scope": Row("ann", {"scope": "read write"}),
-    "an empty scope": Row(None, {"scope": ""}),
-    "scopes in a list": Row("ann", {"scope": ["read", "write"]}),
-    "an empty scope in a list": Row(None, {"scope": ["read", ""]}),
-    "the same scope twice in a list": Row(None, {"scope": ["read", "read"]}),
-    "a number in a list of scopes": Row(None, {"scope": ["read", 7]}),
-    "a scope that is a number": Row("ann", {"scope": 7}),
-    "the same scope twice, in another claim": Row("ann", {"scp": ["a", "a"]}),
-    "the same scope twice, in the claim that is set": Row(None, {"scp": ["a", "a"]}, configs={SCOPE: "scp"}),
+    "a scope": Case("ann", {"scope": "read write"}),
+    "an empty scope": Case(None, {"scope": ""}),
+    "scopes in a list": Case("ann", {"scope": ["read", "write"]}),
+    "an empty scope in a list": Case(None, {"scope": ["read", ""]}),
+    "the same scope twice in a list": Case(None, {"scope": ["read", "read"]}),
+    "a number in a list of scopes": Case(None, {"scope": ["read", 7]}),
+    "a scope that is a number": Case("ann", {"scope": 7}),
+    "the same scope twice, in another claim": Case("ann", {"scp": ["a", "a"]}),
+    "the same scope twice, in the claim that is set": Case(None, {"scp": ["a", "a"]}, configs={SCOPE: "scp"}),
 }  # fmt: skip
 OPTION = "unsecuredValidator"
 SKEW_MS, REQUIRED = f"{OPTION}AllowableClockSkewMs", f"{OPTION}RequiredScope"
 TEXT = {"alg": "none", "kid": None}
-UNSECURED: Mapping[str, Row] = {
-    name: row._replace(header={**TEXT, **row.header}, signer=row.signer if row.signer != "rsa" else "nobody")
-    for name, row in {
-        "plain": Row("ann"),
-        "no iat": Row("ann", {"iat": None}),
-        "issued ahead of the clock": Row(None, {"iat": 1000}),
-        "issued ahead, within the skew": Row("ann", {"iat": 1000}, configs={SKEW_MS: "2000000"}),
-        "issued at its end": Row(None, {"iat": -1, "exp": -1}, configs={SKEW_MS: "2000000"}),
-        "begins later": Row("ann", {"nbf": 1000}),
-        "ended": Row(None, {"exp": -1}),
-        "no exp": Row(None, {"exp": None}),
-        "an exp that is text": Row(None, {"exp": "9999999999"}),
-        "an exp that is true": Row(None, {"exp": True}),
-        "an iat that is text": Row(None, {"iat": "1"}),
-        "ends when no clock counts any more": Row("ann", {"exp": 10**30}),
-        "an audience": Row("ann", {"aud": "billing"}),
-        "signed": Row(None, signer="public", header={"alg": "HS256"}),
-        "signed, and said not to be": Row(None, signer="public"),
-        "no alg": Row(None, header={"alg": None}),
-        "no sub": Row(None, {"sub": None}),
-        "a blank sub": Row(None, {"sub": " "}),
-        "a sub with blanks around it": Row(" ann ", {"sub": " ann "}),
-        "a sub that is a number": Row(None, {"sub": 7}),
-        "another claim names the client": Row("bob", {"user": "bob"}, configs={f"{OPTION}PrincipalClaimName": "user"}),
-        "the scope that is required": Row("ann", {"scope": "read"}, configs={REQUIRED: "read"}),
-        "scopes in a text": Row(None, {"scope": "read write"}, configs={REQUIRED: "read"}),
-        "scopes in a list": Row("ann", {"scope": ["write", " read"]}, configs={REQUIRED: "read write"}),
-        "a scope too few": Row(None, {"scope": ["read"]}, configs={REQUIRED: "read write"}),
-        "no scope": Row(None, configs={REQUIRED: "read"}),
-        "a scope in another claim": Row(
+UNSECURED: Mapping[str, Case] = {
+    name: case._replace(header={**TEXT, **case.header}, signer=case.signer if case.signer != "rsa" else "nobody")
+    for name, case in {
+        "plain": Case("ann"),
+        "no iat": Case("ann", {"iat": None}),
+        "issued ahead of the clock": Case(None, {"iat": 1000}),
+        "issued ahead, within the skew": Case("ann", {"iat": 1000}, configs={SKEW_MS: "2000000"}),
+        "issued at its end": Case(None, {"iat": -1, "exp": -1}, configs={SKEW_MS: "2000000"}),
+        "begins later": Case("ann", {"nbf": 1000}),
+        "ended": Case(None, {"exp": -1}),
+        "no exp": Case(None, {"exp": None}),
+        "an exp that is text": Case(None, {"exp": "9999999999"}),
+        "an exp that is true": Case(None, {"exp": True}),
+        "an iat that is text": Case(None, {"iat": "1"}),
+        "ends when no clock counts any more": Case("ann", {"exp": 10**30}),
+        "an audience": Case("ann", {"aud": "billing"}),
+        "signed": Case(None, signer="public", header={"alg": "HS256"}),
+        "signed, and said not to be": Case(None, signer="public"),
+        "no alg": Case(None, header={"alg": None}),
+        "no sub": Case(None, {"sub": None}),
+        "a blank sub": Case(None, {"sub": " "}),
+        "a sub with blanks around it": Case(" ann ", {"sub": " ann "}),
+        "a sub that is a number": Case(None, {"sub": 7}),
+        "another claim names the client": Case("bob", {"user": "bob"}, configs={f"{OPTION}PrincipalClaimName": "user"}),
+        "the scope that is required": Case("ann", {"scope": "read"}, configs={REQUIRED: "read"}),
+        "scopes in a text": Case(None, {"scope": "read write"}, configs={REQUIRED: "read"}),
+        "scopes in a list": Case("ann", {"scope": ["write", " read"]}, configs={REQUIRED: "read write"}),
+        "a scope too few": Case(None, {"scope": ["read"]}, configs={REQUIRED: "read write"}),
+        "no scope": Case(None, configs={REQUIRED: "read"}),
+        "a scope in another claim": Case(
             "ann", {"scp": "read"}, configs={REQUIRED: "read", f"{OPTION}ScopeClaimName": "scp"}
         ),
-        "a scope that is a number": Row(None, {"scope": 7}),
+        "a scope that is a number": Case(None, {"scope": 7}),
     }.items()
 }  # fmt: skip
 
@@ -215,15 +215,15 @@ def _public(name: str) -> dict[str, Any]:
     return shown
 
 
-def token(row: Row, now_s: float) -> str:
-    claims = _with_changes(CLAIMS, row.claims)
+def token(case: Case, now_s: float) -> str:
+    claims = _with_changes(CLAIMS, case.claims)
     for name in DATES:
         if isinstance(claims.get(name), (int, float)) and claims[name] is not True:
             claims[name] = int(now_s) + claims[name]
-    algorithm = row.header.get("alg") or ALGORITHMS.get(row.signer, "RS256")
-    header = _with_changes({"alg": algorithm, "kid": row.signer}, row.header)
+    algorithm = case.header.get("alg") or ALGORITHMS.get(case.signer, "RS256")
+    header = _with_changes({"alg": algorithm, "kid": case.signer}, case.header)
     parts = ".".join(_encoded(json.dumps(part).encode()) for part in (header, claims))
-    return f"{parts}.{_encoded(_signature(row.signer, algorithm, parts.encode()))}"
+    return f"{parts}.{_encoded(_signature(case.signer, algorithm, parts.encode()))}"
 
 
 def _signature(signer: str, algorithm: str, text: bytes) -> bytes:

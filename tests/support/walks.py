@@ -71,10 +71,10 @@ def unplaced(step: records.Step, got: records.Printed) -> records.Printed:
     """
     if not step.kafka or "<placed>" not in step.kafka.out:
         return got
-    rows = [(leader, replicas, isr) for leader, replicas, isr in PLACED.findall(got.out)]
-    spread = set(Counter(leader for leader, _, _ in rows).values())
+    partitions = [(leader, replicas, isr) for leader, replicas, isr in PLACED.findall(got.out)]
+    spread = set(Counter(leader for leader, _, _ in partitions).values())
     as_made = all(
         replicas.split(",")[0] == leader and isr == replicas and len({*replicas.split(",")}) == 3
-        for leader, replicas, isr in rows
+        for leader, replicas, isr in partitions
     )
     return replace(got, out=PLACED.sub("<placed>", got.out)) if as_made and len(spread) == 1 else got

@@ -92,7 +92,7 @@ class Workload:
                 (r.offset, self._value(r.value or b""))
                 for r in consume(self._bootstrap, self._topic, partition=partition)
             ]
-            self._note("ok", "poll", FINAL, partition, rows=tuple(records), start=0)
+            self._note("ok", "poll", FINAL, partition, records=tuple(records), start=0)
         return history.check(self.events)
 
     def _guard(self, main: Any, name: str) -> None:
@@ -167,14 +167,14 @@ class Workload:
                     self._request_end_offsets(name, consumer, places)
 
     def _polled(self, name: str, messages: Sequence[Any]) -> None:
-        records: dict[int, list[history.Row]] = {}
+        records: dict[int, list[history.PolledRecord]] = {}
         for message in messages:
             if not message.error():
                 records.setdefault(message.partition(), []).append((message.offset(), self._value(message.value())))
             elif message.error().code() in LOST_PLACE:
                 self.lost_places.append(f"{self._names[message.partition()]}: {message.error().str()}")
         for partition, offsets in records.items():
-            self._note("ok", "poll", name, partition, rows=tuple(offsets))
+            self._note("ok", "poll", name, partition, records=tuple(offsets))
 
     def _request_end_offsets(self, name: str, consumer: Any, places: Sequence[TopicPartition]) -> None:
         for place in places:

@@ -21,11 +21,14 @@ from tests.support.thorough import seeds
 PARTITIONS = [{"topic": "orders", "partition": 0}, {"topic": "größe", "partition": 12}]
 READERS: dict[str, tuple[Any, Callable[[str], object]]] = {
     "reassignment": (
-        {"version": 1, "partitions": [row | {"replicas": [1, 2], "log_dirs": ["any", "/disk1"]} for row in PARTITIONS]},
+        {
+            "version": 1,
+            "partitions": [partition | {"replicas": [1, 2], "log_dirs": ["any", "/disk1"]} for partition in PARTITIONS],
+        },
         read_plan,
     ),
     "delete-records": (
-        {"version": 1, "partitions": [row | {"offset": 9} for row in PARTITIONS]},
+        {"version": 1, "partitions": [partition | {"offset": 9} for partition in PARTITIONS]},
         lambda path: offsets.offsets_in_document(documents.load(path, "delete-records")),
     ),
     "leader-election": (

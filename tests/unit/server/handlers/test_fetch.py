@@ -322,8 +322,11 @@ async def test_acl_changes_apply_to_each_fetch_of_a_session(version: int) -> Non
     """As in Apache Kafka, a session keeps partitions without read access, and returns the error each time."""
 
     def summarize(response: FetchResponse) -> list[tuple[UUID, int, list[int]]]:
-        rows = [(topic.topic_id, row) for topic in response.responses for row in topic.partitions]
-        return [(name, row.error_code, [] if row.error_code else bases(row)) for name, row in rows]
+        partitions = [(topic.topic_id, partition) for topic in response.responses for partition in topic.partitions]
+        return [
+            (name, partition.error_code, [] if partition.error_code else bases(partition))
+            for name, partition in partitions
+        ]
 
     p = plane(a=1, b=1)
     append(p, "a")

@@ -38,13 +38,13 @@ async def test_idle_follower_session_sees_appends_deletions_and_leader_changes()
         assert await fetch_rows() == []
     response = p.start(following(), 16)
     append(p)
-    assert [bases(row) for row in partitions_of(await response)] == [[0]]
+    assert [bases(partition) for partition in partitions_of(await response)] == [[0]]
     assert p.partition("a").hw == 0
     assert [result.high_watermark for result in await fetch_rows(want(offset=1))] == [1]
     assert await fetch_rows() == []
     response = p.start(following(), 16)
     p.partition("a").delete_records(1)
-    assert [row.log_start_offset for row in partitions_of(await response)] == [1]
+    assert [partition.log_start_offset for partition in partitions_of(await response)] == [1]
     p.publish(p.registration("a", 1, leader=2, epoch=2, replicas=(1, 2), isr=(1, 2), partition_epoch=2))
     assert [(r.partition_index, r.error_code) for r in await fetch_rows()] == [(1, ErrorCode.NOT_LEADER_OR_FOLLOWER)]
     p.publish(RemoveTopicRecord(topic_id("a")))
@@ -93,7 +93,10 @@ async def test_follower_gets_new_high_watermark_with_records_or_after_a_delay() 
     async def summarize(pending: Any) -> list[tuple[list[int], int, int]]:
         started_ms = p.clock.now_ms()
         response = pending if isinstance(pending, FetchResponse) else await pending
-        return [(bases(row), row.high_watermark, p.clock.now_ms() - started_ms) for row in partitions_of(response)]
+        return [
+            (bases(partition), partition.high_watermark, p.clock.now_ms() - started_ms)
+            for partition in partitions_of(response)
+        ]
 
     append(p)
     assert await summarize(holding(0)) == [([0], 0, 0)]

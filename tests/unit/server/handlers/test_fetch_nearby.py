@@ -25,13 +25,13 @@ def fetch_request(offset: int = 0, rack: str = "west", wait_ms: int = 0, **field
     return FetchRequest(topics=[FetchTopic("a", topic_id("a"), [want])], min_bytes=1, max_wait_ms=wait_ms, rack_id=rack)
 
 
-def row(response: FetchResponse) -> PartitionData:
+def only_partition(response: FetchResponse) -> PartitionData:
     return response.responses[0].partitions[0]
 
 
 def summarize(response: FetchResponse) -> tuple[int, int, int, int]:
     """Return the error code, preferred read replica, high watermark and size of the records."""
-    partition = row(response)
+    partition = only_partition(response)
     return (
         partition.error_code,
         partition.preferred_read_replica,
@@ -150,6 +150,6 @@ async def test_losing_leadership_ends_a_waiting_fetch_with_the_new_leader(
     await asyncio.sleep(0.1)
     p.publish(p.registration("a", 0, leader=2, epoch=5, replicas=(1, 2), isr=(1, 2), partition_epoch=1))
     response = await pending
-    assert row(response).error_code == code
-    assert version < 16 or row(response).current_leader == LeaderIdAndEpoch(2, 5)
+    assert only_partition(response).error_code == code
+    assert version < 16 or only_partition(response).current_leader == LeaderIdAndEpoch(2, 5)
     assert p.clock.now_ms() == 100

@@ -32,32 +32,32 @@ from tests.unit.server.handlers.worlds import memory, plane
 
 ALL = -1
 TWO = NodeId(2)
-Rows = dict[tuple[str, int], bytes | bytearray | None]
+Batches = dict[tuple[str, int], bytes | bytearray | None]
 
 
-def request(rows: Rows, acks: int = 1, timeout_ms: int = 1000, txn: str | None = None) -> ProduceRequest:
+def request(batches: Batches, acks: int = 1, timeout_ms: int = 1000, txn: str | None = None) -> ProduceRequest:
     return ProduceRequest(
         txn,
         acks,
         timeout_ms,
         [
             TopicProduceData(topic, topic_id(topic), [PartitionProduceData(i, data)])
-            for (topic, i), data in rows.items()
+            for (topic, i), data in batches.items()
         ],
     )
 
 
-def rows(response: ProduceResponse) -> list[PartitionProduceResponse]:
+def results_of(response: ProduceResponse) -> list[PartitionProduceResponse]:
     return [partition for topic in response.responses for partition in topic.partition_responses]
 
 
-def row(response: ProduceResponse) -> PartitionProduceResponse:
-    (only,) = rows(response)
+def only_result(response: ProduceResponse) -> PartitionProduceResponse:
+    (only,) = results_of(response)
     return only
 
 
 async def produce(p: DataPlane, data: Any, version: int = 9, **options: Any) -> PartitionProduceResponse:
-    return row(await p.call(request({("a", 0): data}, **options), version))
+    return only_result(await p.call(request({("a", 0): data}, **options), version))
 
 
 async def test_produce_returns_a_separate_offset_and_error_for_each_partition() -> None:
@@ -68,13 +68,13 @@ async def test_produce_returns_a_separate_offset_and_error_for_each_partition() 
     response = await p.call(
         request({("a", 0): p.batch(b"z"), ("a", 1): p.batch(b"z"), ("a", 2): p.batch(b"z"), ("b", 0): corrupt}), 9
     )
-    assert [(result.error_code, result.base_offset) for result in rows(response)] == [
+    assert [(result.error_code, result.base_offset) for result in results_of(response)] == [
         (0, 2),
         (0, 0),
         (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, -1),
         (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, -1),
     ]
-    assert row(await p.call(request({("a", 1): corrupt}), 9)).error_code == ErrorCode.CORRUPT_MESSAGE
+    assert only_result(await p.call(request({("a", 1): corrupt}), 9)).error_code == ErrorCode.CORRUPT_MESSAGE
     assert p.partition("a", 1).leo == 1, "of a corrupt batch, nothing is written"
 
 
@@ -108,7 +108,7 @@ async def test_acks_all_waits_for_the_replicas_of_the_slowest_partition() -> Non
     await asyncio.sleep(0.5)
     assert not response.done()
     p.partition("a", 1).follower_fetched(TWO, 1)
-    assert [result.error_code for result in rows(await response)] == [0, 0]
+    assert [result.error_code for result in results_of(await response)] == [0, 0]
     assert p.clock.now_ms() == 500
 
 
@@ -116,7 +116,7 @@ async def test_acks_all_that_takes_too_long_times_out_and_stays_in_the_log() -> 
     p = plane(a=2)
     p.publish(p.registration("a", 0, epoch=1, replicas=(1, 2), isr=(1, 2), partition_epoch=1))
     response = await p.call(request({("a", 0): p.batch(b"x"), ("a", 1): p.batch(b"y")}, acks=ALL, timeout_ms=700), 9)
-    assert [(result.error_code, result.base_offset) for result in rows(response)] == [
+    assert [(result.error_code, result.base_offset) for result in results_of(response)] == [
         (ErrorCode.REQUEST_TIMED_OUT, -1),
         (0, 0),
     ]
@@ -128,7 +128,7 @@ async def test_acks_all_whose_leader_steps_down_is_not_acknowledged() -> None:
     p.publish(p.registration("a", 0, epoch=1, replicas=(1, 2), isr=(1, 2), partition_epoch=1))
     response = p.start(request({("a", 0): p.batch(b"x")}, acks=ALL, timeout_ms=9_000), 9)
     p.publish(p.registration("a", 0, leader=2, epoch=2, replicas=(1, 2), isr=(1, 2), partition_epoch=2))
-    assert row(await response).error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
+    assert only_result(await response).error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
     assert p.clock.now_ms() == 0
 
 
@@ -143,7 +143,7 @@ async def test_reelected_leader_does_not_acknowledge_writes_of_an_earlier_epoch(
             p.registration("a", 0, leader=leader, epoch=epoch, replicas=(1, 2), isr=(1, 2), partition_epoch=epoch)
         )
     p.partition("a").follower_fetched(TWO, 1)
-    assert row(await response).error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
+    assert only_result(await response).error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
 async def test_acks_all_below_min_isr_gets_not_enough_replicas() -> None:
@@ -168,8 +168,8 @@ async def test_not_leader_or_follower_response_has_the_current_leader() -> None:
     p = plane(a=1)
     p.publish(p.registration("a", 0, leader=2, epoch=5, replicas=(1, 2), isr=(1, 2), partition_epoch=1))
     response = await p.call(request({("a", 0): p.batch(b"x")}), 10)
-    assert row(response).error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
-    assert row(response).current_leader == LeaderIdAndEpoch(2, 5)
+    assert only_result(response).error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
+    assert only_result(response).current_leader == LeaderIdAndEpoch(2, 5)
     assert response.node_endpoints == ()
     p.publish(p.registration("a", 0, leader=1, epoch=6, replicas=(1, 2), isr=(1, 2), partition_epoch=2))
     p.partition("a").close()
@@ -190,7 +190,7 @@ async def test_produce_by_unknown_topic_id_gets_unknown_topic_id() -> None:
         (topic_id("b"), ErrorCode.UNKNOWN_TOPIC_ID),
     ]
     message.topic_data[0].topic_id = ZERO_UUID
-    assert rows(await p.call(message, 13))[0].error_code == ErrorCode.UNKNOWN_TOPIC_ID
+    assert results_of(await p.call(message, 13))[0].error_code == ErrorCode.UNKNOWN_TOPIC_ID
 
 
 async def test_a_repeated_batch_of_an_idempotent_producer_gets_its_old_offset() -> None:
@@ -213,10 +213,10 @@ async def test_a_repeated_batch_waits_for_replication_like_the_first() -> None:
     again = bytearray(first)
     responses = [p.start(request({("a", 0): data}, acks=ALL, timeout_ms=9_000), 9) for data in (first, second, again)]
     p.partition("a").follower_fetched(TWO, 1)
-    assert row(await responses[0]).base_offset == row(await responses[2]).base_offset == 0
+    assert only_result(await responses[0]).base_offset == only_result(await responses[2]).base_offset == 0
     assert not responses[1].done()
     p.partition("a").follower_fetched(TWO, 2)
-    assert row(await responses[1]).base_offset == 1
+    assert only_result(await responses[1]).base_offset == 1
 
 
 async def test_transactional_batch_without_transactional_id_is_rejected() -> None:
@@ -228,7 +228,7 @@ async def test_transactional_batch_without_transactional_id_is_rejected() -> Non
 async def test_client_produce_to_consumer_offsets_is_rejected() -> None:
     p = plane(__consumer_offsets=1)
     response = await p.call(request({("__consumer_offsets", 0): p.batch(b"x")}), 9)
-    assert row(response).error_code == ErrorCode.INVALID_TOPIC_EXCEPTION
+    assert only_result(response).error_code == ErrorCode.INVALID_TOPIC_EXCEPTION
 
 
 @pytest.mark.parametrize(("version", "code"), [(6, ErrorCode.UNSUPPORTED_COMPRESSION_TYPE), (7, 0)])
@@ -276,7 +276,7 @@ async def test_large_batch_is_validated_off_the_event_loop() -> None:
     large = p.start(request({("a", 0): many(p)}), 9)
     assert p.partition("a").leo == 0
     await p.call(request({("a", 0): build([Record(0, p.clock.timestamp_ms(), b"k", b"")])}), 9)
-    assert row((await large).response).base_offset == 1, "of another client came something meanwhile"
+    assert only_result((await large).response).base_offset == 1, "of another client came something meanwhile"
     assert p.partition("a").leo == MAX_RECORDS + 2
     rejected = await produce(p, many(p, None))
     assert rejected.error_code == ErrorCode.INVALID_RECORD
@@ -287,11 +287,13 @@ async def test_large_batch_is_validated_off_the_event_loop() -> None:
 async def test_produce_with_many_records_is_validated_over_several_loop_turns() -> None:
     p = plane(b=6)
     full = build([Record(0, p.clock.timestamp_ms(), None, b"")] * (RECORDS_PER_TURN // 2))
-    batches: Rows = {("b", index): full for index in range(5)} | {("b", 5): corrupt(full, cut=1)}
+    batches: Batches = {("b", index): full for index in range(5)} | {("b", 5): corrupt(full, cut=1)}
     pending = p.start(request(batches), 9)
     p.broker.staged_writes.flush()
     assert [p.partition("b", index).leo > 0 for index in range(6)] == [True] * 2 + [False] * 4
-    assert [result.error_code for result in rows((await pending).response)] == [0] * 5 + [ErrorCode.INVALID_RECORD]
+    assert [result.error_code for result in results_of((await pending).response)] == [0] * 5 + [
+        ErrorCode.INVALID_RECORD
+    ]
     assert [p.partition("b", index).leo for index in range(6)] == [RECORDS_PER_TURN // 2] * 5 + [0]
 
 
@@ -307,7 +309,7 @@ async def test_leadership_lost_while_a_large_batch_is_validated_fails_produce() 
     response = await pending
     if isinstance(response, AfterWrite):
         response = response.settle()
-    assert [result.error_code for result in rows(response)] == [ErrorCode.NOT_LEADER_OR_FOLLOWER] * 2
+    assert [result.error_code for result in results_of(response)] == [ErrorCode.NOT_LEADER_OR_FOLLOWER] * 2
     assert p.partition("a").leo == 0
 
 
@@ -320,7 +322,7 @@ async def test_compacted_topic_is_synced_off_the_event_loop_before_it_rolls() ->
     first = p.start(request({("a", 0): data}), 9)
     second = p.start(request({("a", 0): data}), 9)
     assert (log.leo, len(log.segments)) == (1, 1)
-    assert [row((await pending).response).base_offset for pending in (first, second)] == [1, 2]
+    assert [only_result((await pending).response).base_offset for pending in (first, second)] == [1, 2]
     assert [segment.base for segment in log.segments] == [0, 1, 2]
     assert log.recovery_point == 2, "what is in closed segments is on disk"
 
@@ -339,18 +341,18 @@ async def test_topic_config_changed_during_large_batch_validation_is_applied() -
     p.create("a", compression_type="lz4")
     data = p.batch(bytes(MAX_RECODED_BYTES))
     stored = p.start(request({("a", 0): data}), 9)
-    assert row((await stored).response).error_code == 0
+    assert only_result((await stored).response).error_code == 0
     assert batch.header(p.partition("a").read(0, 1 << 20, 1, minimum_one=True).data).codec == LZ4
     late = p.start(request({("a", 0): data}), 9)
     p.publish(r.ConfigRecord(2, "a", "cleanup.policy", "compact"))
-    assert row(await late).error_code == ErrorCode.INVALID_RECORD, "now each record needs a key"
+    assert only_result(await late).error_code == ErrorCode.INVALID_RECORD, "now each record needs a key"
 
 
 async def test_produce_returns_log_append_time_only_for_log_append_time_topics() -> None:
     p = plane(a=1)
     p.create("b", message_timestamp_type="LogAppendTime")
     assert (await produce(p, p.batch(b"x", timestamp_ms=12345))).log_append_time_ms == -1
-    result = row(await p.call(request({("b", 0): p.batch(b"x", timestamp_ms=12345)}), 9))
+    result = only_result(await p.call(request({("b", 0): p.batch(b"x", timestamp_ms=12345)}), 9))
     assert result.log_append_time_ms == p.clock.timestamp_ms()
 
 

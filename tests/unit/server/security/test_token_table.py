@@ -8,14 +8,14 @@ import pytest
 from kcli_server.model.listener_config import Listener
 from kcli_server.security.bearer_tokens import TokenRejected
 from kcli_server.security.listener_access import listener_access
-from tests.support.token_table import CONFIG, TABLE, UNSECURED, UNVERIFIED, Row, key_set, token
+from tests.support.token_table import CONFIG, TABLE, UNSECURED, UNVERIFIED, Case, key_set, token
 
 NOW_S = 1_800_000_000
 LISTENER = Listener("CLIENTS", "", 9094, "SASL_PLAINTEXT")
 HANDLER = "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler"
 
 
-def owner(case: Row, configs: dict[str, str]) -> str | None:
+def owner(case: Case, configs: dict[str, str]) -> str | None:
     own = {f"listener.name.clients.oauthbearer.{name}": text for name, text in configs.items()}
     tokens = listener_access({"sasl.enabled.mechanisms": "OAUTHBEARER", **own}, LISTENER).tokens
     assert tokens is not None

@@ -59,7 +59,7 @@ def test_a_cluster_with_an_old_metadata_version_gets_advice_on_how_to_raise_it()
 )
 def test_unknown_config_error_advises_the_required_kafka_version(config: str, advice: str | None) -> None:
     message = f"Unknown topic config name: {config}"
-    row = CreatableTopicResult("t", error_code=ErrorCode.INVALID_CONFIG, error_message=message)
-    with ScriptedBroker({"CreateTopics": CreateTopicsResponse(topics=[row])}) as broker, admin(broker) as kafka:
+    topic = CreatableTopicResult("t", error_code=ErrorCode.INVALID_CONFIG, error_message=message)
+    with ScriptedBroker({"CreateTopics": CreateTopicsResponse(topics=[topic])}) as broker, admin(broker) as kafka:
         (rejected,) = kafka.create_topics([NewTopic("t", configs={config: "1"})])
     assert rejected.advice == advice

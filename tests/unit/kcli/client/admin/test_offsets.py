@@ -45,7 +45,9 @@ def offsets_response(*partitions: listing.ListOffsetsPartitionResponse) -> listi
     return listing.ListOffsetsResponse(topics=(listing.ListOffsetsTopicResponse("t", partitions),))
 
 
-def row(index: int, code: int = 0, *, time: int = -1, offset: int = -1) -> listing.ListOffsetsPartitionResponse:
+def partition_result(
+    index: int, code: int = 0, *, time: int = -1, offset: int = -1
+) -> listing.ListOffsetsPartitionResponse:
     return listing.ListOffsetsPartitionResponse(index, code, time, offset, 7)
 
 
@@ -61,8 +63,8 @@ def test_timestamp_lookups_are_batched_to_fit_the_tiered_storage_queue() -> None
 
     def look_up(request):
         indexes = [partition.partition_index for partition in request.topics[0].partitions]
-        accepted = [row(index, offset=5) for index in indexes[:queue_capacity]]
-        return offsets_response(*accepted, *(row(index, -1) for index in indexes[queue_capacity:]))
+        accepted = [partition_result(index, offset=5) for index in indexes[:queue_capacity]]
+        return offsets_response(*accepted, *(partition_result(index, -1) for index in indexes[queue_capacity:]))
 
     partitions = [TopicPartition("t", index) for index in range(110)]
     with (
@@ -77,7 +79,13 @@ def test_timestamp_lookups_are_batched_to_fit_the_tiered_storage_queue() -> None
 
 def test_list_offsets_returns_a_result_or_error_for_each_partition() -> None:
     with (
-        ScriptedBroker({"ListOffsets": offsets_response(row(0, offset=5), row(1, 1), row(2))}) as leader,
+        ScriptedBroker(
+            {
+                "ListOffsets": offsets_response(
+                    partition_result(0, offset=5), partition_result(1, 1), partition_result(2)
+                )
+            }
+        ) as leader,
         ScriptedBroker({"Metadata": lambda _: led(leader, 1, 1, 1)}) as first,
         admin(first) as kafka,
     ):
@@ -101,7 +109,7 @@ def test_list_offsets_returns_a_result_or_error_for_each_partition() -> None:
 
 
 def test_list_offsets_refreshes_metadata_after_the_leader_moved() -> None:
-    responses = [offsets_response(row(0, 6)), offsets_response(row(0, offset=3))]
+    responses = [offsets_response(partition_result(0, 6)), offsets_response(partition_result(0, offset=3))]
     with (
         ScriptedBroker({"ListOffsets": lambda _: responses.pop(0)}) as leader,
         ScriptedBroker({"Metadata": lambda _: led(leader, 1)}) as first,
@@ -115,7 +123,7 @@ def test_list_offsets_waits_once_for_a_leaderless_partition() -> None:
     """The client waits as long as an election takes, and does not wait again on the next call."""
     time = Hasty()
     with (
-        ScriptedBroker({"ListOffsets": offsets_response(row(0, offset=5))}) as leader,
+        ScriptedBroker({"ListOffsets": offsets_response(partition_result(0, offset=5))}) as leader,
         ScriptedBroker({"Metadata": lambda _: led(leader, 1, -1)}) as first,
         admin(first, time=time) as kafka,
     ):
@@ -132,7 +140,7 @@ def test_list_offsets_waits_once_for_a_leaderless_partition() -> None:
 def test_list_offsets_does_not_wait_when_all_replicas_are_offline() -> None:
     """An election cannot give the partition a leader; its broker must be started."""
     time = Hasty()
-    with ScriptedBroker({"ListOffsets": offsets_response(row(0, offset=5))}) as leader:
+    with ScriptedBroker({"ListOffsets": offsets_response(partition_result(0, offset=5))}) as leader:
         known = led(leader, 1, -1)
         partitions = known.topics[0].partitions
         partitions[1].replica_nodes = partitions[1].offline_replicas = [7]
@@ -146,7 +154,7 @@ def test_list_offsets_does_not_wait_when_all_replicas_are_offline() -> None:
 
 def test_a_silent_broker_holds_up_only_its_own_partitions() -> None:
     with (
-        ScriptedBroker({"ListOffsets": offsets_response(row(0, offset=5))}) as well,
+        ScriptedBroker({"ListOffsets": offsets_response(partition_result(0, offset=5))}) as well,
         ScriptedBroker({"ListOffsets": SILENCE}) as mute,
         ScriptedBroker({"Metadata": lambda _: led_by(well, mute)}) as first,
         admin(first, configs={"request.timeout.ms": "1000"}) as kafka,
@@ -175,7 +183,7 @@ def test_list_offsets_splits_many_partitions_into_several_requests(monkeypatch: 
 
     def respond(request: listing.ListOffsetsRequest) -> listing.ListOffsetsResponse:
         return offsets_response(
-            *(row(partition.partition_index, offset=9) for partition in request.topics[0].partitions)
+            *(partition_result(partition.partition_index, offset=9) for partition in request.topics[0].partitions)
         )
 
     with (
@@ -189,7 +197,7 @@ def test_list_offsets_splits_many_partitions_into_several_requests(monkeypatch: 
 
 def test_max_timestamp_lookup_is_not_sent_to_a_broker_that_lacks_it() -> None:
     with (
-        ScriptedBroker({"ListOffsets": offsets_response(row(0))}, {"ListOffsets": (1, 6)}) as leader,
+        ScriptedBroker({"ListOffsets": offsets_response(partition_result(0))}, {"ListOffsets": (1, 6)}) as leader,
         ScriptedBroker({"Metadata": lambda _: led(leader, 1)}) as first,
         admin(first) as kafka,
     ):
@@ -219,7 +227,7 @@ def test_retried_deletion_of_all_records_reuses_the_original_end_offset() -> Non
     ends = iter([7, 8, 9])
     responses = {
         "DeleteRecords": lambda _: replies.pop(0),
-        "ListOffsets": lambda _: offsets_response(row(0, offset=next(ends))),
+        "ListOffsets": lambda _: offsets_response(partition_result(0, offset=next(ends))),
     }
     with (
         ScriptedBroker(responses) as leader,

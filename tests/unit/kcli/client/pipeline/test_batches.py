@@ -24,22 +24,22 @@ from kcli_protocol.records.compression import compress
 CODECS = range(5)
 data = st.one_of(st.none(), st.binary(max_size=70))
 names = st.text(st.characters(codec="utf-8"), max_size=8)
-rows = st.tuples(
+record_fields = st.tuples(
     data, data, st.lists(st.tuples(names, data), max_size=3).map(tuple), st.integers(min_value=0, max_value=10**6)
 )
-row_lists = st.lists(rows, min_size=1, max_size=40)
+record_lists = st.lists(record_fields, min_size=1, max_size=40)
 START_MS = 1_700_000_000_000
-Row = tuple[bytes | None, bytes | None, tuple[tuple[str, bytes | None], ...], int]
+RecordFields = tuple[bytes | None, bytes | None, tuple[tuple[str, bytes | None], ...], int]
 
 
-def built(entries: list[Row], codec: int = 0) -> Batch:
+def built(entries: list[RecordFields], codec: int = 0) -> Batch:
     batch = OpenBatch(START_MS + entries[0][3])
     for key, value, headers, later in entries:
         batch.add(key, value, headers, START_MS + later)
     return batch.close(codec)
 
 
-def records(given: list[Row]) -> list[Record]:
+def records(given: list[RecordFields]) -> list[Record]:
     return [Record(index, START_MS + entry[3], entry[0], entry[1], entry[2]) for index, entry in enumerate(given)]
 
 
@@ -58,8 +58,8 @@ def values_batch(values: list[bytes], *, later: int = 0) -> Batch:
     return batch.close(0)
 
 
-@given(row_lists)
-def test_a_batch_is_byte_for_byte_what_kafka_python_builds(given: list[Row]) -> None:
+@given(record_lists)
+def test_a_batch_is_byte_for_byte_what_kafka_python_builds(given: list[RecordFields]) -> None:
     theirs = DefaultRecordBatchBuilder(2, 0, 0, 7, 3, 42, 1 << 20)
     for index, (key, value, headers, later) in enumerate(given):
         assert theirs.append(index, START_MS + later, key, value, list(headers))
@@ -68,15 +68,15 @@ def test_a_batch_is_byte_for_byte_what_kafka_python_builds(given: list[Row]) -> 
     assert bytes(ours) == bytes(theirs.build())
 
 
-@given(row_lists, st.sampled_from(CODECS))
-def test_server_decodes_batches_encoded_by_the_client(given: list[Row], codec: int) -> None:
+@given(record_lists, st.sampled_from(CODECS))
+def test_server_decodes_batches_encoded_by_the_client(given: list[RecordFields], codec: int) -> None:
     assert [tuple(record) for record in body.of_batch(raw(built(given, codec)))] == [
         tuple(record) for record in records(given)
     ]
 
 
-@given(row_lists, st.sampled_from([0, 1]))
-def test_kafka_python_reads_what_is_written(given: list[Row], codec: int) -> None:
+@given(record_lists, st.sampled_from([0, 1]))
+def test_kafka_python_reads_what_is_written(given: list[RecordFields], codec: int) -> None:
     """Only for the codecs that kafka-python supports without extra libraries: none and gzip."""
     theirs = MemoryRecords(raw(built(given, codec))).next_batch()
     assert theirs.validate_crc()
@@ -84,12 +84,12 @@ def test_kafka_python_reads_what_is_written(given: list[Row], codec: int) -> Non
     assert decoded == records(given)
 
 
-@given(row_lists, st.sampled_from(CODECS))
-def test_an_encoded_batch_is_decoded_to_the_same_records(given: list[Row], codec: int) -> None:
+@given(record_lists, st.sampled_from(CODECS))
+def test_an_encoded_batch_is_decoded_to_the_same_records(given: list[RecordFields], codec: int) -> None:
     read = block(raw(built(given, codec)))
     read.verify()
     assert read.records() == records(given)
-    assert read.values() == [row[1] for row in given]
+    assert read.values() == [entry[1] for entry in given]
     assert decoding.own_records(built(given, codec)) == records(given)
 
 
@@ -159,14 +159,16 @@ def test_values_in_runs_of_many_sizes_are_read(runs: list[tuple[int, int]]) -> N
 
 def test_equal_size_records_with_different_layouts_are_decoded_singly() -> None:
     """Values that hold the bytes of records, nulls and keys between records of the same size."""
-    entries: list[Row] = [(None, b"abcdefg", (), 0)] * 5
+    entries: list[RecordFields] = [(None, b"abcdefg", (), 0)] * 5
     entries += [(b"x", b"abcdef", (), 0), (None, None, (), 0)] + [(None, b"abcdef", (("", b""),), 0)] * 3
     entries += [(None, raw(values_batch([b"abcdefg"] * 6))[61:], (), 0)] * 6
-    assert block(raw(built(entries))).values() == [row[1] for row in entries]
+    assert block(raw(built(entries))).values() == [entry[1] for entry in entries]
 
 
-@given(row_lists, st.integers(0, 45), st.integers(0, 45))
-def test_fetched_batch_returns_only_records_between_start_and_end(given: list[Row], start: int, end: int) -> None:
+@given(record_lists, st.integers(0, 45), st.integers(0, 45))
+def test_fetched_batch_returns_only_records_between_start_and_end(
+    given: list[RecordFields], start: int, end: int
+) -> None:
     part = block(raw(built(given)), start)
     part.end = min(part.end, end)
     assert part.records() == records(given)[start:end]
@@ -203,8 +205,8 @@ def test_flipped_bit_fails_the_crc_check() -> None:
             block(bytes(broken)).verify()
 
 
-@given(row_lists, st.randoms(use_true_random=False))
-def test_corrupt_record_bytes_raise_only_corrupt(given: list[Row], random: object) -> None:
+@given(record_lists, st.randoms(use_true_random=False))
+def test_corrupt_record_bytes_raise_only_corrupt(given: list[RecordFields], random: object) -> None:
     body = bytearray(built(given).body)
     for _ in range(3):
         body[random.randrange(len(body))] = random.randrange(256)  # type: ignore[attr-defined]
@@ -278,8 +280,8 @@ def test_a_bare_snappy_block_is_read() -> None:
     assert bytes(decoding.decompress_records(SNAPPY, memoryview(block))) == b"abc" * 100
 
 
-@given(row_lists)
-def test_max_encoded_size_is_an_upper_bound(given: list[Row]) -> None:
+@given(record_lists)
+def test_max_encoded_size_is_an_upper_bound(given: list[RecordFields]) -> None:
     for key, value, headers, _ in given:
         size = len(encode_record(999_999, 10**12, key, value, headers))
         assert size <= encoding.max_encoded_size(key, value, headers) - HEADER_SIZE
@@ -327,9 +329,9 @@ SHORT_FIELDS = st.sampled_from([None, b"", b"ab", b"ab", b"ab", b"a\0", b"\0b"])
 
 
 @given(st.lists(st.tuples(st.sampled_from([None] * 9 + [b"k", b"\0"]), SHORT_FIELDS), min_size=1, max_size=12))
-def test_a_leading_zero_is_found_in_any_key_or_value(rows: list[tuple[bytes | None, bytes | None]]) -> None:
+def test_a_leading_zero_is_found_in_any_key_or_value(entries: list[tuple[bytes | None, bytes | None]]) -> None:
     batch = OpenBatch(0)
-    for key, value in rows:
+    for key, value in entries:
         batch.add(key, value, (), 0)
-    expected = any(field and field[0] == 0 for row in rows for field in row)
+    expected = any(field and field[0] == 0 for entry in entries for field in entry)
     assert has_leading_zero(bytes(batch.close(0).pieces()[1])) == expected

@@ -68,7 +68,7 @@ def test_single_batch_request_matches_the_general_produce_encoding(version: int)
 
 @pytest.mark.parametrize("version", versions(ApiKey.PRODUCE))
 @pytest.mark.parametrize(
-    "row",
+    "partition",
     [
         PartitionProduceResponse(3, 0, 77, -1, 5),
         PartitionProduceResponse(3, 6, -1, -1, -1),
@@ -77,16 +77,18 @@ def test_single_batch_request_matches_the_general_produce_encoding(version: int)
         PartitionProduceResponse(3, 0, 77, -1, 5, (BatchIndexAndErrorMessage(0, "why"),)),
     ],
 )
-def test_produce_fast_path_recognizes_only_successful_responses(version: int, row: PartitionProduceResponse) -> None:
+def test_produce_fast_path_recognizes_only_successful_responses(
+    version: int, partition: PartitionProduceResponse
+) -> None:
     """Responses that the fast path does not recognize are fully parsed."""
-    message = ProduceResponse((TopicProduceResponse("a", ID, (row,)),), 0)
+    message = ProduceResponse((TopicProduceResponse("a", ID, (partition,)),), 0)
     response = api.encode_response(ApiKey.PRODUCE, version, message)
     offsets = SingleBatchRequest(version, 1, 900, Topic("a", ID), 3).success_offsets([response, None, response])
     if offsets:
         (offset,) = offsets  # responses after a missing one are ignored
         assert produce_request.read_results(message, {}) == {("a", 3): ProduceResult(0, offset, None, ())}
     if api.header_versions(ApiKey.PRODUCE, version)[0] > 1:
-        assert bool(offsets) == (row == PartitionProduceResponse(3, 0, 77, -1, 5))
+        assert bool(offsets) == (partition == PartitionProduceResponse(3, 0, 77, -1, 5))
 
 
 @pytest.mark.parametrize("version", versions(ApiKey.PRODUCE))

@@ -11,7 +11,7 @@ from tests.support.thorough import seeds
 T0, T1 = TopicPartition("t", 0), TopicPartition("t", 1)
 
 
-def rows(partition: tuple[str, int], first: int, *texts: bytes) -> PrintedRecords:
+def printed_records(partition: tuple[str, int], first: int, *texts: bytes) -> PrintedRecords:
     """Combine several printed records into one text, which can be split into records again."""
     singles = [PrintedRecords(partition, text, first + number + 1, 1) for number, text in enumerate(texts)]
     return PrintedRecords(partition, b"".join(texts), first + len(texts), len(texts), lambda: singles)
@@ -19,7 +19,11 @@ def rows(partition: tuple[str, int], first: int, *texts: bytes) -> PrintedRecord
 
 def waiting() -> OutputQueue:
     queue = OutputQueue()
-    for printed in (rows(T0, 10, b"a\n", b"bb\n", b"c\n"), rows(T1, 0, b"d\n", b"\n"), rows(T0, 13, b"e\n")):
+    for printed in (
+        printed_records(T0, 10, b"a\n", b"bb\n", b"c\n"),
+        printed_records(T1, 0, b"d\n", b"\n"),
+        printed_records(T0, 13, b"e\n"),
+    ):
         queue.add(printed)
     return queue
 

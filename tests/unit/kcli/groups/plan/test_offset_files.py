@@ -17,10 +17,12 @@ names = st.text(st.characters(codec="utf-8", exclude_categories=["Cc", "Cs", "Zl
     lambda text: text.strip() == text and not text.startswith("\ufeff")
 )
 topics = st.from_regex(r"[A-Za-z0-9._-]{1,30}", fullmatch=True)
-rows = st.dictionaries(st.tuples(topics, st.integers(0, 2**31 - 1)), st.integers(0, 2**63 - 1), min_size=1, max_size=5)
+group_offsets = st.dictionaries(
+    st.tuples(topics, st.integers(0, 2**31 - 1)), st.integers(0, 2**63 - 1), min_size=1, max_size=5
+)
 
 
-@given(st.dictionaries(names, rows, min_size=1, max_size=3))
+@given(st.dictionaries(names, group_offsets, min_size=1, max_size=3))
 def test_a_plan_that_was_exported_can_be_imported(plans: dict[str, offset_files.Plan]) -> None:
     exported = {group: resets.offset_resets(offsets, {}) for group, offsets in plans.items()}
     text = offset_files.format_csv(exported, with_group=True)

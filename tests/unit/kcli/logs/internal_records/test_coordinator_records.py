@@ -24,9 +24,11 @@ def load_cases() -> list[tuple[str, list[str]]]:
     return cases
 
 
-@pytest.mark.parametrize(("schema", "row"), load_cases(), ids=lambda param: param[0] if isinstance(param, list) else "")
-def test_a_record_is_printed_as_kafka_prints_it(schema: str, row: list[str]) -> None:
-    key, value, key_json, value_json = row
+@pytest.mark.parametrize(
+    ("schema", "case"), load_cases(), ids=lambda param: param[0] if isinstance(param, list) else ""
+)
+def test_a_record_is_printed_as_kafka_prints_it(schema: str, case: list[str]) -> None:
+    key, value, key_json, value_json = case
     record = coordinator_records.read_coordinator_record(schema, bytes.fromhex(key), bytes.fromhex(value))
     assert record is not None
     assert (record.number, record.version) == (int(key[:4], 16), int(value[:4], 16))

@@ -159,7 +159,7 @@ def test_leaders_are_as_even_as_replicas_allow(layout: ReplicaLayout) -> None:
 
 
 @pytest.mark.parametrize(
-    ("rows", "brokers", "leaving", "moves"),
+    ("assignments", "brokers", "leaving", "moves"),
     [
         # Broker 2 leads a partition already, so the new replica takes over.
         ("0:12 1:23", "1 2 3 4", (1,), "0:42"),
@@ -169,8 +169,8 @@ def test_leaders_are_as_even_as_replicas_allow(layout: ReplicaLayout) -> None:
         ("0:1 1:1 2:1", "1 2 3", (1,), "0:2 1:3 2:2"),
     ],
 )
-def test_several_brokers_can_be_drained(rows: str, brokers: str, leaving: tuple[int, ...], moves: str) -> None:
-    assert moves_text(drain(text(rows, brokers), leaving)) == moves
+def test_several_brokers_can_be_drained(assignments: str, brokers: str, leaving: tuple[int, ...], moves: str) -> None:
+    assert moves_text(drain(text(assignments, brokers), leaving)) == moves
 
 
 def test_a_successor_takes_the_place_of_a_drained_broker() -> None:

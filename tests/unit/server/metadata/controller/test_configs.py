@@ -148,7 +148,7 @@ REQUEST, CONFIG = ErrorCode.INVALID_REQUEST, ErrorCode.INVALID_CONFIG
 
 
 @pytest.mark.parametrize(
-    ("row", "code", "message"),
+    ("resource", "code", "message"),
     [
         (resource(TOPIC, "a", ("no.such.key", SET, "1")), CONFIG, "Unknown topic config name: no.such.key"),
         (
@@ -237,10 +237,12 @@ REQUEST, CONFIG = ErrorCode.INVALID_REQUEST, ErrorCode.INVALID_CONFIG
     ],
 )
 def test_invalid_config_changes_are_rejected(
-    controller: RandomController, row: AlterConfigsResource, code: ErrorCode, message: str
+    controller: RandomController, resource: AlterConfigsResource, code: ErrorCode, message: str
 ) -> None:
     before = controller.image
-    assert alter(controller, row) == [AlterConfigsResourceResponse(code, message, row.resource_type, row.resource_name)]
+    assert alter(controller, resource) == [
+        AlterConfigsResourceResponse(code, message, resource.resource_type, resource.resource_name)
+    ]
     assert controller.image is before
 
 

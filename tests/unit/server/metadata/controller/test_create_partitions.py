@@ -69,7 +69,7 @@ BAD = ErrorCode.INVALID_REPLICA_ASSIGNMENT
 
 
 @pytest.mark.parametrize(
-    ("row", "code", "message"),
+    ("topic", "code", "message"),
     [
         (
             CreatePartitionsTopic("first", 2, None),
@@ -110,10 +110,10 @@ BAD = ErrorCode.INVALID_REPLICA_ASSIGNMENT
     ],
 )
 def test_invalid_create_partitions_requests_are_rejected(
-    controller: RandomController, row: CreatePartitionsTopic, code: ErrorCode, message: str | None
+    controller: RandomController, topic: CreatePartitionsTopic, code: ErrorCode, message: str | None
 ) -> None:
     before = controller.image
-    assert grow(controller, row) == [CreatePartitionsTopicResult(row.name, code, message)]
+    assert grow(controller, topic) == [CreatePartitionsTopicResult(topic.name, code, message)]
     assert controller.image is before
 
 

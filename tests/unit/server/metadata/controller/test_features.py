@@ -80,7 +80,7 @@ def test_enabling_eligible_leader_replicas_sets_min_insync_replicas_for_the_clus
 
 
 @pytest.mark.parametrize(
-    ("row", "message"),
+    ("feature_update", "message"),
     [
         (
             (ELR, 0, UP),
@@ -115,10 +115,10 @@ def test_enabling_eligible_leader_replicas_sets_min_insync_replicas_for_the_clus
         ),
     ],
 )
-def test_one_invalid_feature_update_fails_the_whole_request(row: tuple[str, int, int], message: str) -> None:
+def test_one_invalid_feature_update_fails_the_whole_request(feature_update: tuple[str, int, int], message: str) -> None:
     controller = RandomController(0)
     before = controller.image
-    response = update(controller, (ELR, 0, DOWN) if row[0] != ELR else (METADATA, 33, UP), row)
+    response = update(controller, (ELR, 0, DOWN) if feature_update[0] != ELR else (METADATA, 33, UP), feature_update)
     assert response == UpdateFeaturesResponse(
         error_code=ErrorCode.INVALID_UPDATE_VERSION,
         error_message=f"The update failed for all features since the following feature had an error: {message}",

@@ -55,9 +55,9 @@ def create(
     return decision.response.topics
 
 
-def rejection(controller: RandomController, row: CreatableTopic) -> tuple[ErrorCode, str | None]:
+def rejection(controller: RandomController, topic: CreatableTopic) -> tuple[ErrorCode, str | None]:
     before = controller.image
-    (result,) = create(controller, row)
+    (result,) = create(controller, topic)
     assert controller.image is before
     return ErrorCode(result.error_code), result.error_message
 
@@ -154,7 +154,7 @@ BAD = ErrorCode.INVALID_REPLICA_ASSIGNMENT
 
 
 @pytest.mark.parametrize(
-    ("row", "code", "message"),
+    ("topic", "code", "message"),
     [
         (
             wanted("big", 1, 5),
@@ -224,9 +224,9 @@ BAD = ErrorCode.INVALID_REPLICA_ASSIGNMENT
     ],
 )
 def test_invalid_topics_are_rejected(
-    controller: RandomController, row: CreatableTopic, code: ErrorCode, message: str
+    controller: RandomController, topic: CreatableTopic, code: ErrorCode, message: str
 ) -> None:
-    assert rejection(controller, row) == (code, message)
+    assert rejection(controller, topic) == (code, message)
 
 
 def test_a_new_partition_needs_an_online_replica(controller: RandomController) -> None:
@@ -276,7 +276,7 @@ def test_old_delete_topics_versions_use_the_topic_names_field(controller: Random
 
 
 @pytest.mark.parametrize(
-    ("row", "code", "message"),
+    ("topic", "code", "message"),
     [
         (
             DeleteTopicState("x"),
@@ -293,9 +293,9 @@ def test_old_delete_topics_versions_use_the_topic_names_field(controller: Random
     ],
 )
 def test_invalid_deletions_are_rejected(
-    controller: RandomController, row: DeleteTopicState, code: ErrorCode, message: str
+    controller: RandomController, topic: DeleteTopicState, code: ErrorCode, message: str
 ) -> None:
-    assert delete(controller, row) == [DeletableTopicResult(row.name, row.topic_id, code, message)]
+    assert delete(controller, topic) == [DeletableTopicResult(topic.name, topic.topic_id, code, message)]
 
 
 def test_topic_listed_twice_in_delete_topics_is_not_deleted(controller: RandomController) -> None:
