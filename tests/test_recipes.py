@@ -94,6 +94,6 @@ def test_development_recipes_produce_code_that_passes_the_common_tests(tmp_path:
     add_doctor_check(tmp_path)
 
     run_pytest(tmp_path, "tests/test_reference.py", "--rewrite")
-    golden_test = "tests/golden/test_commands.py::test_a_command_prints_what_is_written[brokers_count/all]"
+    golden_test = "tests/golden/test_commands.py::test_command_output_matches_its_golden_file[brokers_count/all]"
     run_pytest(tmp_path, golden_test, *TESTS_OF_ALL_COMMANDS)
     assert "`--rack RACK`" in (tmp_path / "docs/reference/commands/brokers-count.md").read_text()
