@@ -45,7 +45,7 @@ exit 2
 TESTS_OF_ALL_COMMANDS = (
     "tests/unit/kcli/command_line/test_help.py",
     "tests/unit/kcli/test_cli.py::test_the_readme_lists_every_command_once",
-    "tests/unit/kcli/commands/doctor/test_command.py::test_the_page_names_every_check_once",
+    "tests/unit/kcli/commands/doctor/test_command.py::test_doctor_checks_reference_lists_every_check_once",
 )
 
 
