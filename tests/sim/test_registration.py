@@ -14,23 +14,25 @@ from tests.sim.one_partition import BROKERS, Three, play
 TWO = NodeId(2)
 
 
-def test_broker_unregistered_while_running_registers_again(caplog: pytest.LogCaptureFixture) -> None:
+def test_broker_unregistered_while_running_stays_unregistered_until_it_restarts(caplog: pytest.LogCaptureFixture) -> None:
     async def main(three: Three) -> None:
         await three.write("a")
         epoch = three.nodes[0].broker.image.brokers[TWO].epoch
         forget = UnregisterBrokerRequest(TWO)
         await three.nodes[0].broker.controller.decide(lambda image: brokers.unregister_broker(image, {}, forget))
         await three.until(lambda: TWO not in three.nodes[0].broker.image.brokers)
-        await three.until(lambda: TWO in three.nodes[0].broker.image.brokers)
-        assert three.nodes[0].broker.image.brokers[TWO].epoch > epoch
         await three.write("b")
+        await asyncio.sleep(60)
+        assert TWO not in three.nodes[0].broker.image.brokers
+        await three.nodes.stop(TWO)
+        three.nodes.launch(TWO)
         await three.whole("a", "b")
+        assert three.nodes[0].broker.image.brokers[TWO].epoch > epoch
 
     with caplog.at_level(logging.WARNING):
         play(main)
-    assert [message for message in caplog.messages if "heartbeat" in message or "again" in message] == [
-        "the controller does not accept the heartbeats of broker 2, and will fence it: BROKER_ID_NOT_REGISTERED",
-        "broker 2 registered again, in epoch 26",
+    assert [message for message in caplog.messages if "lost its registration" in message] == [
+        "broker 2 has lost its registration; restart it to register: BROKER_ID_NOT_REGISTERED"
     ]
 
 

@@ -42,7 +42,7 @@ RETRIABLE = (ErrorCode.NOT_CONTROLLER, ErrorCode.DUPLICATE_BROKER_REGISTRATION, 
 
 
 class BrokerLifecycle:
-    """Keeps this broker registered. `broker_epoch` is the epoch of its registration, or UNREGISTERED."""
+    """Registers this broker once, at startup. `broker_epoch` is the epoch of that registration, or UNREGISTERED."""
 
     def __init__(
         self,
@@ -86,7 +86,7 @@ class BrokerLifecycle:
         deadline = self._clock.now_ms() + self._config.number("initial.broker.registration.timeout.ms")
         while True:
             try:
-                await self._register(self._logs.clean_epoch)
+                await self._register()
                 break
             except Rejected as e:
                 if e.code == ErrorCode.UNSUPPORTED_VERSION:
@@ -130,11 +130,8 @@ class BrokerLifecycle:
             "expires within broker.session.timeout.ms; otherwise, give each node a unique node.id."
         )
 
-    async def _register(self, previous_epoch: int) -> None:
-        """Register this broker with the active controller.
-
-        `previous_epoch` is the broker epoch since which no record can have been lost, or -1. Raises Rejected.
-        """
+    async def _register(self) -> None:
+        """Register this broker with the active controller. Raises Rejected."""
         names = [listener.name for listener in self._config.advertised_listeners]
         request = broker_registration.BrokerRegistrationRequest(
             broker_id=self._node_id,
@@ -149,7 +146,7 @@ class BrokerLifecycle:
             features=[broker_registration.Feature(name, *levels) for name, levels in SUPPORTED.items()],
             rack=self._config.rack,
             log_dirs=[directory.directory_id for directory in self._logs.dirs if directory.directory_id is not None],
-            previous_broker_epoch=previous_epoch,
+            previous_broker_epoch=self._logs.clean_epoch,
         )
         response = await self._channel.request(ApiKey.BROKER_REGISTRATION, request)
         self.broker_epoch = BrokerEpoch(response.broker_epoch)
@@ -224,26 +221,12 @@ class BrokerLifecycle:
                     logger.info("the controller accepts the heartbeats of broker %d again", self._node_id)
                 self._warnings.clear()
             except Rejected as e:
-                self._warn_once(
-                    f"the controller does not accept the heartbeats of broker {self._node_id}, and will fence it", e
-                )
                 if e.code in NOT_REGISTERED:
-                    await self._register_again()
-
-    async def _register_again(self) -> None:
-        """Register again, because the controller has a different registration for this broker id, or none.
-
-        The incarnation stays the same, and no record was lost: this process has run all the time. The next heartbeats
-        unfence the broker.
-        """
-        try:
-            await self._register(self.broker_epoch)
-        except Rejected as e:
-            # Another process holds this broker id. Keep retrying, in case that process was started by mistake.
-            self._warn_once(f"broker {self._node_id} cannot register again", e)
-        else:
-            logger.warning("broker %d registered again, in epoch %d", self._node_id, self.broker_epoch)
-            self.heartbeat_now()
+                    self._warn_once(f"broker {self._node_id} has lost its registration; restart it to register", e)
+                else:
+                    self._warn_once(
+                        f"the controller does not accept the heartbeats of broker {self._node_id}, and will fence it", e
+                    )
 
     def _warn_once(self, what: str, error: Rejected) -> None:
         """Log a warning once, not with every heartbeat."""
