@@ -126,7 +126,9 @@ def _special_position(partition: Partition, timestamp: int, end: int) -> Result 
 async def _by_time(broker: Broker, partition: Partition, timestamp: int) -> FoundOffset | None:
     log = partition.log
     if timestamp != MAX_TIMESTAMP:
-        return await lookups.offset_by_timestamp(broker.logs, log, timestamp, log.log_start_offset)
+        record = await lookups.offset_by_timestamp(broker.logs, log, timestamp, log.log_start_offset)
+        # Apache Kafka searches only one segment, even if compaction or DeleteRecords has removed its matching records.
+        return record if record and record.offset < log.end_of_first_segment_since(timestamp) else None
     timestamp = await lookups.largest_timestamp(broker.logs, log)
     # As in Apache Kafka, this may be a record below the log start offset, as long as its segment exists.
     return await lookups.offset_by_timestamp(broker.logs, log, timestamp, start=0) if timestamp >= 0 else None

@@ -160,6 +160,14 @@ class PartitionLog(AppendableLog):
         with self.fence_on_error():
             return log_reader.uncached_by_timestamp(self.segments, timestamp, start)
 
+    def end_of_first_segment_since(self, timestamp: int) -> int:
+        """The end offset of the first segment whose largest timestamp is `timestamp` or later; else the log end."""
+        with self.fence_on_error():
+            for index in range(self.segments.floor(self.log_start_offset), len(self.segments)):
+                if self.segments[index].max_timestamp[0] >= timestamp:
+                    return self.segments.end_of(index, self.leo)
+        return self.leo
+
     def largest_timestamp(self) -> int:
         """The largest timestamp of all records; -1 if no record has one."""
         with self.fence_on_error():
