@@ -53,6 +53,8 @@ async def finish_reset(node: Node, brokers: Sequence[NodeId], timeout_s: float) 
     node.broker.quotas.forget_usage()
     if node.schema_registry is not None:
         await node.schema_registry.forget()
+    if node.broker.node_id in brokers:
+        await node.broker.lifecycle.restore_registration()
     await Deadline(timeout_s).wait_until(
         lambda: all(map(node.broker.image.is_active, brokers)), "a broker is still fenced"
     )

@@ -286,6 +286,13 @@ def test_cluster_reset_leaves_only_what_the_manifest_defines(cluster, admin):
         producer.commit_transaction(30)
 
 
+def test_cluster_reset_brings_back_an_unregistered_broker(cluster, admin):
+    admin.unregister_broker(0)
+    cluster.reset()
+    write(cluster, "orders", (None, b"1"))
+    assert len(read(cluster, "orders")) == 1
+
+
 def test_cluster_commands_compact_wait_and_reset_match_the_python_api(cluster, admin, manifest, kcli):
     write(cluster, "users", (b"ann", b"1"), (b"ann", b"2"))
     assert kcli("compact", "users") == ("users-0 is compacted; its end offset is 2.\n", "", 0)

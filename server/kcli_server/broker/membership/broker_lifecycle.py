@@ -42,7 +42,7 @@ RETRIABLE = (ErrorCode.NOT_CONTROLLER, ErrorCode.DUPLICATE_BROKER_REGISTRATION, 
 
 
 class BrokerLifecycle:
-    """Registers this broker once, at startup. `broker_epoch` is the epoch of that registration, or UNREGISTERED."""
+    """Registers this broker at startup. `broker_epoch` is the epoch of that registration, or UNREGISTERED."""
 
     def __init__(
         self,
@@ -227,6 +227,12 @@ class BrokerLifecycle:
                     self._warn_once(
                         f"the controller does not accept the heartbeats of broker {self._node_id}, and will fence it", e
                     )
+
+    async def restore_registration(self) -> None:
+        """Register this broker again if a client has unregistered it, for a reset of the cluster. Raises Rejected."""
+        if self._node_id not in self._metadata.image.brokers:
+            await self._register()
+            self.heartbeat_now()
 
     def _warn_once(self, what: str, error: Rejected) -> None:
         """Log a warning once, not with every heartbeat."""
