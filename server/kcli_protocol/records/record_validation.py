@@ -90,13 +90,15 @@ def append_time_rejection(head: Header) -> RecordsRejected:
     return errors.rejection()
 
 
-def check_record_sizes(data: Buffer, max_bytes: int) -> None:
-    """Check a batch that `check_records` has accepted against max.decompressed.message.bytes.
+def check_record_sizes(data: Buffer, count: int, max_bytes: int) -> None:
+    """Check the first `count` records of a valid, decompressed batch against max.decompressed.message.bytes.
 
     Raises Rejected(INVALID_RECORD).
     """
     at = HEADER_SIZE
-    while len(data) - at > max_bytes:
+    for _ in range(count):
+        if len(data) - at <= max_bytes:
+            return
         size, at = body.varint(data, at)
         if size > max_bytes:
             message = f"Invalid record size: {size} exceeds the configured maximum record size of {max_bytes}."

@@ -9,13 +9,14 @@ Special positions are negative timestamps:
 There is no tiered storage, so -4 is -2, and -5 and -6 give -1. A new leader that does not know yet what the previous
 leader committed responds with OFFSET_NOT_AVAILABLE, so that the latest offset never decreases.
 
-Errors: FENCED_LEADER_EPOCH, INVALID_REQUEST (a duplicate partition), KAFKA_STORAGE_ERROR,
-LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER, OFFSET_NOT_AVAILABLE, UNKNOWN_LEADER_EPOCH, UNKNOWN_TOPIC_OR_PARTITION,
-UNSUPPORTED_VERSION.
+Errors: FENCED_LEADER_EPOCH, INVALID_RECORD (a record above max.decompressed.message.bytes), INVALID_REQUEST (a
+duplicate partition), KAFKA_STORAGE_ERROR, LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER, OFFSET_NOT_AVAILABLE,
+UNKNOWN_LEADER_EPOCH, UNKNOWN_TOPIC_OR_PARTITION, UNSUPPORTED_VERSION.
 Source: KIP-79 (v1), KIP-98 (v2), KIP-207 (v5), KIP-320 (v4), KIP-734 (v7), KIP-405 (v8), KIP-1005 (v9), KIP-1023 (v11).
 """
 
 from collections import Counter
+from functools import partial
 from itertools import count
 
 from kcli_protocol.errors import ErrorCode, Rejected
@@ -125,13 +126,16 @@ def _special_position(partition: Partition, timestamp: int, end: int) -> Result 
 
 async def _by_time(broker: Broker, partition: Partition, timestamp: int) -> FoundOffset | None:
     log = partition.log
+    search = partial(
+        lookups.offset_by_timestamp, broker.logs, log, max_record_bytes=log.configs.max_decompressed_message_bytes
+    )
     if timestamp != MAX_TIMESTAMP:
-        record = await lookups.offset_by_timestamp(broker.logs, log, timestamp, log.log_start_offset)
+        record = await search(timestamp, log.log_start_offset)
         # Apache Kafka searches only one segment, even if compaction or DeleteRecords has removed its matching records.
         return record if record and record.offset < log.end_of_first_segment_since(timestamp) else None
     timestamp = await lookups.largest_timestamp(broker.logs, log)
     # As in Apache Kafka, this may be a record below the log start offset, as long as its segment exists.
-    return await lookups.offset_by_timestamp(broker.logs, log, timestamp, start=0) if timestamp >= 0 else None
+    return await search(timestamp, start=0) if timestamp >= 0 else None
 
 
 def _visible_result(partition: Partition, record: FoundOffset | None, end: int) -> Result:

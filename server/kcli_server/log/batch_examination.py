@@ -58,7 +58,7 @@ class ExamineBatch:
             raise _as_invalid(e) from e
         max_timestamp = record_validation.check_records(plain, head, keyed, self.times)
         if max_record_bytes is not None:
-            record_validation.check_record_sizes(plain, max_record_bytes)
+            record_validation.check_record_sizes(plain, head.count, max_record_bytes)
         recompressed = None if codec is None else build.recompress(self.data, codec, level)
         yield ExaminedBatch(self.demands, recompressed, max_timestamp)
 

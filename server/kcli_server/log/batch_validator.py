@@ -91,7 +91,7 @@ class BatchValidator:
         plain = decompressed(data, head, MAX_BYTES)
         max_timestamp = record_validation.check_records(plain, head, self._compacted, times)
         if self._max_record_bytes is not None:
-            record_validation.check_record_sizes(plain, self._max_record_bytes)
+            record_validation.check_record_sizes(plain, head.count, self._max_record_bytes)
         return max_timestamp
 
     def validate_coordinator_batch(self, data: Buffer, timestamp_ms: int) -> tuple[Buffer, Header]:

@@ -9,7 +9,7 @@ from struct import Struct
 from typing import Generic, NamedTuple, TypeVar
 
 from kcli_protocol.buffers import Buffer, Piece
-from kcli_protocol.records import batch, compression, fast_reader
+from kcli_protocol.records import batch, compression, fast_reader, record_validation
 from kcli_protocol.records.batch import HEADER_SIZE, LENGTH_END, Header
 from kcli_server.log import batch_scan, txn_index
 from kcli_server.log.file_records import FileRecords, LogOfRecords
@@ -207,13 +207,26 @@ def uncached_by_timestamp(segments: LogSegments, timestamp: int, start: int) -> 
     return []
 
 
-def first_since(head: Header, data: Buffer, timestamp: int, start: int) -> FoundOffset | None:
-    """Find the first record of a batch at `timestamp` or later, from offset `start` on. Raises Rejected."""
-    for record in fast_reader.records(compression.decompress(head.codec, memoryview(data)[HEADER_SIZE:]), head):
+def first_since(
+    head: Header, data: Buffer, timestamp: int, start: int, max_record_bytes: int | None = None
+) -> FoundOffset | None:
+    """Find the first record of a batch at `timestamp` or later, from offset `start` on.
+
+    Raises Rejected: CORRUPT_MESSAGE; INVALID_RECORD if the search reads a compressed record above `max_record_bytes`.
+    """
+    records = compression.decompress(head.codec, memoryview(data)[HEADER_SIZE:])
+    match = None
+    records_read = 0
+    for record in fast_reader.records(records, head):
+        records_read += 1
         time = record.timestamp
         if time is not None and time >= timestamp and record.offset >= start:
-            return FoundOffset(time, record.offset, head.partition_leader_epoch)
-    return None
+            match = FoundOffset(time, record.offset, head.partition_leader_epoch)
+            break
+    if head.codec and max_record_bytes is not None and len(records) > max_record_bytes:
+        plain = fast_reader.uncompressed_batch(records, head)
+        record_validation.check_record_sizes(plain, records_read, max_record_bytes)
+    return match
 
 
 def aborted(segments: LogSegments, start: int, end: int) -> list[AbortedTxn]:

@@ -21,10 +21,13 @@ async def largest_timestamp(logs: LogManager, log: PartitionLog) -> int:
     return log.largest_timestamp()
 
 
-async def offset_by_timestamp(logs: LogManager, log: PartitionLog, timestamp: int, start: int) -> FoundOffset | None:
+async def offset_by_timestamp(
+    logs: LogManager, log: PartitionLog, timestamp: int, start: int, max_record_bytes: int | None = None
+) -> FoundOffset | None:
     """Find the first record at `timestamp` (ms) or later, from offset `start` on.
 
-    Raises Rejected(CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR).
+    Raises Rejected: CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR; INVALID_RECORD if the search reads a compressed record above
+    `max_record_bytes`.
     """
     for _ in range(LOADS_PER_READ):
         if not (parts := log.uncached_by_timestamp(timestamp, start)):
@@ -32,7 +35,7 @@ async def offset_by_timestamp(logs: LogManager, log: PartitionLog, timestamp: in
         await load_into_cache(logs, parts)
     while (batch := log.batch_by_timestamp(timestamp, start)) is not None:
         header, data = batch
-        search = partial(first_since, header, data, timestamp, start)
+        search = partial(first_since, header, data, timestamp, start, max_record_bytes)
         match = search() if header.count <= MAX_RECORDS_ON_LOOP else await run_in_thread(logs.workers, READS, search)
         if match is not None:
             return match
