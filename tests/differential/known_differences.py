@@ -13,6 +13,9 @@ def agree(program: Sequence[str], kafka_result: str, kcli_result: str) -> bool:
     kafka_result = comparable(step, kafka_result)
     kcli_result = comparable(step, kcli_result)
     verbs = {earlier_step.split()[0] for earlier_step in program}
+    # Apache Kafka searches a segment below the log start for a timestamp, until its next retention check deletes it.
+    if re.match(r"list_offsets time=-?\d", step) and "delete_records" in verbs:
+        return kafka_result == kcli_result or " offset=-1 " in kafka_result
     # If the log starts inside the first batch of an open transaction, Apache Kafka's last stable offset is before that.
     if step.startswith("read ") and "delete_records" in verbs:
         kafka_result = re.sub(r"(read_committed:) stuck$", lambda _: kcli_result.splitlines()[-1], kafka_result)
