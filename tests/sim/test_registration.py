@@ -14,7 +14,9 @@ from tests.sim.one_partition import BROKERS, Three, play
 TWO = NodeId(2)
 
 
-def test_broker_unregistered_while_running_stays_unregistered_until_it_restarts(caplog: pytest.LogCaptureFixture) -> None:
+def test_broker_unregistered_while_running_stays_unregistered_until_it_restarts(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
     async def main(three: Three) -> None:
         await three.write("a")
         epoch = three.nodes[0].broker.image.brokers[TWO].epoch
