@@ -22,6 +22,7 @@ from kcli.cluster.security_configs import ADMIN, NODE, USER, client_properties, 
 from kcli.errors import BrokerError, Failure, Unreachable
 from kcli.printing import print_message
 from kcli.text.units import count_of
+from kcli_protocol.errors import ErrorCode
 from kcli_protocol.properties import format_properties
 
 START_ATTEMPTS = 5  # each with new ports: another process may take a port between the check and the start
@@ -213,13 +214,16 @@ def _check_removal(cluster: LocalCluster, directories: Sequence[NodeDirectory], 
 
 
 def _unregister(nodes: Sequence[LocalNode], broker: int) -> bool:
-    """Unregister a broker. Returns False if no node could do that."""
+    """Unregister a broker, unless it is unregistered already. Returns False if no node could do that."""
     for node in nodes:
         try:
             with connect([node]) as admin:
                 admin.unregister_broker(broker)
-        except (Unreachable, BrokerError):
+        except Unreachable:
             continue
+        except BrokerError as error:
+            if error.code != ErrorCode.BROKER_ID_NOT_REGISTERED:
+                continue
         return True
     return False
 
