@@ -92,7 +92,7 @@ def forget_cordons(entry: str, brokers: Collection[int]) -> None:
     previous = {
         broker: paths for broker, paths in JOURNAL.read(entry).previous_cordons.items() if broker not in brokers
     }
-    JOURNAL.complete(entry, previous_cordons=cordons_document(previous))
+    JOURNAL.complete(entry, former_cordons=cordons_document(previous))
 
 
 def _claims_document(claims: Claims) -> list[Document]:
