@@ -125,7 +125,7 @@ def _disk_usage(layout: ReplicaLayout, brokers: Sequence[int]) -> float | None:
 
 
 def _percent(fraction: float | None) -> str:
-    return "?" if fraction is None else f"{fraction:.0%}"
+    return "?" if fraction is None else f"{fraction:z.0%}"
 
 
 def _bar_cell(level: float, peak: float, figure: str, width: int) -> str:

@@ -117,8 +117,12 @@ def warn_of_write_rates(admin: Admin, routes: Routes, bytes_per_s: int) -> None:
     routes = {partition: route for partition, route in routes.items() if route.destinations}
     if not routes:
         return
-    leaders = leaders_by_partition(admin.describe_topics(sorted({topic for topic, _ in routes})))
-    rates = current_write_rates(admin, {partition: leaders.get(partition) for partition in routes})
+    try:
+        leaders = leaders_by_partition(admin.describe_topics(sorted({topic for topic, _ in routes})))
+        rates = current_write_rates(admin, {partition: leaders.get(partition) for partition in routes})
+    except Failure as failure:  # the throttle is set already
+        print_message(f"Warning: the throttle could not be compared with the produce rates: {failure.message}")
+        return
     copies = [
         Copy(
             partition,

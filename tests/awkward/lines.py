@@ -288,8 +288,7 @@ CHANGES = [
     Line("reassign place --rules rules.json --yes", MOVE, caveat="results are incomplete"),
     Line("reassign set-rf --topic orders 3 --yes", MOVE),
     Line("reassign stop --yes", THROTTLE, before=(SLOW_MOVE,)),
-    # It also sets the lists of throttled replicas, which have the same values here. Denied lists are a partial failure.
-    Line("reassign throttle 2", THROTTLE, caveat="Topic authorization failed", before=(SLOW_MOVE,)),
+    Line("reassign throttle 2", THROTTLE, before=(SLOW_MOVE,)),
     # It reports the brokers and topics that it has cleared. Hidden topics keep their lists, which need rates to work.
     Line(
         "reassign unthrottle",

@@ -38,6 +38,7 @@ class Maintenance:
         self.disturbances = Disturbances(rng, self.cluster, self.rules, self.counts)
         self.drained = set()
         self.demoted = set()
+        self._ever_demoted = set()  # a demotion that fails for some partitions is in effect for the others
         self.transcript = []
         self._home = home
         self._admin = ModelAdmin(self.cluster, self._check_request)
@@ -84,6 +85,7 @@ class Maintenance:
 
     def _demote(self):
         broker = self.rng.choice(sorted(self.cluster.disks))
+        self._ever_demoted.add(broker)
         if self._run_command("demote", broker) is not None:
             led = [partition.key for partition in self.cluster.partitions() if partition.leader == broker]
             assert not led or self.cluster.stale_metadata, f"demote has succeeded, and broker {broker} leads {led}"
@@ -105,7 +107,7 @@ class Maintenance:
 
     def _balance_leaders(self):
         if self._run_command("balance", "--leaders-only") is not None:
-            self._check_leaders(self.cluster.disks.keys() - self.demoted)
+            self._check_leaders(self.cluster.disks.keys() - self._ever_demoted)
 
     def _check_leaders(self, brokers):
         """Check that preferred replicas on `brokers` lead, unless a disturbance may have moved a leader meanwhile."""
@@ -156,7 +158,9 @@ class Maintenance:
                 self._check_reassignment(command, self.cluster.partition(tp), target)
         elif not is_done and name == "elect_leaders" and command[0] == "balance":
             for partition in map(self.cluster.partition, arguments[1]):
-                is_needless = not self.demoted.issuperset(partition.isr) and partition.leader != partition.replicas[0]
+                is_needless = (
+                    not self._ever_demoted.issuperset(partition.isr) and partition.leader != partition.replicas[0]
+                )
                 assert not (is_needless and partition.replicas[0] in self.demoted), (
                     f"balance elects a demoted broker for {partition.key}"
                 )

@@ -190,6 +190,15 @@ def test_a_partition_of_unknown_size_is_not_copied_to_a_disk_of_known_capacity(s
     assert story.finish(story.ann).data["outcome"] == "done"
 
 
+def test_a_partition_that_another_operator_moved_to_the_same_brokers_keeps_their_order(story):
+    story.topic("t", (0, 1))
+    story.ann.apply(plan(t=[(2, 1)]))
+    story.cluster.reassign(story.cluster.partition(("t", 0)), (1, 2))
+    story.cluster.tick(1)
+    report = story.finish(story.ann)
+    assert (report.failed, story.replicas("t")) == (True, [(1, 2)])
+
+
 def test_a_run_whose_moves_were_all_cancelled_elsewhere_starts_no_more(story):
     story.topic("t", (0,), (0,))
     story.ann.apply(plan(t=[(1,), (1,)]), options(1, batch_size=1))

@@ -19,6 +19,7 @@ from kcli.reassignments.plan.throttles import (
     ThrottleConfigs,
     brokers_on,
     extended_lists,
+    parse_list,
     rate_keys,
     replication_routes,
 )
@@ -59,8 +60,10 @@ def throttle(admin: Admin, rate: str, dry_run: bool) -> Report:
     rates = dict.fromkeys(sorted(keys), str(bytes_per_s))
     configs, _ = throttles.read_throttles(admin, alive, {move.topic for move in moves})
     lists = extended_lists(routes, configs)
+    throttles.check_readable(admin, lists.keys() - configs.keys(), alive)
     _record_throttle(entries, {**lists, **rates}, configs, bytes_per_s)
-    throttled = throttles.set_throttles(admin, {**lists, **rates}, alive)
+    changed_lists = {config: text for config, text in lists.items() if parse_list(text) != parse_list(configs[config])}
+    throttled = throttles.set_throttles(admin, {**changed_lists, **rates}, alive)
     throttles.warn_of_write_rates(admin, routes, bytes_per_s)
     text = f"The throttle is {format_size(bytes_per_s)}/s now, for {count_of(count, 'moving partition')}.\n"
     data = {"action": "throttle", "throttle": bytes_per_s, "brokers": sorted(throttled), "partitions": count}

@@ -1,6 +1,6 @@
 """Which brokers the journal knows to be demoted or drained."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Set
 
 from kcli.client.model.moves import ALL_LOG_DIRS, RecordedReassignment
 from kcli.reassignments.model import ReplicaLayout
@@ -29,18 +29,27 @@ def demoted_brokers(demotions: EntriesByBroker, layout: ReplicaLayout) -> frozen
     return frozenset(
         broker
         for broker, entries in demotions.items()
-        if any(not _leads_again(broker, entry, layout) for entry in entries)
+        if any(not _leads_again(broker, entry, layout, demotions.keys()) for entry in entries)
     )
 
 
-def _leads_again(broker: int, entry: RecordedReassignment, layout: ReplicaLayout) -> bool:
-    """Whether a demoted broker is again the preferred leader of most of its partitions, though the journal does not say
-    so.
+def _leads_again(broker: int, entry: RecordedReassignment, layout: ReplicaLayout, demoted: Set[int]) -> bool:
+    """Return whether a demoted broker is again the preferred leader of most of its partitions.
+
+    Then its demotion has been ended without this journal. A partition proves nothing if its brokers have changed, or if
+    all of them are demoted: kcli's own plans may have had no other leader for it.
     """
     given_up = [
-        target.key for target in entry.former if target.replicas[:1] == (broker,) and target.key in layout.partitions
+        target for target in entry.former if target.replicas[:1] == (broker,) and target.key in layout.partitions
     ]
-    return 2 * sum(layout.partitions[partition][:1] == (broker,) for partition in given_up) > len(given_up)
+    regained = [
+        target
+        for target in given_up
+        if (replicas := layout.partitions[target.key])[:1] == (broker,)
+        and {*replicas} == {*target.replicas}
+        and not {*replicas} <= demoted
+    ]
+    return 2 * len(regained) > len(given_up)
 
 
 def drained_brokers(drains: EntriesByBroker, layout: ReplicaLayout) -> frozenset[int]:

@@ -20,7 +20,15 @@ from kcli.reassignments.plan.next_batch import NEVER, UNDER_REPLICATED
 from kcli.reassignments.plan.observation import Observation
 from kcli.reassignments.plan.round_view import RoundView
 from kcli.reassignments.plan.run_state import Actions, Decision, Goal, RunState, Submission
-from kcli.reassignments.plan.stages import MOVE_VANISHED, Stage, Status, current_target, is_moving_to, status_of
+from kcli.reassignments.plan.stages import (
+    MOVE_VANISHED,
+    ONLY_ORDER_LEFT,
+    Stage,
+    Status,
+    current_target,
+    is_moving_to,
+    status_of,
+)
 from kcli.reassignments.plan.starts import Starts, decide_starts, wait_for_recovery
 from kcli.reassignments.plan.throttle_claims import ConfigChanges, Throttle, ThrottleUse
 from kcli.reassignments.plan.throttles import ReplicationRoute
@@ -120,7 +128,8 @@ def _after_stages(view: RoundView, statuses: Mapping[TopicPartition, Status], st
         relocating = submitted[target.key].relocating if target.key in submitted else view.copy(target).relocating
         submitted[target.key] = Submission(relocating)
     for target in stages[Stage.PENDING]:
-        submitted.pop(target.key, None)
+        if statuses[target.key].reason != ONLY_ORDER_LEFT:
+            submitted.pop(target.key, None)
     unfinished = {partition for partition, status in statuses.items() if status.reason == MOVE_VANISHED}
     vanished = state.vanished & unfinished
     if not stages[Stage.MOVING]:

@@ -22,6 +22,7 @@ TOPIC_DELETED = "the topic does not exist"
 TOPIC_REPLACED = "the topic was deleted and created again"
 MOVE_VANISHED = "The reassignment was cancelled before it completed."
 MOVED_BY_OTHERS = "Somebody else has changed the replicas or is reassigning them."
+ONLY_ORDER_LEFT = "only the order of the replicas is left to change"
 MOVE_HAD_ENDED = "the reassignment had already finished"
 
 
@@ -136,8 +137,9 @@ def _status_at_rest(target: TargetReplicas, view: RoundView) -> Status:
     if not goal.may_copy and (view.misplaced(target) or not has_target_brokers):
         return Status(Stage.SKIPPED, MOVE_HAD_ENDED)
     is_demoted = not goal.demoted.isdisjoint(replicas)
-    if has_target_brokers and replicas != target.replicas and (is_demoted or {*replicas} != {*origin}):
-        return Status(Stage.PENDING)  # only the order of the replicas is left to change
+    is_own_move = partition in view.state.submitted and {*replicas} != {*origin}
+    if has_target_brokers and replicas != target.replicas and (is_demoted or is_own_move):
+        return Status(Stage.PENDING, ONLY_ORDER_LEFT)
     if _has_vanished(target, view):
         return _once_settled(partition, Status(Stage.FAILED, MOVE_VANISHED), view)
     # A demotion and a cancellation both change the order of the replicas.

@@ -97,3 +97,10 @@ def test_demote_end_fails_while_the_broker_is_down_and_can_be_repeated(script, r
 def test_reassignment_uses_the_context_throttle_unless_overridden(option, rate, script, reassign):
     script("kcli context set prod --bootstrap-server host1:9092 --throttle 7MB")
     assert reassign(f"drain 3 --yes --interval 1 --context prod {option}")["applied"]["throttle"] == rate
+
+
+def test_a_demotion_lasts_although_a_second_demotion_gives_the_broker_leaders_back(script, reassign):
+    script("topic pairs 1:12:12 1:12:12 1:12:12")
+    reassign("demote 1 --yes --interval 1")
+    reassign("demote 2 --yes --interval 1")
+    assert "Broker 1 is demoted" in script("kcli reassign balance --leaders-only")
