@@ -63,7 +63,7 @@ RULES = (
 )
 ALLOWED = (
     r'`[^`\n]+`|"[^"\n]+"|--[a-z-]+|\w+(\.\w+){2,}|[\w/-]+\.schema\.json',  # quoted code, options, configs and files
-    r"^(former|former_home|former_directories|letter)$|^ *former\w*  ",  # fields of stored data and of --letter
+    r"^(former(_cordons|_home|_directories)?|letter)$|^ *former\w*  ",  # fields of stored data and of --letter
     r"context_settings|^settings$",  # of click and Hypothesis
     r"connection[ _]?(was )?refused|being refused|refused[ _]connection|refuses?[ _](the )?connections?",  # TCP's term
     r"login[ _]?(module|callback|shell)",  # terms of JAAS and Unix
