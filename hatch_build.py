@@ -63,7 +63,10 @@ def is_compilation_requested() -> bool:
 
 
 def compilation_requirements() -> list[str]:
-    """The packages that compile. mypy is pinned, because the C code that it generates differs between releases."""
+    """Return the build dependencies for compiled modules.
+
+    mypy is pinned, because its generated C code differs between releases.
+    """
     pins = (ROOT / "constraints.txt").read_text().splitlines()
     return [*(pin for pin in pins if pin.startswith("mypy==")), "setuptools>=70"]
 

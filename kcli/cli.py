@@ -123,7 +123,7 @@ AUTHORIZATION_FAILED = "_AUTHORIZATION_FAILED"  # the end of these error codes' 
 
 
 class Commands(click.Group):
-    """The table of commands as a click group: a command's module is imported when the command is used."""
+    """The top-level click group of kcli. It imports a command's module only when that command is used."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:
         return sorted(COMMANDS)
@@ -287,7 +287,9 @@ def _unusable_input(error: ValueError | MemoryError, args: Sequence[str]) -> Fai
 
 
 def _normalize(args: Sequence[str]) -> list[str]:
-    """Rewrite `help topics` and `version` as options, and `run-class`, Confluent's scripts and guesses as commands."""
+    """Translate alternative command lines to kcli's own: `help X`, `version`, `run-class` and Confluent's script
+    names.
+    """
     if args[:1] == ["help"]:
         return _normalize([*args[1:], "--help"])
     if args and command_name(args[0]) == "run-class":

@@ -41,7 +41,7 @@ class Failure(Exception):
 
     @property
     def original_message(self) -> str:
-        """The message without what callers have added to it."""
+        """Return the message that the exception was created with, without any context that callers added later."""
         return str(self.args[0])
 
     @property

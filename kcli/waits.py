@@ -22,7 +22,7 @@ class Wait:
 
     A loop can instead call `begin` in each round, and `end` whenever it makes progress.
 
-    subject  completes "Waiting for"
+    subject  the words shown after "Waiting for"
     """
 
     def __init__(self, subject: str = "") -> None:

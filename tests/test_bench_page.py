@@ -18,7 +18,7 @@ def run_with(**rows: list[Row] | None) -> Run:
     return Run.from_json(Run("2026-01-02", "2 cores", "Python 3.11", 3, 1.0, rows).to_json())
 
 
-def test_a_table_has_medians_ratios_and_their_spread() -> None:
+def test_benchmark_table_shows_medians_and_the_ratio_to_kafka_with_its_range() -> None:
     assert blocks(run_with(steady=[AHEAD, DETAIL]))["broker"].splitlines() == [
         "| Benchmark | kcli | Apache Kafka | Ratio |",
         "|---|---|---|---|",
@@ -36,7 +36,7 @@ def test_cpu_time_table_shows_pure_python_and_compiled_builds() -> None:
     ]
 
 
-def test_readme_shows_headline_results_and_worst_broker_load() -> None:
+def test_readme_shows_the_main_benchmarks_and_the_brokers_worst_cpu_result() -> None:
     assert blocks(run_with(steady=[AHEAD, DETAIL], cpu=[PLAIN, KEYED, SPREAD, TOOL]))["begin"].splitlines()[2:] == [
         "| Throughput | 1,300 MB/s | 600 MB/s | 2.2x (2.0 to 3.0) |",
         "| Broker CPU time per producer flush: 100 partitions | 900 µs | 500 µs | **0.56x** (0.50 to 0.60) |",
@@ -45,7 +45,7 @@ def test_readme_shows_headline_results_and_worst_broker_load() -> None:
     ]
 
 
-def test_readme_shows_worst_tool_load_if_broker_is_never_slower() -> None:
+def test_readme_shows_the_worst_cli_benchmark_if_the_broker_always_beats_kafka() -> None:
     assert blocks(run_with(cpu=[PLAIN, TOOL]))["begin"].splitlines()[2:-2] == [
         "| Tool CPU time per record: JSON input | 8.0 µs | 2.0 µs | **0.25x** |",
     ]

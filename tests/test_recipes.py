@@ -86,7 +86,7 @@ def run_pytest(copy: Path, *args: str) -> None:
     assert result.returncode == 0, result.stdout + result.stderr
 
 
-def test_development_recipes_produce_code_that_passes_the_common_tests(tmp_path: Path) -> None:
+def test_command_and_doctor_check_added_as_the_developer_guide_shows_pass_the_tests(tmp_path: Path) -> None:
     for directory in ("kcli", "docs", "schemas", "tests"):
         shutil.copytree(ROOT / directory, tmp_path / directory, symlinks=True)
     shutil.copy(ROOT / "pyproject.toml", tmp_path)

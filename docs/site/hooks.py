@@ -34,7 +34,9 @@ def _entry(pages: Path, title: str, link: str) -> dict[str, str | Menu]:
 
 
 def on_page_markdown(markdown: str, **_: Any) -> str:
-    """Python-Markdown wants four blanks below a list item, and would show the backslash of `a\\|b` in a table."""
+    """Adapt GitHub Markdown to Python-Markdown: indent list content by four spaces, and unescape pipes in code in
+    tables.
+    """
     lines = []
     item_indent = 0
     in_code = False

@@ -17,7 +17,10 @@ _UNUSED_TRANSACTIONAL_ID = "kcli-permission-check"
 
 
 def has_hidden_topics(admin: Admin, directories: Iterable[LogDirectory], visible_topics: Collection[str]) -> bool:
-    """Return whether log directories, which brokers describe in full, have a topic that this user may not describe."""
+    """Return whether the log directories contain a topic that this user is not authorized to describe.
+
+    DescribeLogDirs lists all topics, regardless of topic ACLs.
+    """
     unlisted = {replica.topic for directory in directories for replica in directory.replicas}.difference(visible_topics)
     return bool(unlisted) and is_any_topic_hidden(admin, unlisted)  # an unlisted topic may also be new, or deleted
 

@@ -18,7 +18,9 @@ NOT_OFFERED = (ErrorCode.UNSUPPORTED_VERSION, ErrorCode.INVALID_REQUEST, ErrorCo
 
 
 def is_not_offered(admin: Admin, failure: Failure) -> bool:
-    """Whether a query has failed because the cluster does not offer it. A missing ACL is a failure like any other."""
+    """Return whether a request failed because the cluster does not support it, as opposed to a missing ACL or other
+    error.
+    """
     if not isinstance(failure, BrokerError):
         return False
     if failure.code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
@@ -36,7 +38,7 @@ def require_replicas(topics: Iterable[Topic], consequence: str) -> None:
 
 
 def real_failures(admin: Admin, failed: Mapping[Item, BrokerError]) -> dict[Item, BrokerError]:
-    """Filter out the errors that only mean that the cluster does not offer a query."""
+    """Return the errors in `failed`, except those that only mean that the cluster does not support the request."""
     examples = {error.code: error for error in failed.values()}
     not_offered = {code for code, error in examples.items() if is_not_offered(admin, error)}
     return {item: error for item, error in failed.items() if error.code not in not_offered}

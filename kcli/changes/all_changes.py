@@ -49,7 +49,7 @@ class ToolChange(NamedTuple):
 
     @property
     def is_step(self) -> bool:
-        """Whether this change is part of another change, as a reassignment is in the run of a manifest."""
+        """Return whether this change was made as one step of `kcli manifest apply`, such as a reassignment."""
         return bool(getattr(self.entry, "of_manifest", False))
 
 
@@ -113,7 +113,7 @@ def readable_changes(corrupt: list[Failure]) -> Iterator[ToolChange]:
 
 
 def subcommand(tool: str, name: str) -> click.Command:
-    """A tool's command `history` or `undo`, under whatever name the tool has it."""
+    """Return a tool's `history` or `undo` subcommand, resolving the alias if the tool uses a different name."""
     root = click.get_current_context().find_root()
     assert isinstance(root.command, click.Group)
     command: Any = root.command.get_command(root, tool)

@@ -30,7 +30,7 @@ Change = TypeVar("Change", bound=Identified)
 
 
 def unreadable_entries(corrupt: Sequence[Failure]) -> tuple[str, ...]:
-    """The lines of `history` about entries that cannot be read."""
+    """Return the error lines that `history` prints for unreadable journal entries."""
     return tuple(line for failure in corrupt for line in failure.lines)
 
 
@@ -67,7 +67,7 @@ def undo_command(
 
 
 class HistoryCommand(options.Tool):
-    """A tool's command `history`. `kcli history` reads the journal through it.
+    """The `history` subcommand of one tool. It exposes the tool's journal to the top-level `kcli history`.
 
     summary_of  returns what an entry has changed, without its id and its cluster
     """
@@ -90,11 +90,11 @@ def history_command(
     empty_text: str = NO_CHANGES,
     abbreviations: bool = False,
 ) -> click.Command:
-    """The command `history` of the journal's tool, which prints a line for each change.
+    """Build a tool's `history` subcommand, which prints one line for each change in the journal.
 
-    summary_of    see HistoryCommand. Default: the line after its id
-    names_action  whether the data begin with the field `action`, like the other data of the tool
-    field         the field of the data that has the entries
+    summary_of    see HistoryCommand. Default: the entry's line without its id
+    names_action  whether the JSON output begins with an `action` field, like the tool's other JSON output
+    field         the field of the JSON output that lists the entries
     """
 
     @click.command(
@@ -158,7 +158,7 @@ class UndoneEntries:
 
 
 def last_is_undone(newest_first: Iterable[Entry]) -> bool:
-    """Return whether the last entry has reverted a change, rather than made or restored a change."""
+    """Return whether the newest journal entry is an undo that reverted a change. Undoing an undo does not count."""
     undos = 0
     target = None
     for entry in newest_first:
@@ -199,7 +199,7 @@ def change_to_undo(
 
 
 def settle_undo(journal: Journal[EntryType], entry: EntryType) -> None:
-    """Record that an unfinished undo of this entry is done, because the cluster has the previous values."""
+    """Mark an interrupted undo of `entry` as done. Call this when the cluster is found to have the previous values."""
     unfinished = journal.last_unfinished(entry.cluster_id)
     if unfinished is not None and unfinished.undoes == entry.id:
         journal.complete(unfinished.id, outcome=DONE)

@@ -17,7 +17,7 @@ RECENT_ENTRIES = 20
 
 
 class RecordedValue(NamedTuple, Generic[Value]):
-    """A value that a change has set, with the id of its journal entry."""
+    """A value that kcli has set on the cluster, with the id of the journal entry that recorded the change."""
 
     entry: str
     value: Value

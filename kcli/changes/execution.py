@@ -33,7 +33,7 @@ UNKNOWN_NOTE = "The change may or may not have been applied. Check the cluster, 
 
 
 class NoPrompt(Enum):
-    """Why a change is made without a prompt."""
+    """The reason why a change to the cluster needs no confirmation prompt."""
 
     # The command specifies exactly what changes, and no records are lost.
     NO_LOSS = auto()
@@ -55,14 +55,14 @@ class NoEntry(Enum):
 
 
 class Change(NamedTuple, Generic[Key, Value]):
-    """A planned change to resources of one kind.
+    """A planned change to cluster resources of one kind, such as topic configs, with their old and new values.
 
     former        the known values from which the change was planned
     action        the change's name in the journal, or why it gets no entry
     topic_ids     the IDs of the affected topics, read before the previous values
-    is_derived    whether `new` holds only for `former`, as for an undo. Otherwise the user has typed the new values
+    is_derived    whether `new` was computed from the old values, as for an undo, instead of being typed by the user
     undoes        the journal entry that the change reverts
-    precondition  checks what else the plan relies on. Raises Failure
+    precondition  a function that checks the plan's other assumptions. Raises Failure
     """
 
     resources: Resources[Key, Value]
@@ -162,9 +162,10 @@ def _names(resources: Resources[Key, Value], keys: Collection[Key]) -> str:
 
 
 class Delivery(Generic[Key, Value]):
-    """The requests of a change, and what is known of their effect. A key's outcome is unknown until it is settled.
+    """Sends a change to the cluster, and tracks for each resource whether it was applied, rejected, or is still
+    unknown.
 
-    not_shown  the acknowledged keys whose new values were still missing at the last read
+    not_shown  the keys of the resources whose change was acknowledged, but not yet visible at the last read
     """
 
     def __init__(
@@ -189,7 +190,7 @@ class Delivery(Generic[Key, Value]):
 
     @property
     def possibly_made(self) -> set[Key]:
-        """The keys that were not rejected."""
+        """The keys of the resources that may have changed, because the cluster did not reject their new values."""
         return {key for key, outcome in self._outcomes.items() if outcome != REJECTED}
 
     def send(self) -> None:
@@ -226,9 +227,9 @@ class Delivery(Generic[Key, Value]):
             self.not_shown = [key for key in pending if self._outcomes[key] == DONE]
 
     def _is_awaited(self, key: Key) -> bool:
-        """Whether to read back a key's new value.
+        """Return whether to poll the cluster until it reports the new value of this resource.
 
-        If a request had no response, a value that was or may have been there before proves nothing.
+        After a request without a response, polling proves nothing if the resource may already have had that value.
         """
         resources = self._resources
         new = self._new[key]
@@ -249,7 +250,10 @@ class Delivery(Generic[Key, Value]):
         return missing
 
     def results(self) -> Errors[Key]:
-        """Return the error for each key. Raises the Failure of the whole request, unless the change took effect."""
+        """Return each resource's error, or None.
+
+        If the whole request failed and did not take effect, raise its Failure.
+        """
         if self.outcome == UNKNOWN:
             print_message(UNKNOWN_NOTE)
         if self._failure is not None and self.outcome != DONE:

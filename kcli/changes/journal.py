@@ -35,9 +35,9 @@ Document = dict[str, Any]
 
 
 class Entry(Protocol):
-    """A journal entry of a tool.
+    """The fields that all journal entries have. Each entry records one change that kcli made to a cluster.
 
-    what     the action
+    what     the name of the action, such as "undo"
     undoes   the entry that this one has undone; older versions did not write it
     outcome  see `outcomes.outcome_of`
     """
@@ -65,13 +65,13 @@ EntryType = TypeVar("EntryType", bound=Entry)
 
 
 class ChangeEntry(NamedTuple):
-    """The entry of most tools: the values before and after the change, in the tool's own format.
+    """The journal entry format of most tools: the values before and after a change to the cluster.
 
     new         None in the entries of early releases
     outcome     earlier releases wrote none, and removed the entry of a change that had failed
-    topic_ids   by name; earlier releases wrote none
+    topic_ids   the topic IDs by topic name; earlier releases wrote none
     is_partial  whether this is an undo that could not restore everything
-    details     further fields of the tool
+    details     additional tool-specific fields
     """
 
     id: str
@@ -88,17 +88,17 @@ class ChangeEntry(NamedTuple):
 
 
 class Journal(Generic[EntryType]):
-    """The journal of one tool.
+    """The on-disk history of the changes that one kcli tool has made to clusters, used by `history` and `undo`.
 
     tool         the name of its directory
     schema       entries match schemas/SCHEMA.schema.json
-    read         makes the tool's own value from the id and document of an entry
-    command      the name of the tool in advice. Default: as the directory
+    read         builds the tool's entry object from an entry's id and JSON document
+    command      the tool's name in suggested commands. Default: `tool`
     missing      the message if an entry does not exist: "The journal has no offset change"
     noun         what an entry is called
     elsewhere    the advice for an entry of another cluster. Default: see the tool's history
-    quick_check  saves the validation of large documents (see documents.parse)
-    indent       of the JSON text; None for tools with large entries
+    quick_check  a fast check that avoids the schema validation of large documents (see documents.parse)
+    indent       the indentation of the JSON files; None for tools with large entries
     """
 
     def __init__(
@@ -264,7 +264,7 @@ class Journal(Generic[EntryType]):
         return result
 
     def read(self, entry: str) -> EntryType:
-        """The entry with one of the `ids`. Raises Failure: it cannot be read."""
+        """Read the existing journal entry with this id. Raises Failure if it is unreadable."""
         return self._read(entry, self._document(entry))
 
     def _document(self, entry: str) -> Document:

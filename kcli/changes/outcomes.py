@@ -15,7 +15,7 @@ _OUTCOMES = {DONE: DONE, REJECTED: REJECTED, "failed": REJECTED, "stopped": REJE
 
 
 def outcome_of(recorded: str | None) -> str:
-    """DONE, REJECTED or UNKNOWN for the outcome in an entry of any tool."""
+    """Normalize the tool-specific outcome string of a journal entry to DONE, REJECTED or UNKNOWN."""
     return _OUTCOMES.get(recorded or UNKNOWN, UNKNOWN)
 
 

@@ -58,9 +58,9 @@ class Recorder(Generic[Key, Value]):
             self.entry = add_entry(**fields, outcome=UNKNOWN)
 
     def _assume_lag(self) -> None:
-        """Take the previous values from the journal where a broker has never shown the change that is being undone.
+        """Use the journal's values as the previous values if a lagging broker never reported the change being undone.
 
-        The undo reverts that change anyway, and needs an entry that says so.
+        Otherwise the undo would appear to change nothing, and would get no journal entry.
         """
         reverted = {key: value for key, value in self._previous.items() if self._is_made(key)}
         contradictions = find_contradictions(self._resources, reverted, self._topic_ids)

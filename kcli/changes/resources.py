@@ -21,10 +21,10 @@ TopicIds = Mapping[str, str]
 
 
 class Resources(ABC, Generic[Key, Value]):
-    """Resources of one kind, such as the configs of a topic. Each has a key, and a value that a change replaces.
+    """Reads and changes one kind of cluster resource, such as topic configs, as a mapping of keys to values.
 
-    may_lag    whether a read may show an earlier value: brokers learn of most changes from the controller
-    entry      the id of the journal entry, after a change that has one
+    may_lag    whether a read may return a stale value: brokers learn of most changes from the controller
+    entry      the id of the journal entry that recorded the change, once there is one
     """
 
     journal: ClassVar[Journal[ChangeEntry] | None] = None
@@ -76,7 +76,7 @@ class Resources(ABC, Generic[Key, Value]):
         return previous == actual
 
     def is_visible(self, key: Key, requested: Value) -> bool:
-        """Whether a read can show that this value was set."""
+        """Return whether the requested value can be verified by reading the resource back from the cluster."""
         return True
 
     def is_rejection(self, failure: Failure) -> bool:

@@ -24,12 +24,12 @@ DIFFERS = "Not as it was before the change:"
 
 
 class Undo(NamedTuple, Generic[Key, Value]):
-    """The plan of an undo.
+    """The plan for reverting the change that a journal entry recorded.
 
     change       restores all values of the entry, even those that a read shows as already restored
     skipped      the errors of the resources whose topics were deleted or replaced since
-    pending      the keys that may not have their previous values: according to a read, or to the journal
-    differences  what else the change has done, which no undo can revert
+    pending      the keys of the resources that may still need restoring, according to the cluster or the journal
+    differences  descriptions of the side effects of the change that cannot be reverted
     """
 
     entry: ChangeEntry

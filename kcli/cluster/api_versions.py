@@ -31,7 +31,10 @@ def offered_release(cluster: LocalCluster) -> str | None:
 
 
 def offer_release(cluster: LocalCluster, release: str | None) -> None:
-    """Choose the release for the next start, and all later ones. Raises Failure if nodes run with another one."""
+    """Store the Kafka release whose API versions the cluster offers from its next start on (None: all versions).
+
+    Raises Failure if this changes the release while a node is running.
+    """
     if release == offered_release(cluster):
         return
     if running := next((directory for directory in cluster.directories() if directory.is_alive), None):

@@ -9,7 +9,7 @@ from kcli.files.atomic_writes import replace_file
 
 @contextmanager
 def reading(path: str) -> Iterator[None]:
-    """Raise Failure for an OSError, e.g. of a file of another user. A missing file stays a FileNotFoundError."""
+    """Convert an OSError in the block into a "Cannot read" Failure. FileNotFoundError is not converted."""
     try:
         yield
     except FileNotFoundError:
@@ -20,7 +20,7 @@ def reading(path: str) -> Iterator[None]:
 
 @contextmanager
 def writing(path: str) -> Iterator[None]:
-    """Raise Failure for an OSError, e.g. on a full disk."""
+    """Convert an OSError in the block, such as a full disk, into a "Cannot write" Failure."""
     try:
         yield
     except OSError as error:

@@ -80,7 +80,7 @@ def reason_to_keep_all(
 
 
 def _will_recover(partition: Partition, nodes: Collection[int]) -> bool:
-    """Whether a partition lacks a leader or replicas that these nodes can provide.
+    """Return whether `nodes` include a replica that the partition is waiting for, as its leader or to rejoin the ISR.
 
     There is no use in waiting for replicas that only other nodes have, e.g. a lost host.
     """

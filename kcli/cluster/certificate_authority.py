@@ -21,8 +21,8 @@ CLOCK_TOLERANCE = timedelta(days=1)  # clocks differ, and so do time zones of ma
 class Authority(NamedTuple):
     """A certificate authority.
 
-    certificate  PEM text, for the truststores of others
-    key          need not be kept
+    certificate  the CA certificate in PEM, for the truststores of nodes and clients
+    key          the private key, which is only needed to issue certificates
     """
 
     certificate: str

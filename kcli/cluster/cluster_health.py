@@ -57,10 +57,10 @@ def describe_topics(nodes: Sequence[LocalNode], first: int | None = None) -> tup
 
 
 def unhealthy_reason(nodes: Sequence[LocalNode], committed: int | None) -> tuple[str | None, int | None]:
-    """Return why no node should be stopped now (None if that is safe), and the `committed` offset for the next call.
+    """Return why it is unsafe to stop a node now (None if it is safe), and the `committed` value for the next call.
 
-    committed  the offset up to which every node must have the metadata log; None: what is committed now
-    Every broker is queried: one that has just started may not know yet what it lacks.
+    committed  the metadata log offset that every node must have reached; None: the current high watermark
+    Every broker is queried, because a broker that has just started may have stale metadata.
     """
     quorum = describe_quorum(nodes)
     if quorum is None:

@@ -15,7 +15,7 @@ CERTIFICATE_BEGIN = "-----BEGIN CERTIFICATE-----"
 
 
 def create_secrets(hosts: Collection[str]) -> Secrets:
-    """New certificates and passwords for a cluster.
+    """Generate the certificates and user passwords of a new secured cluster.
 
     `hosts` has the names and addresses that clients use for the nodes. This machine's own names are added.
     """

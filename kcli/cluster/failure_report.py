@@ -97,9 +97,7 @@ def _warning_entries(log: Iterable[str]) -> Iterator[str]:
 
 
 def _folded(entries: Iterable[tuple[Hashable, str]]) -> list[str]:
-    """Fold (identity, text) entries: return the first text of each identity, prefixed with its count if it is
-    repeated.
-    """
+    """Return the first text of each key in the (key, text) pairs, prefixed with "N times:" if the key repeats."""
     texts: dict[Hashable, str] = {}
     counts = Counter[Hashable]()
     for identity, text in entries:

@@ -261,7 +261,9 @@ def _check_true_error(effect: Effect, broker_count: int | None) -> None:
 
 
 def _check_requests(selector: Selector, effect: Effect) -> None:
-    """Check that the effect is possible for the selected requests, or for any request if none is specified."""
+    """Raise Failure unless the fault's effect applies to all selected request types (to some type, if none is
+    selected).
+    """
     possible = effect.possible_requests
     for request in selector.requests:
         if request not in possible:

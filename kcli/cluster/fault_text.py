@@ -58,9 +58,9 @@ def rule_text(rule: Rule) -> str:
 
 
 def untrue_error_notice(rule: Rule, option: str) -> str | None:
-    """Return a notice if a rule returns an error without causing its condition.
+    """Return a notice if a fault only fakes an error code, e.g. NOT_LEADER_OR_FOLLOWER without moving the leader.
 
-    `option` is how the caller spells for-real.
+    `option` is the name of the option that also causes the error's condition, for the advice in the notice.
     """
     effect = rule.effect
     true_error = TRUE_ERRORS.get(str(rule.effect.error))

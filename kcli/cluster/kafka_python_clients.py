@@ -57,9 +57,10 @@ class KafkaPythonClients:
 
     @contextmanager
     def closing(self) -> Iterator[None]:
-        """Start closing the clients before the block, and finish after it. The block must kill or reset the nodes.
+        """Start closing the clients in threads, and wait for them after the `with` block, which must kill or reset the
+        nodes.
 
-        A client that waits for a paused node or a delayed response can only finish after the block.
+        A client that waits for a paused node or a delayed response cannot close before then.
         """
         if not self._closers:
             yield

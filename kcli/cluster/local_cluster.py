@@ -100,7 +100,10 @@ class LocalCluster:
         return NodeDirectory(self._path(f"{PREFIX}{node}"), node)
 
     def create_control_directories(self) -> None:
-        """Create the directories in which nodes write, before a command of another user can. Raises Failure."""
+        """Create the directories for faults and request recordings. Raises Failure.
+
+        The nodes write to these directories, so a command run by another OS user must not be the one to create them.
+        """
         for name in (FAULTS, RECORDINGS):
             with writing(self._path(name)):
                 os.makedirs(self._path(name), exist_ok=True)

@@ -39,7 +39,8 @@ def _split(text: str) -> list[str]:
 
 
 def relocated_configs(configs: Mapping[str, str], node: str) -> dict[str, str]:
-    """The configs whose paths have to change since the cluster's directory was copied or moved.
+    """Return the log directory configs that change because the cluster's directory was copied or moved, with the new
+    paths.
 
     node  the node's directory
     """
@@ -98,9 +99,10 @@ def _is_cluster(directory: str) -> bool:
 
 
 def claim_directories(configs: Mapping[str, str], node: str, last_directory: str) -> None:
-    """Write the node directory's path to a marker file there, and in each external log directory that the node uses.
+    """Mark the node's directory, and its log directories outside the cluster, with a file that contains the path
+    `node`.
 
-    last_directory  the result of `last_node_directory`
+    last_directory  the path of the node's directory at its last start
     Raises Failure if another node, such as the original of this copy, uses one of the log directories.
     """
     cluster = os.path.realpath(os.path.dirname(node))  # a link in the cluster's directory may lead elsewhere

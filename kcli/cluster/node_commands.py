@@ -38,7 +38,7 @@ def send_command(
     timeout_s: float = TIMEOUT_S,
     tick: Callable[[], None] = lambda: None,
 ) -> dict[int, Any]:
-    """Let all running nodes carry out a command at the same time, and return the result of each.
+    """Send a control command to all running nodes at once, and return their results by node id.
 
     A node that does not run, or that ends or is paused before it replies, is missing in the result.
 

@@ -79,13 +79,13 @@ def parse_config(texts: Sequence[str]) -> dict[str, str]:
 
 
 class NodeAddresses(NamedTuple):
-    """Where the nodes of a cluster are to listen. None stands for no change, or the default.
+    """The requested listen addresses of a cluster's nodes. A field that is None keeps the current or default value.
 
-    port             of the first broker, the others follow; 0: any free port for each
-    controller_port  of the first controller, the others follow; None: P + id + 10000 if that is free, else any port
+    port             the first of the brokers' consecutive ports; 0: any free ports
+    controller_port  the first of the controllers' consecutive ports; None: `port` + node id + 10000, or any free port
     host             the address to listen at
     advertised       the host name for clients, if it differs
-    registry_port    of the first broker's schema registry, the others follow; 0: any free port for each
+    registry_port    the first of the schema registries' consecutive ports; 0: any free ports
     """
 
     port: int | None = None
@@ -123,7 +123,10 @@ def plan_nodes(
 def assign_addresses(
     nodes: Sequence[Node], addresses: NodeAddresses, allocate_port: Callable[[int], int]
 ) -> tuple[Node, ...]:
-    """The nodes with the requested ports and hosts; the rest does not change. Raises Failure."""
+    """Return copies of the nodes with the ports and hosts in `addresses`.
+
+    Raises Failure if ports conflict or are invalid.
+    """
     broker_ports = {node.id: node.port for node in nodes if node.port is not None}
     if addresses.port is not None:
         requested = _consecutive_ports("--port", addresses.port, [*broker_ports])
@@ -160,7 +163,7 @@ def assign_addresses(
 def _registry_ports(
     nodes: Sequence[Node], addresses: NodeAddresses, other_ports: set[int], allocate_port: Callable[[int], int]
 ) -> dict[int, int]:
-    """The registry port of each broker that is to serve a schema registry. Raises Failure."""
+    """Return the schema registry port by broker id. Raises Failure if a port is invalid or in `other_ports`."""
     brokers = [node for node in nodes if node.port is not None]
     ports = {node.id: node.registry_port for node in brokers if node.registry_port is not None}
     if addresses.registry_port:
@@ -176,7 +179,9 @@ def _registry_ports(
 
 
 def _allocator_avoiding(ports: Collection[int], allocate_port: Callable[[int], int]) -> Callable[[int], int]:
-    """Like `allocate_port`, but never returns one of `ports`: nodes that do not listen yet will need them."""
+    """Wrap `allocate_port` so that it never returns any of `ports`, which are reserved for nodes that have not
+    started.
+    """
 
     def allocate(requested: int) -> int:
         while (port := allocate_port(requested)) in ports:
@@ -187,7 +192,7 @@ def _allocator_avoiding(ports: Collection[int], allocate_port: Callable[[int], i
 
 
 def _consecutive_ports(option: str, first: int | None, nodes: Sequence[int]) -> dict[int, int]:
-    """A port for each node, counted from `first` on, or no ports if `first` is 0 or None. Raises Failure."""
+    """Map the node ids to consecutive ports starting at `first`; return {} if `first` is 0 or None. Raises Failure."""
     if not first:
         return {}
     last = first + len(nodes) - 1
@@ -273,7 +278,7 @@ def replication_defaults(failure_domains: int) -> dict[str, str]:
 
 
 def listener_configs(nodes: Sequence[Node], node: Node) -> dict[str, str]:
-    """The configs with the node's own addresses and those of the controllers."""
+    """Return the node's listener configs and controller.quorum.voters."""
     voters = [peer for peer in nodes if peer.controller_port is not None]
     client_listener = security_configs.CLIENTS if node.credentials else security_configs.PLAIN
     listeners = [listener(client_listener, node.host, node.port)] if node.port is not None else []
@@ -357,7 +362,7 @@ def registry_urls(nodes: Sequence[Node]) -> dict[int, str]:
 
 
 def check_counts(nodes: Sequence[Node], brokers: int | None, controllers: int | None) -> None:
-    """Check that an existing cluster can get these numbers of nodes: only brokers can be added. Raises Failure."""
+    """Raise Failure if the requested counts would remove brokers or change the number of controllers."""
     current_brokers = sum(BROKER in node.roles for node in nodes)
     if brokers is not None and brokers < current_brokers:
         raise Failure(

@@ -125,7 +125,7 @@ class NodeDirectory:
         return starting
 
     def record_process(self, process: Process, log_start: int = 0) -> None:
-        """Note that this process is the node. Raises Failure."""
+        """Write the file that identifies `process` as this node's process. Raises Failure."""
         process_record.write_record(self._process_record, process_record.create_record(process, self.path, log_start))
 
     def open_channel(self) -> None:

@@ -91,7 +91,7 @@ def _handle_startup_event(waiting: dict[StartingServer, NodeDirectory], progress
 
 
 def _wait_until_responding(directory: NodeDirectory, progress: ProgressLine) -> None:
-    """Wait for a node that an earlier command has started: it may have had no quorum until now. Raises Failure."""
+    """Wait until an already running node serves clients; it may have been waiting for a quorum. Raises Failure."""
     polling = Polling(servers.START_TIMEOUT_S, POLL_S, tick=progress.tick)
     node = read_node(directory)
     progress.describe(f"Waiting for node {directory.node} ")

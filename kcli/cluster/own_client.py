@@ -34,9 +34,9 @@ def own_connection(cluster: LocalCluster, configs: Mapping[str, str] = {}) -> Co
 
 
 def _route(directory: NodeDirectory) -> str | None:
-    """Return the route `ADVERTISED=ACTUAL` to a broker with an advertised PLAINTEXT listener, or None.
+    """Return the broker's advertised and actual PLAINTEXT addresses as `ADVERTISED=ACTUAL`; None if none is advertised.
 
-    Raises Failure.
+    Raises Failure if the listener needs TLS or SASL.
     """
     configs = directory.load_configs()
     advertised = node_configs.parse_listeners(configs.get("advertised.listeners", "")).get(PLAIN)

@@ -24,7 +24,8 @@ def end_offsets(cluster: LocalCluster, topics: Iterable[str]) -> dict[TopicParti
 def finished_offsets(
     cluster: LocalCluster, group: str, partitions: Iterable[TopicPartition]
 ) -> dict[TopicPartition, list[tuple[int, int]]]:
-    """Return the (first, last) offset ranges that a share group will not deliver again, from its start offsets on.
+    """Return each partition's (first, last) ranges past the share-partition start offset that will not be delivered
+    again.
 
     Clients see only a count of these offsets. A partition is omitted if no running node reports it. Raises Failure.
     """

@@ -39,7 +39,7 @@ MAX_COMMAND_CHARS = 100  # of another program's command line in a message
 
 
 class PortHolder(NamedTuple):
-    """The state of the socket at a port, and its process; empty if the system does not show that."""
+    """The socket that occupies a port: its TCP state, and a description of its process (empty if unknown)."""
 
     state: str
     process: str

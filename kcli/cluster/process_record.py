@@ -79,7 +79,7 @@ def read_record(path: str) -> ProcessRecord | None:
 
 
 def _device_and_inode(directory: str) -> str:
-    """An identity that a directory keeps when it is moved."""
+    """Return "device:inode", which identifies a directory even after it is moved."""
     status = os.stat(directory)
     return f"{status.st_dev}:{status.st_ino}"
 

@@ -75,7 +75,9 @@ class Recording(Sequence[RecordedRequest]):
 
     @property
     def is_running(self) -> bool:
-        """False after `close`, and after the cluster has been wiped."""
+        """Return whether requests are still being recorded: False after `close`, or after the cluster has been
+        wiped.
+        """
         return os.path.exists(os.path.join(self._directory, WATCHER))
 
     def take(self) -> list[RecordedRequest]:

@@ -47,7 +47,7 @@ def _end_faults(cluster: LocalCluster) -> list[int]:
 
 
 def _reset_metadata(cluster: LocalCluster, timeout_s: float) -> None:
-    """Have the active controller reset the metadata, retrying because there may briefly be none after a fault."""
+    """Have the active controller reset the metadata. Retry while there is no active controller, as after a fault."""
     directories = cluster.directories()
     polling = Polling(timeout_s, POLL_S)
     kept_users = [NODE] if local.read_node(directories[0]).credentials else []

@@ -89,7 +89,7 @@ def launch_server(command: Sequence[str], log: str, directory: str, inherited: S
 
 
 class StartupEvent(Enum):
-    """What a starting server reports. WAITS means that it waits for a majority of the controllers."""
+    """A starting server's report: it is ready, is waiting for a majority of the controllers, or has exited."""
 
     READY = "ready"
     WAITS = "waits"
@@ -194,7 +194,10 @@ def recorded_servers() -> list[RecordedServer]:
 
 
 def _read_records() -> Iterator[RecordedServer]:
-    """The records of our pid namespace: a container may share the directory, but not the processes."""
+    """Yield the servers that `kcli server-start` recorded in this pid namespace.
+
+    A container may share the state directory, but its processes are not visible here.
+    """
     directory = _records_directory()
     if not os.path.isdir(directory):
         return

@@ -101,7 +101,7 @@ def _export_lines(bootstrap: str, columns: int | None) -> list[str]:
 
 
 def status(rows: Sequence[NodeRow], path: str, bootstrap: str, summary: str = "") -> str:
-    """The table, a summary, and the addresses, in lines of 80 columns."""
+    """Format the output of `kcli cluster status` for 80 columns: the node table, the summary and the addresses."""
     table = [
         (
             f"{row.node.id}{ACTIVE if row.active else ''}",
@@ -161,7 +161,7 @@ def summary(
     *,
     start_command: str = "kcli cluster up",
 ) -> str:
-    """A line about the cluster as a whole. `partitions` is None if no broker reports them."""
+    """Return a status line with the active controller and the partition counts. `partitions` is None if unknown."""
     if not running:
         return f"No node runs: {start_command} starts them.\n"
     controller = f"{ACTIVE} active controller: {active}" if active is not None else "no active controller is known"
@@ -203,7 +203,9 @@ def status_data(rows: Sequence[NodeRow], path: str, bootstrap: str, partition: s
 
 
 def endpoints(nodes: Sequence[Broker], *, controllers: bool) -> str:
-    """The table of list-endpoints. Like Kafka's, it pads the last column, too. Controllers have no state."""
+    """Format the list-endpoints table like Kafka's tool: the last column is padded, and controllers have no STATE
+    column.
+    """
     width = max((len(node.host) for node in nodes), default=0)
     lines = [
         _row(

@@ -74,7 +74,7 @@ class _Argparse4jCommand(jopt_simple.KafkaCommand):
 
 
 class Tool(_Argparse4jCommand, jopt_simple.Tool):
-    """A sub-command.
+    """A sub-command that parses its arguments like Kafka's argparse4j-based tools.
 
     exclusive  groups of long names (`--status`) of which at most one may be given
     bare_help  whether a call without arguments prints the help
@@ -227,7 +227,7 @@ def command_config() -> str | None:
 
 
 class _ConnectionOptions(NamedTuple):
-    """The options of the connection as they were typed."""
+    """The values of the connection options (--bootstrap-server and others) as typed on the command line."""
 
     bootstrap_server: str | None
     bootstrap_controller: str | None
@@ -274,7 +274,10 @@ _connection = options.together(
 
 
 def check_config(given: GivenOptions, old: str) -> None:
-    """Report that --`old` is now --command-config. Raises UsageError: both are given."""
+    """Print a deprecation notice if --`old` is used instead of --command-config.
+
+    Raises UsageError if both are given.
+    """
     if given.has(old) and given.has("command-config"):
         raise UsageError(f"Options --{old} and --command-config are mutually exclusive.")
     if given.has(old):

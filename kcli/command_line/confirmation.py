@@ -41,9 +41,9 @@ class Prompt(NamedTuple):
 
 
 class Subject(NamedTuple):
-    """The topics that must not be recreated while a prompt is open, possibly for hours.
+    """The topics that a confirmation prompt is about, used to detect that one was recreated while the prompt was open.
 
-    For commands without `kcli.changes`.
+    Only needed by commands that do not make their changes through `kcli.changes`.
     """
 
     admin: Admin
@@ -146,7 +146,9 @@ def prompt_as_kafka(question: str) -> bool:
 
 
 def _reject_read_only(where: str | None) -> None:
-    """Reject a change to a read-only cluster. A prompt with `where` is not about a change to this command's cluster."""
+    """Raise ChangeNotAllowed if the command's cluster is marked read-only, unless `where` specifies a different
+    cluster.
+    """
     if where is None:
         protection.reject_read_only(protection.current_mark())
 
@@ -166,6 +168,6 @@ def _await_confirmation(read_reply: Callable[[], bool], subject: Subject | None,
 
 
 def changed_meanwhile(change: str) -> ConfigurationError:
-    """Return the error for a plan that became outdated before its first request was sent."""
+    """Return the error for a resource that changed on the cluster between planning a change and sending it."""
     moment = "while the prompt was open" if prompts.was_confirmed() else "after this command read it"
     return ConfigurationError(f"{change} {moment}", f"{NOTHING_CHANGED} Run the command again.")

@@ -91,9 +91,10 @@ def connection(
     old_config: str | None = None,
     timeout_ms: int | None = None,
 ) -> Any:
-    """Add --bootstrap-server, --command-config and --command-property; the body gets an open Admin as `admin`.
+    """Decorate a command to add --bootstrap-server, --command-config and --command-property, and pass it an open
+    `admin`.
 
-    opened       False: the body gets a Connection as `connection` instead
+    opened       if false, pass a Connection as `connection` instead of an Admin
     controllers  add --bootstrap-controller; the body also gets `controllers`: whether it was given. The Admin is then
                  connected to the active controller.
     defaults     client configs that apply where neither the file nor an option sets them

@@ -54,9 +54,9 @@ class RejectionListener:
         self._permissions.on_response(api, response, lambda: protocol.decode_request(api, version, b"".join(request)))
 
     def lines(self, *, failed: bool) -> Iterator[str]:
-        """Yield the lines that explain the missing permissions.
+        """Yield the output of --explain: the commands that would add the ACLs that the command was missing.
 
-        Unless the command has `failed`, rejections for internal topics are left out.
+        Authorization errors for internal topics are included only if the command has `failed`.
         """
         if self._configs is None:
             # No broker was reached.

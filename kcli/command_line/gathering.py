@@ -21,7 +21,7 @@ GATHERED = "gathered_classes"
 
 
 def gathered(**classes: type[NamedTuple]) -> Callable[[Callable[..., Result]], Callable[..., Result]]:
-    """Return a decorator that bundles a command's arguments into NamedTuples, each passed under its keyword.
+    """Return a decorator that bundles a command's option values into NamedTuples, one for each keyword argument.
 
     The instances are made in order, so a field of a later class may be the keyword of an earlier one. A field with
     a default needs no option, so commands can share a class even if some of them lack one of its options.

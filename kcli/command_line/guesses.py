@@ -329,7 +329,9 @@ def _reset_offsets(name: str, options: Sequence[str]) -> list[str]:
 
 
 def _rewritten(words: Sequence[str], line: str) -> list[str] | None:
-    """Return `words` with their start rewritten if it matches `line`, a pattern in LINES; otherwise None."""
+    """Translate a guessed command line to kcli's syntax if it starts with the pattern `line` (a key of LINES); else
+    return None.
+    """
     pattern = line.removesuffix(" $").split()
     beginning = words[: len(pattern)]
     rest = words[len(pattern) :]

@@ -109,7 +109,7 @@ def action_page(ctx: click.Context, action: str) -> HelpPage:
 
 
 def _with_main_options(options: Iterable[OptionHelp], examples: Iterable[Example], few: int) -> list[OptionHelp]:
-    """Promote the options used in the examples to main options, or all options if there are at most `few`."""
+    """Mark the options that the short help describes: those used in the examples, or all if there are at most `few`."""
     used = {word for example in examples for word in OPTION_IN_EXAMPLE.findall(example.command)}
     options = [option._replace(kind=Kind.MAIN) if _is_used(option, used) else option for option in options]
     if sum(option.kind in (Kind.MAIN, Kind.RARE) for option in options) > few:

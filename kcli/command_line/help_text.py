@@ -108,7 +108,9 @@ def command_help(ctx: click.Context, action: str | None = None, *, complete: boo
 
 
 def _short_ending(ctx: click.Context, page: HelpPage, details: Sequence[list[str]], columns: int) -> list[list[str]]:
-    """The blocks of the short help that follow its commands: the options, and the further paragraphs."""
+    """Return the last sections of a command's short help: its options and the remaining paragraphs of its
+    description.
+    """
     rare = page.options_of(Kind.RARE)
     if len(page.options_of(Kind.ACTION)) > 1:
         advice = f"{ctx.command_path} ACTION --help describes an action, and --help-all all options."
@@ -160,7 +162,7 @@ def _example_lines(examples: Sequence[Example], columns: int) -> list[str]:
 
 
 def _option_names(page: HelpPage, kind: Kind, options: Sequence[OptionHelp], advice: str, columns: int) -> list[str]:
-    """The end of the short help: the names of the options that it does not describe."""
+    """Return the closing lines of the short help, which list the undescribed options by name only."""
     connection = [
         "/".join(option.spellings)
         for option in page.options_of(Kind.CONNECTION)

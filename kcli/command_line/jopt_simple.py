@@ -59,7 +59,9 @@ class UnknownWord(UsageError):
         self.what = what
 
     def for_reader(self, ctx: click.Context) -> UsageError:
-        """Return this error in kcli's wording for a user at a terminal, and unchanged for a script."""
+        """Return this usage error in kcli's wording if a user at a terminal will read it, otherwise in Kafka's
+        wording.
+        """
         if not sys.stderr.isatty() or is_script_call():
             return self
         return UsageError(f"{ctx.command_path} has no {self.what}", self.advice)
@@ -90,7 +92,7 @@ class GivenOptions:
         return self._values.get(name, [])
 
     def forget(self, name: str) -> None:
-        """Forget that --`name` was typed."""
+        """Remove --`name` from the parsed options, as if it had not been given."""
         self._values.pop(name, None)
         self.typed = [option for option in self.typed if option[0] != name]
 
@@ -176,15 +178,15 @@ LONG = _integer(64)
 
 
 class KafkaCommand(click.Command):
-    """Kafka's syntax, for a command (`Tool`) or a group of commands (`ToolGroup`).
+    """A click command that parses its arguments as Kafka's tools do. The base class of `Tool` and `ToolGroup`.
 
-    actions        flags of which exactly one must be given; the body gets its name as `action`
+    actions        flags of which exactly one must be given; the command function receives its name as `action`
     options_by_action
                    the options of each action, without those that all take: for its help, and to find a default action
     joint          the separator before the last action, where Kafka's tool lists the actions
     check          checks the usage rules before values are converted; raises UsageError
     envelope       the prefix of failures in Kafka's tool; such failures are printed on standard output
-    examples       lines of the help
+    examples       example command lines for the help
     purpose        what Kafka's tool prints if it is called without arguments
     abbreviations  options may be abbreviated, as in the tools that use argparse4j
     ignores_pairs  plain words like name=value are ignored with a warning: Kafka's system tests append such words
@@ -342,7 +344,9 @@ class KafkaCommand(click.Command):
         return f"If '{word}' is a name, write {option} {word}."
 
     def _complete_failure(self, ctx: click.Context, failure: Failure, output: str) -> None:
-        """Complete a failure with this tool's message prefix, or with the advice to read --help."""
+        """Add the advice to read --help to a usage error, or the message prefix of Kafka's tool to any other
+        failure.
+        """
         suggestions.complete_advice(failure)
         if isinstance(failure, UsageError):
             has_action_word = ctx.meta.get(ACTION) in self.options_by_action
@@ -390,7 +394,7 @@ class KafkaCommand(click.Command):
     def _normalize_words(
         self, ctx: click.Context, words: Sequence[str], parsed: GivenOptions, previous: click.Option | None
     ) -> list[str]:
-        """Convert positional words to the options that they stand for. Raises UsageError.
+        """Convert positional arguments to the options that they abbreviate, as in `topics list`. Raises UsageError.
 
         `previous` is the option before the first word.
         """
@@ -425,7 +429,10 @@ class KafkaCommand(click.Command):
         rest: list[str],
         parsed: GivenOptions,
     ) -> click.Option | None:
-        """Return the option for a token; or None for a short form, whose long form is put at the front of `rest`."""
+        """Return the option that `token` specifies.
+
+        If it is a kcli shorthand, prepend its expansion to `rest` and return None.
+        """
         try:
             return self._find_option(by_spelling, token)
         except UsageError:

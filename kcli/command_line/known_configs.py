@@ -17,7 +17,9 @@ def complete_config(kind: str, ctx: click.Context, incomplete: str) -> list[str]
 
 
 def _entity_configs(ctx: click.Context) -> Iterable[str]:
-    """The configs of the kind of entity on the command line (--topic, --entity-type topics); by default a topic's."""
+    """Return the config names to complete for the entity type on the command line (broker, group, user, client; default
+    topic).
+    """
     typed = {name for name, value in ctx.params.items() if value} | {*(ctx.params.get("entity_type") or ())}
     if typed & {"broker", "broker_defaults", "brokers"}:
         return server_files.broker_configs()

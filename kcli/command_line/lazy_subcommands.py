@@ -7,7 +7,7 @@ import click
 
 
 class LazySubcommands(Mapping[str, click.Command]):
-    """Sub-commands by name. For each name, `modules` has the module with a command of that name."""
+    """A mapping of names to sub-commands that imports each command's module, given in `modules`, on access."""
 
     def __init__(self, modules: Mapping[str, str]) -> None:
         self._modules = modules

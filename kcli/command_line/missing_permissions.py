@@ -197,7 +197,7 @@ class MissingPermissions:
     def _permissions(self, api_key: int, kind: str, messages: tuple[Any, ...]) -> Iterator[MissingRight]:
         """Yield the missing permissions that explain an authorization error.
 
-        `messages` has the part of the response with the error code, the parts around it, and the request.
+        `messages` holds the response element with the error code, then its enclosing elements, and finally the request.
         """
         if kind == "CLUSTER":
             if api_key == ApiKey.INIT_PRODUCER_ID and self._purpose == "WRITE" and self._requested_topics:

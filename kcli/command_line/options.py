@@ -177,7 +177,10 @@ def is_short_form() -> bool:
 
 
 def is_short_form_on_terminal() -> bool:
-    """Whether a short form is printing to a terminal, in which case Kafka's notices and counts are omitted."""
+    """Return whether the command was typed in kcli's short syntax (`topics list`) and prints to a terminal.
+
+    The notices and counts of Kafka's tool are omitted in that case.
+    """
     return is_short_form() and sys.stdout.isatty()
 
 

@@ -48,9 +48,9 @@ class CommandGuard:
         self._approvals: dict[str | None, bool] = {}
 
     def use(self, connection: Connection) -> Connection:
-        """Make this the running command's cluster.
+        """Record `connection` as the cluster that the running command works on.
 
-        Returns the connection with a cluster ID pin shared by nested commands.
+        Return the connection with its cluster id pinned, so that nested commands cannot reach a different cluster.
         """
         pin = self._pins.setdefault(connection.bootstrap, ClusterPin(os.environ.get(PINNED) or None))
         self._connection = connection._replace(pin=pin)
@@ -112,7 +112,7 @@ class CommandGuard:
 
 @contextmanager
 def guarding(call: click.Context) -> Iterator[None]:
-    """Guard the command line that runs in this block."""
+    """Within this block, check every change to a cluster against the read-only and protected contexts."""
     previous = guard.current
     guard.current = CommandGuard(call)
     try:

@@ -54,8 +54,8 @@ class Layout(NamedTuple):
 class Tool(NamedTuple):
     """How one of Kafka's tools reports failures.
 
-    timeouts  the message if no broker responds, by command-line option; "" stands for all other calls
-    default   the class of the failures that `java_exceptions` does not know; None: they keep kcli's message
+    timeouts  the timeout message for each command-line option; the key "" is the fallback
+    default   the Java exception class for failures that `java_exceptions` cannot map; None keeps kcli's message
     """
 
     layout: Layout
@@ -252,7 +252,7 @@ def record_not_sent(topic: str, record: str, error_code: int, reason: str) -> st
 
 
 def consumer_timed_out() -> str:
-    """What the console consumer of this call logs when --timeout-ms has passed without a record."""
+    """Return the error that Kafka's console consumer logs when --timeout-ms passes without a record."""
     layout = TOOLS[kafka_scripts.current_command()[0]].special[Kind.REMOTE]
     return _fill(layout.err, JavaException(java.TIMEOUT, ""), {})
 
@@ -272,7 +272,7 @@ def _choose_layout(tool: Tool, failure: Failure, exception: JavaException) -> La
 
 
 def _own_message(failure: Failure, printed: str) -> str:
-    """kcli's message without the prefix of its command; nothing if it has been printed already."""
+    """Return the failure's message without the tool's prefix, or "" if `printed` already contains the message."""
     message = failure.original_message if failure.message.endswith(failure.original_message) else failure.message
     return "" if message in printed else message
 

@@ -32,7 +32,10 @@ class NamedCluster(NamedTuple):
 
     @contextmanager
     def named_in_failures(self) -> Iterator[None]:
-        """Let failures in this block, their advice and --explain refer to this cluster; the innermost block counts."""
+        """Attribute failures in this block to this cluster, in their message, their advice and the output of --explain.
+
+        If blocks are nested, the innermost one applies.
+        """
         tracer = request_trace.tracer
         previous_findings = 0 if tracer is None else len(tracer.findings)
         try:
@@ -55,7 +58,9 @@ class NamedCluster(NamedTuple):
 
 
 def cluster_options(prefix: str, role: str) -> connecting.Decorator:
-    """--PREFIX-context, --PREFIX-bootstrap-server and --PREFIX-config."""
+    """Return a decorator that adds --PREFIX-context, --PREFIX-bootstrap-server and --PREFIX-config to select a second
+    cluster.
+    """
     return connecting.together(
         click.option(
             f"--{prefix}-context",

@@ -76,9 +76,9 @@ def long_form(
 
 
 def is_short_spelling(token: str) -> bool:
-    """Return whether an expandable token marks its command line as a short form rather than Kafka's syntax.
+    """Return whether an option token is a kcli shorthand, which shows that the command line is not in Kafka's syntax.
 
-    Old spellings do not, since they are Kafka's; nor does -b, which is treated like --context.
+    Old option names do not count, since they are Kafka's; nor does -b, which is treated like --context.
     """
     spelled = token.partition("=")[0]
     is_old = any(spelled in spellings for spellings in conventions.OLD_SPELLINGS.values())
@@ -143,7 +143,9 @@ def may_omit_action(ctx: click.Context, *, has_own_syntax: bool) -> bool:
 
 
 def older_options(ctx: click.Context, matches: Collection[click.Option]) -> list[click.Option]:
-    """Narrow the options that match an abbreviation to the options that the command had first, if any."""
+    """Resolve an ambiguous abbreviation in favor of the older options, so that adding an option does not break
+    scripts.
+    """
     name = command_name(ctx)
     name = conventions.ALIASES.get(name, name)
     newer = {*conventions.NEWER_OPTIONS["*"], *conventions.NEWER_OPTIONS.get(name, ())}
@@ -180,9 +182,10 @@ def named_words(ctx: click.Context, words: Sequence[str], typed: Container[str])
 def _main_tokens(
     ctx: click.Context, words: Sequence[str], action: str | None, typed: Container[str]
 ) -> list[str] | None:
-    """Return the main option's tokens for these words, or None if they cannot be its values.
+    """Convert positional arguments to the command's main option, such as --topic=NAME; return None if they do not fit
+    it.
 
-    Raises UsageError for too many.
+    Raises UsageError if there are several and the option takes only one value.
     """
     command = command_name(ctx)
     name = conventions.MAIN_OPTIONS.get(command)

@@ -25,7 +25,7 @@ SHOWN_OPTIONS = "KCLI_SHOWN_CLUSTER_OPTIONS"
 
 
 def _context_data() -> dict[str, Any]:
-    """The data that click keeps for this call; empty if kcli is used as a library."""
+    """Return click's `meta` dictionary for this invocation; an empty dictionary if kcli is used as a library."""
     context = click.get_current_context(silent=True)
     return {} if context is None else context.meta
 
@@ -90,14 +90,14 @@ def failure_streams(failure: Failure) -> tuple[str, str]:
 
 
 def remember_cluster(values: Callable[[str], Sequence[str]]) -> None:
-    """Store the cluster that a command line selects, when the line is rejected before it connects.
+    """Store the cluster options of a command line that was rejected before connecting, for use in suggested commands.
 
-    values  returns what was typed for an option, by its long name
+    values  returns the values given for an option, by its long name
     """
     address, config, context = (
         next(reversed(values(name)), None) for name in ("bootstrap-server", "command-config", "context")
     )
-    # Setup means that the line selects no cluster.
+    # ConfigurationError means that the line selects no cluster.
     with suppress(ConfigurationError):
         if CLUSTER_OPTIONS not in _context_data():
             options = target.options(address, config, values("command-property"), context)

@@ -25,7 +25,7 @@ def error_lines(failed: Failed) -> tuple[str, ...]:
 
 
 def unread_configs(errors: Mapping[str, BrokerError]) -> tuple[str, ...]:
-    """A line for each reason why configs are missing from a view."""
+    """Return a "Cannot show the configs of ..." line for each distinct error."""
     return tuple(f"Cannot show the configs of {line}" for line in error_lines(errors))
 
 
@@ -39,7 +39,7 @@ def lines_by_reason(names: Mapping[str, Collection[str]]) -> tuple[str, ...]:
 
 
 def item_name(item: FailedItem) -> str:
-    """The name of an item in messages, such as orders-2, broker 1, or the name of a group."""
+    """Return the display name of a partition (orders-2), a broker (broker 1) or a group for error messages."""
     return f"broker {item}" if isinstance(item, int) else str(item)
 
 

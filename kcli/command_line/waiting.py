@@ -20,7 +20,7 @@ MAX_BLOCK = "max.block.ms"
 
 
 class Timeout(NamedTuple):
-    """How long Kafka's tool waits by default, and the client config and the option's parameter name that change it."""
+    """A command's default timeout for reaching a broker, with the client config and the option that override it."""
 
     default_ms: float = 60_000
     config: str = API_TIMEOUT

@@ -23,7 +23,10 @@ EXAMPLES = """
 
 
 class _Tool(options.Tool):
-    """Without arguments, Kafka's tool prints its purpose. This command does so only if no cluster is reachable."""
+    """The broker-api-versions command. Without arguments, it prints its description only if no cluster is reachable.
+
+    Kafka's tool always does.
+    """
 
     def make_context(
         self, info_name: str | None, args: list[str], parent: click.Context | None = None, **extra: Any

@@ -158,7 +158,10 @@ def _checked_throttle(text: str) -> str:
 
 
 def _remember_cluster_id(name: str, configs: Mapping[str, str]) -> str | None:
-    """Store the cluster id in a read-only or protected context. Return a warning if the id remains unknown."""
+    """Query the cluster id and save it in a read-only or protected context.
+
+    Return a warning if the id stays unknown.
+    """
     try:
         with options.open_admin(target.connection(None, None, context=name)) as admin, admin.within(LOOKUP_TIMEOUT_MS):
             cluster_id = admin.cluster_id()

@@ -69,7 +69,9 @@ class _LogStarts(ClusterResources[TopicPartition, int]):
         }
 
     def is_visible(self, key: TopicPartition, requested: int) -> bool:
-        """Always False: the leader's response has the new start offset, and the client retries until it gets a
+        """Return False: a deletion is never confirmed by polling.
+
+        The DeleteRecords response already has the new log start offset, and the client retries until it gets a
         response.
         """
         return False
@@ -223,7 +225,9 @@ def _offsets_at(admin: Admin, partitions: Sequence[TopicPartition], time_ms: int
 
 
 def _advice(admin: Admin, failed: Mapping[TopicPartition, BrokerError]) -> tuple[str, ...]:
-    """What to do about partitions that failed."""
+    """Return hints for failed DeleteRecords partitions: similar names for unknown topics, and a note for compacted
+    topics.
+    """
     compacted = sorted(
         {partition.topic for partition, error in failed.items() if error.code == ErrorCode.POLICY_VIOLATION}
     )

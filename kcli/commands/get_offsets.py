@@ -42,7 +42,7 @@ class OffsetsRequest(NamedTuple):
 
 
 class _Tool(options.Tool):
-    """Kafka's tool puts a prefix before every failure, including wrong usage."""
+    """The get-offsets command, which prefixes usage errors like all other errors, as kafka-get-offsets.sh does."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         try:

@@ -147,14 +147,15 @@ def command(
 
 
 def _never_catching_up(lag: GroupLag, partitions: Sequence[StuckPartition]) -> GroupLag:
-    """Mark a group as not catching up if its members are stuck on a partition, however fast they consume the rest."""
+    """Return `lag` marked as falling behind if the group has members and is certainly stuck on any partition."""
     is_stuck = bool(lag.members) and any(stuck.is_certain for stuck in partitions)
     return lag._replace(is_losing=True) if is_stuck else lag
 
 
 def _with_causes(report: Report, groups: Sequence[Sequence[StuckPartition]], data: Mapping[str, object]) -> Report:
-    """Add the groups' stuck partitions to the report: on stderr (scripts read the table), or in the `stuck` data
-    field.
+    """Add to the lag report why partitions are stuck.
+
+    Text output prints the causes on stderr, since scripts parse the table; other formats get a `stuck` field.
     """
     if not groups:
         return report

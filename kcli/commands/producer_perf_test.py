@@ -352,7 +352,7 @@ def _loads(request: ProducerPerfRequest, config: ProducerConfig) -> list[Produce
 
 
 def _writing(request: ProducerPerfRequest, load: ProducerLoad, config: ProducerConfig) -> Writing:
-    """Estimate what all producers write together from any one producer's `load`. Keys are small, and are ignored."""
+    """Estimate the total data that the benchmark will write, from the `load` of one producer. Keys are ignored."""
     header_bytes = sum(len(name) + len(value or b"") for name, value in load.headers)
     record_bytes = (load.payloads.mean or load.payloads.largest) + header_bytes
     return Writing(request.records, record_bytes, request.throughput, load.duration_ms, config.codec != 0)
@@ -457,9 +457,9 @@ def _report(
 
 
 def _check_limits(run: ProducerResult, request: ProducerPerfRequest) -> list[CheckedLimit]:
-    """Check the limits against the records after the warm-up.
+    """Check the run's results, excluding the warm-up, against the user's pass/fail limits.
 
-    At a fixed rate, latency counts from a record's due time.
+    At a fixed rate, latency is measured from each record's scheduled send time.
     """
     stats = run.stats
     elapsed_ms = run.elapsed_ms

@@ -70,7 +70,7 @@ def _change_with_id(entry_id: str, cluster_id: str | None) -> ToolChange:
 
 
 def _explain_undone(last: ToolChange) -> bool:
-    """Tell the user if the last change is already undone. Return False if `last` has reapplied the change instead."""
+    """If the last change has already been undone, tell the user and return True; otherwise return False."""
 
     def changes() -> Iterator[ToolChange]:
         every_change = all_changes.readable_changes([])

@@ -32,7 +32,7 @@ class ByteSize(int):
 
 
 class Count(int):
-    """A count that a finding's message shows without a noun after it."""
+    """An integer that a doctor message prints as a bare number, such as "3" rather than "3 partitions"."""
 
 
 class Duration(int):

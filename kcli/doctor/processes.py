@@ -13,7 +13,10 @@ STRAY_SUFFIX = "-stray"
 
 
 def local_machine(brokers: Sequence[Broker], log_dirs_of: Callable[[int], Iterable[str]]) -> LocalMachine | None:
-    """Inspect the local brokers' processes; None without any, or without /proc. Calls `log_dirs_of` only for these."""
+    """Return the resource usage of the brokers that run on this machine, or None if there are none or /proc is missing.
+
+    `log_dirs_of` is called only for local brokers.
+    """
     if not os.path.isdir("/proc/self/fd"):
         return None
     local_names = {*LOOPBACK_NAMES, os.uname().nodename}

@@ -153,7 +153,9 @@ def quorum(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
 
 
 def broker_clocks(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
-    """Query the newest timestamps that brokers have written, and note the local time of the request."""
+    """Estimate the brokers' clocks from the newest timestamps in __consumer_offsets, noting the local time of the
+    query.
+    """
     topics = admin.describe_topics([OFFSETS_TOPIC])
     leaders = {
         TopicPartition(topic.name, partition.id): partition.leader for topic in topics for partition in topic.partitions
@@ -222,7 +224,10 @@ def quotas(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
 
 
 def dead_letter_topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
-    """Query the groups with a dead-letter topic. Topics are requested by name, since lists omit unauthorized topics."""
+    """Query the groups that have a dead-letter topic configured, and the configs of these topics.
+
+    Each topic is requested by name, because a listing would omit topics that the user is not authorized for.
+    """
     try:
         group_ids = admin.list_config_resources("group")
     except BrokerError as error:

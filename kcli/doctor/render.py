@@ -34,8 +34,9 @@ def working_options(cluster_options: Sequence[str], snapshot: Snapshot) -> Seque
 
 
 def has_working_address(snapshot: Snapshot) -> bool:
-    """Return whether one of the user's bootstrap addresses reaches up-to-date cluster state, or no better address is
-    known.
+    """Return whether the user's bootstrap servers can be kept in suggested commands.
+
+    They can if one of them reaches a broker with current metadata, or if no reachable address is known.
     """
     cut_off = {
         Connection(((broker.host, broker.port),), {}).named

@@ -66,9 +66,10 @@ def wait_for_stop(
 
 
 def wait_for_restart(connection: Connection, stopped: Set[int], running: Set[int], timeout_s: int) -> None:
-    """Wait while the `running` nodes can still make a restart less harmful, then warn of any remaining harm.
+    """Wait until the nodes in `stopped` can be restarted with the least possible effect on clients.
 
-    The restart proceeds if waiting cannot help, as with a single replica. Raises Failure on timeout.
+    Waits only for what the `running` nodes can improve, such as rejoining the ISR. Unavoidable effects, as on a
+    partition with one replica, only cause a warning. Raises Failure on timeout.
     """
 
     def can_improve(forecast: Forecast) -> bool:

@@ -168,8 +168,9 @@ def mistyped_fields(value: Any, schema: str, named: str) -> list[str]:
     root = _schema(schema)
 
     def search(values: list[Any], part: Mapping[str, Any], place: str) -> Iterator[str]:
-        """Yield the warnings for all `values` of one part of the schema together, since a list may have a million
-        items.
+        """Yield warnings about misspelled field names in `values`, which all belong to the subschema `part`.
+
+        The values are checked together for speed, since a list may have a million items.
         """
         part = root["$defs"][part["$ref"].rpartition("/")[2]] if "$ref" in part else part
         if part.get("items", {}).get("type") == "object":
@@ -248,7 +249,7 @@ def _schema_error(error: Any) -> str:
 
 
 def _number(text: str) -> int | float:
-    """JSON may write an integer as 2.0 or 2e0."""
+    """Parse a JSON number, returning an int for whole numbers written as 2.0 or 2e0."""
     value = float(text)
     return int(value) if value.is_integer() else value
 

@@ -51,7 +51,10 @@ def _is_home(directory: str) -> bool:
 
 
 def _temporary(variable: str) -> str:
-    """A home directory in the temporary directory: created, or checked to belong to this user."""
+    """Create and return a substitute home directory in the temp directory.
+
+    Raises ConfigurationError if another user owns it.
+    """
     import tempfile  # takes 5 ms
 
     home = os.path.join(tempfile.gettempdir(), f"kcli-{os.getuid()}")

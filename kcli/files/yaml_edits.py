@@ -10,7 +10,7 @@ from kcli.errors import Failure
 
 
 class _Edit(NamedTuple):
-    """Replaces a part of the text."""
+    """A text edit that replaces the characters from `begin` up to `end` with `text`."""
 
     begin: int
     end: int

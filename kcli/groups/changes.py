@@ -112,9 +112,7 @@ class CommittedOffsets(GroupOffsets[CommittedOffset | None]):
         return flattened(render.parse_offset_rows(entry.former)), flattened(render.parse_offset_rows(entry.new or ()))
 
     def irreversible_parts(self, entry: ChangeEntry) -> list[str]:
-        """Describe what undo cannot restore: the Streams application's internal topics that this entry's change
-        deleted.
-        """
+        """List the internal Streams topics that the journaled change deleted, which an undo cannot restore."""
         deleted: TopicIds = entry.details.get("deleted_topics", {})
         current = self.read_topic_ids(deleted) if deleted else {}
         return [
@@ -151,8 +149,10 @@ class GroupDeletion(ClusterResources[str, Offsets]):
         return self._last_read
 
     def send(self, values: Mapping[str, Offsets]) -> Errors[str]:
-        """Delete the groups. GROUP_ID_NOT_FOUND counts as success if the group just had offsets: the client retried the
-        request.
+        """Delete the groups, and return the error of each.
+
+        GROUP_ID_NOT_FOUND counts as success for a group that had offsets just before, since it then comes from a
+        retried request.
         """
         errors = self._delete([*values])
         return {

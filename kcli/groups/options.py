@@ -31,7 +31,7 @@ OPTIONS_BY_ACTION = {
 
 
 class GroupsRequest(NamedTuple):
-    """The options that the three tools share.
+    """The options that consumer-groups, share-groups and streams-groups have in common.
 
     topic  the values of --topic or --input-topic
     state  the states to list; empty if --state was given without a value, and None without this option

@@ -131,7 +131,8 @@ def _partitions(admin: Admin, group: Group, failed: lookup.Failed) -> list[Parti
 def _lag(position: CommittedOffset | ShareStart | None, end: int | None) -> int | None:
     """Return a group's lag in a partition, or None if it is unknown.
 
-    A share group may have finished records after its start offset, so only the broker knows its lag.
+    For a share group, the broker's reported lag is used, since records after the start offset may already be
+    acknowledged.
     """
     if isinstance(position, ShareStart):
         return position.lag

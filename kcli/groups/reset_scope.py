@@ -15,7 +15,7 @@ from kcli.text.spelling import did_you_mean
 
 
 class PinnedTopics:
-    """The topic ids of a reset. Each id is read before anything else about its topic."""
+    """Records the topic ids at the start of an offset reset, so that a topic recreated in the meantime is detected."""
 
     def __init__(self, admin: Admin, request: GroupsRequest) -> None:
         self._admin = admin
@@ -33,7 +33,10 @@ class PinnedTopics:
 
 
 def require_visible_offsets(admin: Admin, committed: Mapping[str, Collection[TopicPartition]]) -> None:
-    """Raise Failure if ACLs may hide all offsets of an --all-topics reset. With Kafka's syntax, the reset succeeds."""
+    """Raise Failure if an --all-topics reset finds no offsets and ACLs may be hiding them.
+
+    This applies only to kcli's short commands; with Kafka's option syntax the reset succeeds, as in Kafka.
+    """
     if options.is_short_form() and committed and not any(committed.values()) and may_hide_topics(admin):
         raise Failure(
             f"This user can see no offsets of {few_of(committed)}, so nothing was reset",

@@ -13,7 +13,7 @@ KAFKAS_ERROR = "Error: "
 
 
 def has_own_view(request: GroupsRequest) -> bool:
-    """Return whether kcli's single table replaces Kafka's output. The CSV of --export is never replaced."""
+    """Return whether to print kcli's terminal table instead of Kafka's output format. Never true with --export."""
     return options.shows_terminal_view() and not request.export
 
 
@@ -25,7 +25,9 @@ def warn_of_new_group(name: str, kind: str, suggestion: str | None) -> None:
 
 
 def show_dry_run(request: GroupsRequest, preview: Sequence[str]) -> None:
-    """Show the preview next to Kafka's output; only its total if Kafka's table is on the same screen."""
+    """Show an interactive user the preview of an offset reset; only its last line, the total, if Kafka's table is
+    visible.
+    """
     if confirmation.is_interactive() and not has_own_view(request):
         confirmation.show_plan(preview[-1:] if sys.stdout.isatty() and not request.export else preview)
 
@@ -33,9 +35,9 @@ def show_dry_run(request: GroupsRequest, preview: Sequence[str]) -> None:
 def reset_report(
     report: Report, request: GroupsRequest, preview: Sequence[str], notes: Iterable[str], counts: Mapping[str, int]
 ) -> Report:
-    """The report of a reset, with the preview once, and a sentence for each group that was changed.
+    """Return the terminal report of an offset reset: the preview, unless already shown, and a line per changed group.
 
-    notes   Kafka's messages; its errors are kept
+    notes   messages in the format of Kafka's tool; only the errors among them are reported
     counts  for each group, the number of partitions whose offsets are or would be reset
     """
     if not has_own_view(request):

@@ -24,7 +24,10 @@ ROUNDS = 8
 def stuck_partitions(
     admin: Admin, groups: Collection[plan.GroupOffsets], ends: Mapping[TopicPartition, int], now_ms: int
 ) -> dict[str, tuple[StuckPartition, ...]]:
-    """Return each group's stuck partitions, first those whose record is unlike its neighbors. Most groups have none."""
+    """Return the partitions in which each group is stuck, with the likely cause; groups that are not stuck are omitted.
+
+    Partitions blocked at a record that differs from its neighbors come first.
+    """
     oldest: dict[TopicPartition, int] = {}
     for group in groups:
         for partition, offset in plan.unmoved_offsets(group, ends).items():
@@ -56,7 +59,10 @@ def stuck_partitions(
 def _old_ends(
     admin: Admin, offsets: Mapping[TopicPartition, int], ends: Mapping[TopicPartition, int], now_ms: int
 ) -> dict[TopicPartition, list[int]]:
-    """Return, per partition, the end offset of the records older than each of AGES_MS, stopping at `offsets`."""
+    """For each partition and each age in AGES_MS, look up the first offset whose record is younger than that age.
+
+    A partition's lookups stop once the result is not above its offset in `offsets`.
+    """
     old_ends: dict[TopicPartition, list[int]] = {}
     partitions = sorted(offsets)
     for age_ms in plan.AGES_MS:
@@ -90,7 +96,9 @@ def _surroundings(
 
 
 def _read_windows(admin: Admin, windows: Mapping[Place, range]) -> Mapping[Place, list[RecordOutline] | Failure]:
-    """Read the records in the offset window around each place, as far as a few requests return them."""
+    """Fetch and summarize the records in a range around each (partition, offset), using at most ROUNDS rounds of
+    fetches.
+    """
     outlines: dict[Place, list[RecordOutline]] = {place: [] for place in windows}
     failures: dict[Place, Failure] = {}
     positions = {place: window.start for place, window in windows.items()}
@@ -113,7 +121,10 @@ def _read_windows(admin: Admin, windows: Mapping[Place, range]) -> Mapping[Place
 
 
 def _outlines(partition: TopicPartition, data: bytes | BrokerError, offsets: range) -> tuple[list[RecordOutline], int]:
-    """Outline the fetched records with these offsets, and return the next offset to read. Raises Failure."""
+    """Summarize the size and format of the fetched records in `offsets`; also return the next offset to fetch.
+
+    Raises Failure.
+    """
     if isinstance(data, BrokerError):
         raise data
     outlines = list[RecordOutline]()

@@ -25,10 +25,10 @@ BEFORE_LENGTH_END, NO_TIME = 12, -1  # bytes up to the end of the length; no tim
 def read_pieces(
     admin: Admin, positions: Mapping[TopicPartition, Sequence[int]], failed: dict[FailedItem, BrokerError]
 ) -> dict[TopicPartition, list[LogPiece]]:
-    """Read pieces of partitions that contain these ascending offsets; offsets that are close share a piece.
+    """Fetch the batches at the given ascending offsets of each partition; nearby offsets are served by one fetch.
 
-    The first round reads one piece of each partition, which often contains most offsets. Each following round reads
-    more, so that a few rounds are enough for any number of groups.
+    The first round fetches once per partition, which often covers most offsets. Each later round sends more fetches, so
+    that a few rounds are enough for any number of groups.
     """
     pieces: dict[TopicPartition, list[LogPiece]] = {partition: [] for partition in positions}
     remaining, max_pieces = {partition: offsets for partition, offsets in positions.items() if offsets}, 1

@@ -90,7 +90,7 @@ def _subscribed_partitions(admin: Admin, state: GroupState) -> list[TopicPartiti
 
 
 class _Consumption:
-    """Compares a group's offsets with the ends that its partitions had when they were first seen."""
+    """Checks whether a group has consumed its partitions up to the end offsets that they had at the first check."""
 
     def __init__(self, cluster: LocalCluster, admin: Admin, group: str, topics: Collection[str]) -> None:
         self._cluster = cluster

@@ -49,7 +49,10 @@ class IndexFindings:
 
     @property
     def of_indexes(self) -> bool:
-        """Whether an index is wrong. Gaps between offsets are not an error, since compaction leaves them."""
+        """Return whether the dump found errors in an index file.
+
+        Offset gaps do not count, since compaction leaves them.
+        """
         return bool(self.offsets or self.times or self.order or self.missing)
 
     def lines(self) -> Iterator[str]:
@@ -231,7 +234,7 @@ def _index_content(path: str) -> bytes:
 
 
 def _check_position(log: OpenFile, index: str, position: int, size: int) -> None:
-    """Reject a range that cannot be part of the segment. Raises CorruptFile."""
+    """Check that a file position from an index lies within the log segment. Raises CorruptFile."""
     description = f"FileRecords(size={log.size}, file={log.path}, start=0, end={MAX_INT})"
     message = None
     if position < 0:

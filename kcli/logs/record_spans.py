@@ -107,7 +107,10 @@ def _rest_of_varint(data: bytes, position: int, value: int) -> tuple[int, int]:
 
 
 def _field(data: bytes, position: int) -> tuple[int, int, int]:
-    """Where a key or value begins and ends, and the position after it."""
+    """Decode the length of the key or value at `position`.
+
+    Return its start, its end, and the position of the next field.
+    """
     size = data[position]
     position += 1
     if size > 127:

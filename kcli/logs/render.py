@@ -28,7 +28,7 @@ class Record(Protocol):
 
 
 def explanation(head: str, steps: Sequence[Step], record: Record | None, result: str) -> str:
-    """The numbered steps of a search, and its result."""
+    """Format the numbered steps by which a broker would find a record on disk, followed by the result."""
     lines = [head]
     for number, step in enumerate(steps, 1):
         lines += [f"{number}. {step.title}.", *(f"   {line}" for line in step.lines)]

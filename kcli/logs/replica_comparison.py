@@ -45,10 +45,10 @@ class Difference(NamedTuple):
 
 
 class Comparison(NamedTuple):
-    """How far two replicas agree.
+    """The result of comparing the logs of two replicas of a partition.
 
     start       the first offset that both replicas may have
-    same_until  the offset after the last offset up to which the replicas are equal
+    same_until  the replicas are equal below this offset
     ends        the log end offset of each replica
     """
 

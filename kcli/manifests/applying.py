@@ -77,7 +77,9 @@ def plan_for(target: Target, manifest: Manifest, mode: Mode, *, is_applied: bool
 
 
 def _has_result(manifest: Manifest, state: State, mode: Mode, resource: Resource, field: str) -> bool:
-    """Whether a field has the value that applying the manifest would give it."""
+    """Return whether a field of a resource already has the value on the cluster that applying the manifest would give
+    it.
+    """
     value = manifest.resources.get(resource, {}).get(field)
     is_controlled = value is not None or (mode.prune and kinds.is_managed(manifest.scope, resource))
     return is_controlled and value == state.get(resource, {}).get(field)
@@ -97,9 +99,9 @@ def _broker_identity(admin: Admin, plan: Plan) -> Authentication:
 
 
 def validated(admin: Admin, make_plan: Callable[[], Plan]) -> Plan:
-    """Return a plan that the cluster has validated, including everything that it would reject.
+    """Make a plan, have the cluster validate it, and return it with any rejections.
 
-    Plans again while the state is outdated, since a request of a killed run may still be in flight.
+    Retries for a while if the state that was read seems stale, since a request of a killed run may still be in flight.
     """
     polling = Polling(OUTDATED_S, RETRY_S)
     while True:
@@ -109,9 +111,9 @@ def validated(admin: Admin, make_plan: Callable[[], Plan]) -> Plan:
 
 
 class Job(NamedTuple):
-    """A plan that is ready to be executed.
+    """A validated plan for applying a manifest, with the credentials needed to execute it.
 
-    expected  the state that the cluster must have at the end, besides the results of the changes
+    expected  the values that the cluster must have at the end, in addition to those that the plan sets
     """
 
     task: Task

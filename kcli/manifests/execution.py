@@ -48,7 +48,10 @@ class Result(NamedTuple):
 
 
 class _BatchValues(ClusterResources[Field, str | None]):
-    """The fields of one batch of changes, as `ClusterResources`. `state` is the cluster state from the last read."""
+    """Adapts a batch of manifest changes to the `ClusterResources` interface, so that it can be sent and verified.
+
+    `state` is the cluster state from the last read.
+    """
 
     def __init__(self, admin: Admin, batch: Batch, state: State, stop_requests: StopRequests) -> None:
         super().__init__(admin)
@@ -68,9 +71,7 @@ class _BatchValues(ClusterResources[Field, str | None]):
         return self._values(keys)
 
     def _values(self, keys: Collection[Field]) -> dict[Field, str | None]:
-        """Return each field's requested value if the state matches it (even as any id, or an absent topic), otherwise
-        OTHER.
-        """
+        """Return the requested value of each field that the cluster state already satisfies, and OTHER for the rest."""
         values = {}
         for resource, field in keys:
             expected = self._expected[resource]
@@ -153,7 +154,7 @@ class Execution:
             self._send(Batch(changes, credentials), state)
 
     def _send(self, batch: Batch, state: State) -> None:
-        """Send a batch, and read it back.
+        """Send a batch of manifest changes, and poll until the cluster reports the new values.
 
         Values with an unknown outcome stay in the journal, since the cluster may have them.
         """
@@ -190,7 +191,10 @@ class Execution:
             raise _failure("The reassignment did not complete.", report.failures)
 
     def _compare(self, expected: Edits) -> None:
-        """Read all resources once more. Raises Failure if a value that needed no change is different now."""
+        """Reread all resources after applying the plan.
+
+        Raises Failure if a value that the plan did not touch has changed.
+        """
         results = diff.outcome(self._plan.changes, {})
         awaited = {resource: fields for resource, fields in results.items() if resource not in self._unreported}
         for pause_s in pauses(READ_BACK_S):

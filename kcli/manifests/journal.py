@@ -33,7 +33,7 @@ STOPPED = "stopped"
 
 
 class Run(NamedTuple):
-    """An entry of the journal.
+    """The journal entry of one `kcli manifest` run that changed the cluster.
 
     goal        a digest that is the same for a run and the runs that resume it
     outcome     RUNNING, DONE or STOPPED; a run that was killed stays RUNNING
@@ -53,7 +53,9 @@ class Run(NamedTuple):
 
 
 class Task(NamedTuple):
-    """The purpose of a run, as its journal entry records it."""
+    """What a manifest run sets out to do, for its journal entry: the action, the manifest's digest and files, or the
+    entry to undo.
+    """
 
     what: str
     goal: str
@@ -68,7 +70,7 @@ def goal_of(manifest: Manifest) -> str:
 
 
 def rows_of(record: Record) -> list[list[str | None]]:
-    """Return the journal rows for a record: one list of COLUMNS for each changed value."""
+    """Flatten the changes of a manifest run to journal rows: one list of COLUMNS for each changed value."""
     return [[*resource, field, *sides] for resource, fields in record.items() for field, sides in fields.items()]
 
 
@@ -112,9 +114,11 @@ def unfinished_run(cluster_id: str | None, task: Task) -> Run | None:
 def with_last_run(
     cluster_id: str | None, state: State, is_reverted: Callable[[Resource, str], bool]
 ) -> tuple[State, tuple[str, ...]]:
-    """Return the state plus the last run's values that a lagging broker may not report yet, and a warning about them.
+    """Overlay the cluster state with the values of the last manifest run that a lagging broker does not report yet.
 
-    is_reverted  whether the next plan reverts a field; without the last run's value, it would see nothing to send
+    Return the new state, and a warning if any value was overlaid.
+
+    is_reverted  whether the next plan reverts a field; only such fields are overlaid, or the plan would skip them
     """
     last = JOURNAL.newest_readable(cluster_id)
     if last is None or last.outcome == RUNNING:
@@ -133,9 +137,11 @@ def with_last_run(
 
 @contextmanager
 def only_run(cluster_id: str | None) -> Iterator[None]:
-    """Lock out this user's other runs on a cluster, which would mistake this run for an interrupted one.
+    """Hold a lock so that this user runs only one manifest command on the cluster at a time.
 
-    Raises Failure.
+    A concurrent run would mistake this run for an interrupted one.
+
+    Raises Failure if the lock is already held.
     """
     with ExitStack() as stack:
         # Without a directory or locks there is no journal either, which `Recorder` reports.
@@ -151,7 +157,10 @@ def only_run(cluster_id: str | None) -> Iterator[None]:
 
 
 class Recorder:
-    """Writes the entry of one run. `entry` is its id, and None while there is nothing to record."""
+    """Writes the journal entry of one manifest run.
+
+    `entry` is the entry's id, or None until there is a change to record.
+    """
 
     def __init__(self, cluster_id: str | None, task: Task, continued: Run | None) -> None:
         self._cluster_id = cluster_id
@@ -174,7 +183,7 @@ class Recorder:
             self._is_writable = self.entry is not None
 
     def confirm(self, changes: Iterable[Change], state: State) -> None:
-        """Keep only `changes` out of the intended changes; the others were rejected."""
+        """Record `changes` as made, and drop the other changes announced with `intend`, which the cluster rejected."""
         self._reported.update(
             (resource, field) for resource in state if resource.section == BROKERS for field in state[resource]
         )

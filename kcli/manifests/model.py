@@ -105,8 +105,8 @@ class Manifest(NamedTuple):
 
     scope            the patterns in `manages`, or None if the files have no `manages`
     passwords        the unresolved password of each user and mechanism; it is resolved only when it is set
-    defaults         the fields that topics have unless they say otherwise; they are in `resources` already
-    cluster_id       the only cluster that the files are for
+    defaults         the default fields of topics; already merged into `resources`
+    cluster_id       the id of the only cluster to which the manifest may be applied
     empty_sections   the sections that are written as {}
     ends_with_scope  whether each `manages` is the last key of its document
     """
@@ -174,7 +174,7 @@ class Change(NamedTuple):
         return self.step, self.resource
 
     def part(self, fields: Collection[str]) -> "Change":
-        """The change of only these fields."""
+        """Return a copy of this change that is restricted to the given fields."""
         old, new = ({field: side[field] for field in fields} for side in (self.old, self.new))
         return self._replace(old=old, new=new)
 
@@ -202,11 +202,11 @@ class Plan(NamedTuple):
     seen      the state that the plan was made from
     extras    deletions that --prune would add
     unowned   deletions that --prune would not make: of resources that the files list, but outside `manages`
-    rejections  why the plan cannot be carried out
+    rejections  the reasons why the plan cannot be carried out
     notes     what the plan leaves unchanged, and why
     warnings  which clients may stop working
     inherited the values in effect for configs that a change sets for the first time
-    losses    what new configs do to records, as the costs show it
+    losses    the records that would be lost through new retention configs
     """
 
     seen: State

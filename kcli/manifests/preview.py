@@ -99,7 +99,7 @@ class _Preview:
         return [change for change in self._plan.changes if change.step in steps]
 
     def _inherited(self) -> State:
-        """The values in effect now for the configs that change, and for those that their effects depend on."""
+        """Read the current effective values of the configs that the plan changes, and of min.insync.replicas."""
         changes = self._changes(*CONFIGS_STEPS, *replicas.STEPS)
         resources = {config_resource(change.resource): change.resource for change in changes}
         names = sorted({MIN_ISR, *(name for change in changes for name in change.new)} - {REPLICAS})

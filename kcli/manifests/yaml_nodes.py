@@ -171,7 +171,7 @@ class _Builder:
             raise InvalidYaml(_space_problem(event.value), _line(event))
 
     def _children(self) -> Iterator[yaml.Event]:
-        """The first event of each item of the collection that has just begun."""
+        """Yield the first YAML parser event of each item in the current sequence or mapping."""
         while not isinstance(event := next(self._events), yaml.CollectionEndEvent):
             yield event
 

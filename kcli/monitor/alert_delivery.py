@@ -35,7 +35,7 @@ class AlertReceiver(NamedTuple):
 
 
 class AlertDelivery:
-    """Delivers alerts to one receiver, in their order. A failed delivery is tried again after `retry`."""
+    """Delivers alerts to one receiver, in order. A failed delivery is repeated when `retry` is called."""
 
     def __init__(self, receiver: AlertReceiver, on_delivery: Callable[[AlertNews], None]) -> None:
         self.error: str | None = None  # of the last attempt; None: it succeeded

@@ -36,7 +36,9 @@ class AlertRule(NamedTuple):
 
 
 class Alert(NamedTuple):
-    """An alert `about` a group, a topic or a disk, or about the whole cluster if that is empty.
+    """Identifies an alert by its kind of condition (`when`) and the group, topic or disk that it is `about`.
+
+    `about` is empty for an alert about the whole cluster.
 
     `lasting` is how many seconds the condition must last, from the alert's rule.
     """
@@ -50,7 +52,7 @@ Conditions = dict[Alert, str | None]  # the message of each alert, or None if th
 
 
 class ActiveAlert(NamedTuple):
-    """Since when the condition of an alert has been true, and whether the alert was sent."""
+    """The state of an alert whose condition currently holds: when it began, and whether a notification was sent."""
 
     since_ms: int
     was_sent: bool
@@ -58,7 +60,7 @@ class ActiveAlert(NamedTuple):
 
 
 class AlertNews(NamedTuple):
-    """An alert that is to be sent, whose state is BEGUN or OVER."""
+    """A notification that an alert has started firing (state BEGUN) or has been resolved (state OVER)."""
 
     at_ms: int
     state: str

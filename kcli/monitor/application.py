@@ -43,7 +43,8 @@ STATUS = {
 
 
 class Access(NamedTuple):
-    """Who may change the clusters, if changes are allowed: users with the editor's password, or with the key.
+    """Decides who may change clusters from the monitor's web page: users with the editor password or with the secret
+    key.
 
     key  a secret in the printed URL, unknown to other web pages; if None, only editors may make changes
     """
@@ -75,7 +76,7 @@ class Access(NamedTuple):
 
 
 def read_endpoints(endpoints: Endpoints, released: ReleasedRoutes) -> Mapping[str, Callable[[QueryParams], Row]]:
-    """Return the endpoints below /api/ that all users may call, by name."""
+    """Return the monitor's read-only HTTP endpoints under /api/ by name. All users may call them."""
     queries = endpoints.queries
     return {
         "findings": endpoints.findings,
@@ -146,7 +147,9 @@ class _Routes:
         )
 
     def sign_in(self, request: Request) -> Response:
-        """Make the browser prompt a viewer for another password."""
+        """Respond with an HTTP authentication challenge, so that a user with the viewer role can sign in as an
+        editor.
+        """
         user: User | None = request.scope.get("user")
         return password_request() if user and user.role == VIEWER else RedirectResponse("/", 303)
 

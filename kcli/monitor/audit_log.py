@@ -15,7 +15,10 @@ Row = dict[str, Any]
 
 
 class AuditedCommand(NamedTuple):
-    """A command, who has sent its request, and from where. The id is the same in all lines about one command."""
+    """A command run from the monitor's web page, with its user and client address.
+
+    `id` links its lines in the audit log.
+    """
 
     id: str
     user: str

@@ -15,7 +15,10 @@ Changes = list[tuple[str, str]]  # tone and text of each
 
 
 class ClusterChange(NamedTuple):
-    """A change whose `tone` is GOOD, NEUTRAL or BAD. The same change of many partitions is one change."""
+    """An event that the monitor detected between two polls, such as a leader change. `tone` is GOOD, NEUTRAL or BAD.
+
+    One event covers all partitions that changed in the same way.
+    """
 
     at_ms: int
     tone: str

@@ -64,7 +64,9 @@ class CommandRequests:
         return _status(self.start(self.command(fields), editor, fields))
 
     def mark(self) -> Mark | None:
-        """Return the cluster's current read-only or protected mark, or None if it has neither."""
+        """Return whether the cluster is marked read-only or protected in the user's contexts, as a Mark; None if it is
+        neither.
+        """
         connection = self._original_cluster.connection
         state = self._poll_loop.status.state
         cluster_id = state.poll.cluster.id if state else None

@@ -114,7 +114,10 @@ class Change:
             self._state = state
 
     def _preview(self, receipts: IO[bytes]) -> str | None:
-        """Run the dry run and the prompt. Return the final state if the change ends there, or None to proceed."""
+        """Run the command with --dry-run, then prompt for confirmation.
+
+        Return None to proceed, or the final state if the dry run fails or the user declines.
+        """
         command = self.command
         if command.dry_run and (state := self._execute("--dry-run", receipts=receipts)) != DONE:
             return state

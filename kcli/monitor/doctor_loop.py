@@ -23,8 +23,9 @@ def run_checks(snapshot: Snapshot) -> DoctorResult:
 
 
 class SnapshotMemory:
-    """Keeps the history that later checks compare with: disk space, and only two older snapshots, since each takes
-    megabytes.
+    """Keeps earlier cluster snapshots and disk usage samples, so that doctor checks can detect trends.
+
+    Only a few snapshots are kept, since each takes megabytes.
     """
 
     def __init__(self) -> None:

@@ -173,8 +173,9 @@ class Endpoints:
         return Response(exporter.metrics_page(state), media_type="text/plain; version=0.0.4; charset=utf-8")
 
     def _earlier_sample(self, state: ClusterState) -> Sample:
-        """Return the earlier sample that trends compare with, without the lag of groups whose offsets were reset
-        since.
+        """Return the metrics sample from TREND_MS ago, as the baseline for trends.
+
+        The lag of groups whose offsets have been reset since then is omitted.
         """
         history = self.poll_loop.history
         sample = history.sample_before(state.poll.at_ms - TREND_MS) if history else {}

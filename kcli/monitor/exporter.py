@@ -91,10 +91,10 @@ def _groups(poll: Poll) -> Iterator[GaugeMetricFamily]:
 def _group_values(
     poll: Poll, value: Callable[[Poll, str, TopicPartition], float | None]
 ) -> Iterator[tuple[str, TopicPartition, float]]:
-    """Yield (group, partition, value) for each group and partition whose value is known.
+    """Yield (group, partition, value(poll, group, partition)) for each consumer group, skipping None values.
 
-    The partitions are those with a committed offset, and assigned ones of the same topics. Topics for which the group
-    has committed nothing are left out, as in kafka_exporter.
+    As in kafka_exporter, this covers a group's committed and assigned partitions, but only in topics for which it has
+    committed an offset.
     """
     for group, offsets in poll.committed.items():
         topics = {topic for topic, _ in offsets}

@@ -63,7 +63,10 @@ class History:
             self._database.close()
 
     def add(self, at_ms: int, sample: Sample, changes: Iterable[ClusterChange] = ()) -> None:
-        """Add a sample; average the minute or hour that has ended, and delete old samples."""
+        """Store a sample and cluster changes.
+
+        When a minute or hour has ended, store its average and delete expired data.
+        """
         with self._errors_as_failures(), self._transaction():
             values = {self._id(series): value for series, value in sample.items()}
             query = "select max(at_ms) from samples where span = ?"

@@ -94,7 +94,9 @@ def finding_row(finding: Finding, cluster_options: Sequence[str]) -> Row:
 
 
 def page_finding(finding: Finding, cluster_options: Sequence[str]) -> Row:
-    """A finding for the page, which marks the names in its message."""
+    """Return a doctor finding as JSON for the web page, with its message split so that resource names can be
+    highlighted.
+    """
     message = doctor.format_message(finding.message, finding.facts, sentences.marked, sentences.count)
     return {**finding_row(finding, cluster_options), "sentence": sentences.parts(message)}
 
@@ -284,7 +286,7 @@ def topic_details(topic: Topic, state: ClusterState, earlier: Sample, cluster_op
 
 
 def group_row(group: GroupLag, earlier: Sample) -> Row:
-    """The row of a group. The `earlier` sample, from a while ago, shows the trend."""
+    """Return a consumer group's lag as JSON, with the lag's trend since the `earlier` sample."""
     earlier_lag = earlier.get(Series(samples.GROUP, group.group, samples.LAG))
     return {
         **lag_render.group_data(group),
@@ -330,7 +332,9 @@ def stuck_by_group(snapshot: Snapshot | None) -> dict[str, Sequence[StuckPartiti
 def stuck_rows(
     lag: GroupLag, stuck_partitions: Mapping[str, Sequence[StuckPartition]], cluster_options: Sequence[str]
 ) -> list[Row]:
-    """Return a group's partitions from `stuck_by_group` whose committed offset has not moved since the snapshot."""
+    """Return JSON rows for a group's stuck partitions, omitting any whose committed offset has moved since it was found
+    stuck.
+    """
     stuck_of_group = stuck_partitions.get(lag.group, ())
     committed = (
         {

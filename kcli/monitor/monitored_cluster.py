@@ -39,7 +39,10 @@ class MonitoredCluster(NamedTuple):
         return self.client(self.connection._replace(bootstrap=tuple(addresses) or self.connection.bootstrap))
 
     def pin_again(self) -> bool:
-        """Pin the cluster that is now at the bootstrap addresses, and return whether it changed. Raises Failure."""
+        """Accept the cluster id that the bootstrap servers now report as the expected id; return whether it changed.
+
+        Raises Failure.
+        """
         with self.client(self.connection._replace(pin=None)) as admin:
             cluster_id = admin.cluster_id()
         pin = self.connection.pin

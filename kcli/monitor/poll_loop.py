@@ -185,9 +185,7 @@ class PollLoop:
         self._poller = Poller(self._own_admin.enter_context(admin))
 
     def _start_over(self, change: ClusterChanged) -> bool:
-        """If the bootstrap addresses now lead to another cluster, discard the previous cluster's state and return
-        True.
-        """
+        """Discard all polled state if the bootstrap servers now belong to another cluster; return whether they do."""
         try:
             if self._cluster is None or not self._cluster.pin_again():
                 return False

@@ -122,9 +122,10 @@ class Poller:
             self._slow_poll_at = clock_ms
 
     def read_unread_records(self, poll: Poll) -> Mapping[TopicPartition, list[LogPiece]]:
-        """Read the log pieces at the groups' next offsets, which show how long the records there have been waiting.
+        """Fetch the oldest unconsumed records of each group's most lagging partition; their timestamps give the lag in
+        time.
 
-        A piece is read again only when a group has advanced, so a group that makes no progress costs one request.
+        A partition is fetched again only after a group has advanced in it, so a stalled group costs one request.
         """
         positions: dict[TopicPartition, set[int]] = {}
         for partition, offset in largest_lags(poll)[:MAX_PARTITIONS_READ]:
@@ -147,13 +148,13 @@ class Poller:
 
 
 def largest_lags(poll: Poll) -> list[tuple[TopicPartition, int]]:
-    """For each group the partition where it lags the most, and the next offset there; the largest lags first."""
+    """Return (partition, next offset to consume) for each group's most lagging partition, largest lag first."""
     lags = [positions[0] for group in poll.committed if (positions := unread_positions(poll, group))]
     return [(partition, offset) for _, partition, offset in sorted(lags, reverse=True)]
 
 
 def unread_positions(poll: Poll, group: str) -> list[tuple[int, TopicPartition, int]]:
-    """The lag, the partition and the next offset wherever a group has unread records; the largest lags first."""
+    """Return (lag, partition, next offset to consume) for each partition in which the group lags, largest lag first."""
     positions = [
         (poll.ends[partition] - committed.offset, partition, max(committed.offset, poll.starts.get(partition, 0)))
         for partition, committed in poll.committed.get(group, {}).items()

@@ -34,9 +34,9 @@ class ReplicaSpread(NamedTuple):
 def compute_state(
     before: Poll | None, after: Poll, pieces: Mapping[TopicPartition, Sequence[LogPiece]]
 ) -> ClusterState:
-    """The state after a poll; with rates, if there is an earlier poll.
+    """Compute group lags from the poll `after`, and rates if there is an earlier poll `before`.
 
-    pieces  the parts of the logs at the groups' next offsets
+    pieces  the oldest unconsumed records of lagging partitions, which give the lag in time
     """
     traffic_by_broker = _traffic_by_broker(before, after) if before else {}
     is_complete = bool(traffic_by_broker) and all(

@@ -22,11 +22,14 @@ UNDO_JOURNALS = {"undo": "consumer-groups", "rollback": "reassign-partitions"}
 
 
 class AlreadyChanging(Failure):
-    """Another change is running. The 0.2 routes have no command ids, so they run one change at a time."""
+    """Raised if a command is already running: the HTTP API of kcli 0.2 has no command ids, so it runs one at a time."""
 
 
 class ReleasedRoutes:
-    """The 0.2 routes of one cluster. `allows_changes` says whether the monitor has --allow-changes."""
+    """The HTTP endpoints of kcli 0.2 for one cluster, kept for existing scripts.
+
+    `allows_changes` is --allow-changes.
+    """
 
     def __init__(self, endpoints: Endpoints, *, allows_changes: bool) -> None:
         self._endpoints = endpoints

@@ -11,7 +11,7 @@ def marked(name: str) -> str:
 
 
 def count(number: int) -> str:
-    """A number of things as the page's tables show it: 2,085."""
+    """Format a count with thousands separators, such as 2,085."""
     return f"{number:,}"
 
 

@@ -86,7 +86,10 @@ def _start(cluster: MonitoredCluster, query: str, messages: IO[bytes], resources
 
 
 def query_environment(environment: Mapping[str, str], configs: Mapping[str, str]) -> dict[str, str]:
-    """The environment of a query, given the configs of the connection to the cluster."""
+    """Return the environment variables for the `kcli sql` subprocess.
+
+    Authentication variables are passed on only if the client `configs` use a security protocol or a schema registry.
+    """
     is_secured = configs.get("security.protocol", "PLAINTEXT").upper() != "PLAINTEXT" or URL in configs
     # Without HOME, Python might not find what was installed with pip install --user.
     user_packages = {"PYTHONUSERBASE": site.getuserbase()} if site.ENABLE_USER_SITE else {}

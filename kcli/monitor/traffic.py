@@ -56,7 +56,7 @@ def parse_counters(page: str, clock_ms: int) -> TrafficCounters:
 
 
 def broker_rates(before: TrafficCounters, after: TrafficCounters) -> TrafficRates:
-    """The rates of a broker between two readings."""
+    """Compute a broker's bytes and requests per second from two readings of its counters."""
     seconds = (after.clock_ms - before.clock_ms) / 1000
 
     def by_topic(earlier: BytesByTopic, later: BytesByTopic) -> BytesByTopic:

@@ -72,9 +72,10 @@ class ConsumerResult(NamedTuple):
 
 
 class ConsumerStats:
-    """Collects the statistics of a consumer benchmark that starts now, and decides when it ends, for any client.
+    """Collects the statistics of a consumer benchmark and decides when it ends. Timing starts at construction.
 
-    `on_window` gets each interval, the totals so far, and how much of the interval was spent on joining.
+    `on_window` is called with each reporting interval, the totals so far, and the interval's time spent joining the
+    group.
     """
 
     def __init__(
@@ -230,7 +231,7 @@ class ConsumerRun:
         return result._replace(batches=self._batches, measurements=meter.rows if meter else {})
 
     def _load_libraries(self) -> None:
-        """Import what reading needs, so that this is not measured."""
+        """Load the CRC and record decoding libraries now, so that their import time is not part of the benchmark."""
         crc32c(b"")
         fast_reader.postpone_rest_of_aiokafka()
         if not self._task.count_only:

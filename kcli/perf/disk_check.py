@@ -117,9 +117,10 @@ def describe_disks(admin: Admin, brokers: Sequence[Broker], topics: Sequence[str
 
 
 def bytes_until_full(disks: Sequence[Disk]) -> int:
-    """How much all replicas together can grow, evenly, until the first disk is full.
+    """Return how many bytes can be written, counting all replicas, until the first broker disk is full.
 
-    Topics that do not exist yet are expected to be spread evenly over the brokers.
+    Each disk grows in proportion to its replicas; topics that do not exist yet are assumed to spread evenly over the
+    brokers.
     """
     shares = [disk.replicas for disk in disks]
     if not any(shares):

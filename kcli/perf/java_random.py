@@ -18,7 +18,7 @@ _DRAWN_AGAIN = 0  # marks a draw that yields no letter in a block of letters
 
 
 class _Constants(NamedTuple):
-    """Precomputed constants for a block of draws, each with one number per 128-bit lane."""
+    """Constants for generating many SplittableRandom values at once, packed into one big integer at 128 bits each."""
 
     ones: int
     low_halves: int  # of the lanes

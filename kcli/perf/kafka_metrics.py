@@ -26,7 +26,10 @@ NODE, TOPIC, PARTITION = "node-id=", "topic=", ", partition="  # these distingui
 
 
 class _Metric(NamedTuple):
-    """One of Kafka's metrics: the statistic `of` (such as "average") of the measurement `word`, times `factor`."""
+    """How to compute the Kafka client metric `name`.
+
+    Its value is the statistic `of` (such as "average") of the measurement named `word`, multiplied by `factor`.
+    """
 
     name: str
     word: str
@@ -184,7 +187,10 @@ def _all(
     elapsed_ms: float,
     started_ms: int,
 ) -> Mapping[str, float | str]:
-    """All metrics by Kafka's names. For each kind of scope, `groups` has the name of a group and its metrics."""
+    """Return all client metrics, keyed by Kafka's `group:name:{tags}`.
+
+    Each item of `groups` maps a scope (client, node, topic or partition) to a metric group's name and its metrics.
+    """
     client_tag = f"client-id={client['client.id']}"
     metrics: dict[str, float | str] = {
         f"app-info:start-time-ms:{{{client_tag}}}": str(started_ms),

@@ -16,14 +16,17 @@ RATE_HELP = "records per second, or bytes such as 20MB/s"
 
 
 class Quantity(NamedTuple):
-    """A kind of value that `parse` reads; `expected` says what it looks like."""
+    """The value type of a command-line option, such as a duration.
+
+    `expected` describes valid values in error messages.
+    """
 
     metavar: str
     parse: Callable[[str], object]
     expected: str
 
     def option(self, *names: str, help: str, default: str | None = None) -> Decorator:
-        """An option that takes such a value."""
+        """Return a click option whose value is converted by `parse`; an invalid value raises UsageError."""
 
         def convert(text: str) -> object:
             try:

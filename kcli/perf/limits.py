@@ -26,7 +26,7 @@ class Rate(NamedTuple):
 
 
 class CheckedLimit(NamedTuple):
-    """A limit with the value of a run, which is None if it is unknown. An unknown value meets no limit."""
+    """The result of comparing a benchmark with --max-p99 or --min-rate. If `measured` is None, the limit is not met."""
 
     option: str
     unit: str

@@ -17,7 +17,7 @@ SAME_DUE_MS = 0.1
 
 
 class SentRecords(NamedTuple):
-    """Records that were passed to the producer together. Their batches refer to this until they are acknowledged."""
+    """The send time and value sizes of records passed to the producer in one call, kept until they are acknowledged."""
 
     sent_ms: float
     first: int  # index of the first record in the run
@@ -53,9 +53,9 @@ class Latencies:
         self.counts[us] = self.counts.get(us, 0) + count
 
     def add_paced(self, first_ms: float, gap_ms: float, indexes: Sequence[int]) -> None:
-        """Add records that were acknowledged together, by their ascending indexes among records due `gap_ms` apart.
+        """Add the latencies of records acknowledged at the same time, each measured from its scheduled send time.
 
-        `first_ms` is the latency that the record with the index 0 would have.
+        Record `i` of the ascending `indexes` has a latency of about `first_ms - i * gap_ms`.
         """
         together = max(1, int(SAME_DUE_MS / gap_ms))
         start = 0

@@ -28,7 +28,7 @@ class Run(Protocol):
 
 
 class RunFactory(Protocol):
-    """Prepares the run of one load with a client."""
+    """Creates the producer benchmark run for one load, with a particular client library."""
 
     def __call__(
         self, load: ProducerLoad, *, on_window: OnWindow, notice: Callable[[str], None], on_progress: OnProgress
@@ -85,7 +85,10 @@ def run_producers(
 
 @contextmanager
 def signals_of_a_child() -> Iterator[None]:
-    """In a process forked with signals blocked, unblock them so that only the parent's SIGTERM stops this block."""
+    """Set up signals in a forked producer process: ignore SIGINT and SIGHUP, and stop on the parent's SIGTERM.
+
+    The process must have been forked with signals blocked.
+    """
     with stop_on_signals():
         # A terminal sends these to all processes, but only the parent handles them.
         for number in (signal.SIGINT, signal.SIGHUP):

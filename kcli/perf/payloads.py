@@ -51,7 +51,10 @@ class Payloads(NamedTuple):
     mean: float | None = None
 
     def chunk(self, first: int, values: list[bytes], headers: Headers) -> RecordChunk:
-        """The records with these values, from the index `first` on. They all have these headers."""
+        """Build records from `values`, with generated keys and the same `headers`.
+
+        `first` is the first record's index.
+        """
         keys = self.keys(first, len(values)) if self.keys else ()
         return RecordChunk(values, keys, [headers] * len(values) if headers else ())
 
@@ -94,7 +97,9 @@ def random_letters(size: int, largest: int = 0, *, seed: int = 0, wide: bool = F
 
 
 def drawn_letters(size: int, records: int, seed: int, key_range: int = 0) -> Payloads:
-    """Kafka's random letters for this seed, with random keys below `key_range` if that is given."""
+    """Return the random A-Z payloads that Kafka's perf tool generates for `seed`, with random keys below `key_range` if
+    set.
+    """
     rng = SplittableRandom(seed)
     draw_keys = random_keys(rng, key_range) if key_range else None
     drawn_values = list[bytes]()
@@ -177,5 +182,5 @@ def random_keys(rng: SplittableRandom, key_range: int) -> Values:
 
 
 def keys_in_turn(key_range: int, start: int = 0, pattern: bytes = b"%d") -> Values:
-    """The numbers below `key_range` in turn; the first record has the number `start`."""
+    """Return a key generator that cycles through the numbers below `key_range`, beginning at `start`."""
     return lambda first, count: [pattern % (index % key_range) for index in range(start + first, start + first + count)]

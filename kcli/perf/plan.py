@@ -23,7 +23,7 @@ class Pace:
         return int(self.target * elapsed_ms / 1000) + 1
 
     def records_in(self, duration_ms: float, max_records: int) -> int:
-        """Return the number of records that a run of this duration sends at this pace, up to `max_records`."""
+        """Return how many records are sent in `duration_ms` at the target rate, at most `max_records`."""
         if not self.limited or duration_ms == inf:
             return max_records
         return ceil(min(self.target * duration_ms / 1000, max_records))

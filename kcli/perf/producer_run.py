@@ -39,7 +39,7 @@ STOP_TIMEOUT_MS = 2_000.0  # how long a stopped run waits for the responses to s
 
 
 class ProducerLoad(NamedTuple):
-    """What a run sends."""
+    """The workload of a producer benchmark: its topics, record count, payloads, rate and duration."""
 
     topics: Sequence[str]
     records: int

@@ -58,7 +58,7 @@ transactions = together(
 
 
 class KeysAndHeaders(Protocol):
-    """The fields of a command's request that `keys_and_headers` and `key_range` fill."""
+    """The parsed command-line options that control the keys and headers of generated records."""
 
     @property
     def keys(self) -> int: ...
@@ -106,7 +106,10 @@ def read_payload_file(path: str, delimiter: str) -> list[bytes]:
 
 
 def with_keys(values: Payloads, request: KeysAndHeaders, *, start: int = 0, seed: int = 0) -> Payloads:
-    """Add the requested keys, unless random ones are drawn with the values. `start` is the first record's number."""
+    """Return the payloads with the key generator that the options select, keeping random keys that they already have.
+
+    `start` is the index of the first record.
+    """
     key_count = request.record_key_range or 0
     if request.keys:
         return values._replace(keys=payloads.keys_in_turn(request.keys, start, KEY_PATTERN))

@@ -50,7 +50,7 @@ def total(latencies: Latencies, size: int, elapsed_ms: float, *, steady: bool = 
 
 
 def corrected(latencies: Latencies, target: float) -> str:
-    """Latencies measured from when a throttled producer should have sent each record, not from when it did."""
+    """Format latencies corrected for coordinated omission: measured from each record's scheduled send time."""
     p50, p95, p99, p999 = map(int, latencies.percentiles())
     return (
         f"Counted from the moment when each record was due at {target:g} records/sec (corrected for coordinated "

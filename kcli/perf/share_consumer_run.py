@@ -25,7 +25,7 @@ JOIN_MS = 5_000.0  # the minimum time for joining the group, whatever the task's
 
 
 class ShareConsumerTask(NamedTuple):
-    """What to read; `timeout_ms` is the longest wait for records."""
+    """The parameters of a share consumer benchmark. `timeout_ms` is the longest wait for records."""
 
     topic: str
     records: int

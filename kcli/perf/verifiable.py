@@ -80,7 +80,10 @@ class VerifiableRun(ABC):
         self._pending += b"".join(lines)
 
     def write_lines(self, stop: DeferredStop, keep_membership: Callable[[], None]) -> None:
-        """Write all collected lines, and stay in the group meanwhile. Raises Stopped, Failure, OSError."""
+        """Write all buffered events to stdout, calling `keep_membership` while it is blocked to stay in the group.
+
+        Raises Stopped, Failure, OSError.
+        """
         while self._pending:
             with memoryview(bytes(self._pending)) as text:
                 written = self._out.write(text, CHECK_MS)

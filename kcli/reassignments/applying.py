@@ -54,8 +54,9 @@ def apply_plan(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task
 
 
 def _with_write_rates(admin: Admin, prepared: PreparedRun) -> PreparedRun:
-    """Add measured write rates to the run, but only if it has a throttle that writes could use up: measuring takes
-    time.
+    """Return the reassignment with its partitions' measured produce rates added.
+
+    Measuring takes time, so it is skipped unless the reassignment is throttled and copies data.
     """
     leaders = {partition: copy.leader for partition, copy in prepared.copies.items() if copy.receivers}
     if leaders and prepared.state.throttle.rate is not None:
@@ -226,7 +227,7 @@ class Job:
         return not failures
 
     def _release_earlier_entries(self) -> None:
-        """Clear the remaining throttles of earlier runs, some of whose throttles this run has taken over."""
+        """Remove the replication throttles left by earlier reassignments, some of which this reassignment took over."""
         try:
             throttles.release_entries(self._admin, journal.recent_entries(self._prepared.cluster.id))
         except Failure as failure:
@@ -258,7 +259,10 @@ class Job:
 
 
 def _with_first_auto_throttle(prepared: PreparedRun) -> RunState:
-    """Return the run's initial state, with an automatic throttle set above the write rate of the first moves."""
+    """Return the reassignment's initial state.
+
+    With --throttle auto, the rate starts above the first moves' produce rate.
+    """
     state = prepared.state
     if not (state.throttle.auto and prepared.has_moves):
         return state

@@ -33,8 +33,9 @@ class CopyWatch:
     def look(
         self, state: RunState, decision: Decision, cluster: Observation, topics: Collection[Topic], now_ms: int
     ) -> RunState:
-        """Record a round's replica sizes. Return the state with the measured write rates and the next automatic
-        throttle.
+        """Record the latest replica sizes, show the progress, and warn of slow copies.
+
+        Return `state` with the measured produce rates and, with --throttle auto, the adjusted throttle.
 
         topics  the topics whose replicas have to keep up
         """
@@ -84,7 +85,7 @@ class CopyWatch:
         return state._replace(throttle=throttle)
 
     def _warn_of_falling_behind(self, waiting: Collection[TopicPartition]) -> None:
-        """Warn of copies that fall behind, once for each throttle.
+        """Warn of new replicas whose lag is growing, once per partition and throttle rate.
 
         The partitions in `waiting` are left out, since the user already knows that they wait for a broker.
         """

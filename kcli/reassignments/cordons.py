@@ -170,7 +170,7 @@ def _is_still_cordoned(admin: Admin, change: CordonChange) -> bool:
 def reassign_after_lift(
     admin: Admin, targets: Mapping[TopicPartition, Sequence[int]]
 ) -> dict[TopicPartition, BrokerError | None]:
-    """Submit reassignments, and repeat those that the controller rejects because it still knows a lifted cordon."""
+    """Submit reassignments just after log directories were uncordoned, retrying while the controller sees a cordon."""
     responses = dict(admin.alter_partition_reassignments(targets))
     polling = Polling(LIFT_TIMEOUT_S, LIFT_POLL_S)
     while not polling.has_timed_out():

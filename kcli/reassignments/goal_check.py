@@ -20,7 +20,9 @@ METADATA_LAG_MS = 30_000
 
 
 class GoalCheck:
-    """Checks that a run has achieved its purpose, reading the cluster in each `step` until `is_finished`.
+    """Verifies that a finished reassignment had its intended effect, such as empty drained brokers or new leaders.
+
+    Call `step` repeatedly until `is_finished`.
 
     failures  a line for each part of the purpose that is not achieved
     leaders   why each partition does not have its intended leader

@@ -116,7 +116,7 @@ def recent_entries(cluster_id: str | None) -> list[RecordedReassignment]:
 
 
 def unfinished_entry(cluster_id: str | None, moving: Collection[TopicPartition]) -> RecordedReassignment | None:
-    """Return the most recent entry that started any of the `moving` partitions, or None if that entry is done."""
+    """Return the newest journal entry whose plan includes a `moving` partition; None if there is none or it is done."""
     for entry in recent_entries(cluster_id):
         if any(target.key in moving for target in entry.plan):
             return None if entry.outcome == "done" else entry

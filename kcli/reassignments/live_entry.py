@@ -40,9 +40,9 @@ class LiveEntry:
             fcntl.flock(self._lock, fcntl.LOCK_SH)
 
     def read_if_changed(self) -> RecordedReassignment | None:
-        """Return the entry if it has changed since the last read, or else None.
+        """Return the journal entry if its file has changed since the last read, or else None.
 
-        An unreadable entry also gives None, so the run keeps its last intent.
+        An unreadable file also gives None, so the reassignment continues with its last known options.
         """
         try:
             with open(entry_path(JOURNAL.tool, self.id), "rb") as file:

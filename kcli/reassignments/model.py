@@ -17,9 +17,9 @@ MAX_DISK = 0.95
 
 
 class Release(Enum):
-    """The Kafka releases whose controllers behave differently. Each value covers later releases up to the next value.
+    """The ranges of Kafka releases whose controllers handle reassignments differently.
 
-    A plan for an UNKNOWN release follows the rules of all of them.
+    Each value covers the releases up to the next value. A plan for UNKNOWN follows the rules of every release.
     """
 
     UNKNOWN = "unknown"
@@ -113,7 +113,7 @@ class ReplicaLayout(NamedTuple):
 
     @property
     def open_brokers(self) -> frozenset[int]:
-        """The brokers that take part in a balance."""
+        """Return the brokers that balancing may use: those that are eligible for replicas and healthy."""
         return self.eligible_brokers.difference(self.unhealthy)
 
     @property

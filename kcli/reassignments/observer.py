@@ -25,7 +25,10 @@ ROUNDS_PER_FULL_LISTING = 30
 
 
 class Observer:
-    """Reads the plan's partitions in each round, and all other partitions in a *survey*, less often the more there are.
+    """Polls the cluster's state during a reassignment.
+
+    The plan's partitions are read in every round. All other partitions are read in an occasional *survey*, which is
+    rarer in larger clusters.
 
     surveyed_topics  all topics, as of the last survey; empty without `surveys`
     """

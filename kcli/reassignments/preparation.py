@@ -55,7 +55,11 @@ class PreparedRun(NamedTuple):
 
     @property
     def purpose(self) -> EndState:
-        """The state that the run must reach. New leaders are required for a rollback, or a planned reordering."""
+        """Return the conditions to verify at the end of the run: drained directories, demoted brokers and preferred
+        leaders.
+
+        New preferred leaders are required for a rollback, or for a plan that only reorders replicas.
+        """
         if not self.options.elect:
             return EndState(drained=self.plan.cordons)
         previous = self.goal.former
@@ -160,7 +164,11 @@ def _first_throttle(
     earlier: RecordedReassignment | None,
     undone: RecordedReassignment | None,
 ) -> Throttle:
-    """Return a run's initial throttle. It owns those of the entries it continues or undoes, and of moves it adopts."""
+    """Return a run's initial throttle state.
+
+    The run takes over the throttle configs of the journal entries that it continues or undoes, and of its moves that
+    are already in progress.
+    """
     claims = entries.unreleased_claims([entry for entry in (earlier, undone) if entry])
     inherited = entries.unreleased_claims(history)
     # Kafka's tool keeps no claims, and neither did the versions whose entries have no topic ids.

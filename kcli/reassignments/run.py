@@ -106,7 +106,10 @@ class Run:
         return is_finished
 
     def halt(self, cause: Exception) -> list[TopicPartition]:
-        """End a run that is not finished. Returns the partitions that may be moving; their throttle stays."""
+        """End the run early, and return the partitions whose reassignment may still be in progress.
+
+        They stay throttled.
+        """
         unconfirmed = [
             partition for partition, submission in self.state.submitted.items() if not submission.is_confirmed
         ]

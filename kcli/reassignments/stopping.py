@@ -28,8 +28,8 @@ class Stop(NamedTuple):
 
     @property
     def reordered(self) -> set[TopicPartition]:
-        """The partitions that an interrupted stop left with the wrong replica order, and whose order is now
-        restored.
+        """Return the partitions whose original replica order was restored after an earlier `reassign stop` was
+        interrupted.
         """
         return {*self.half_stopped} - {*self.run.state.failed, *self.run.decision.skipped}
 
@@ -62,7 +62,10 @@ def stop_runs(
     moves: Iterable[Reassignment],
     relocating: Iterable[ReplicaKey],
 ) -> tuple[list[Reassignment], dict[ReplicaKey, str]]:
-    """End these runs. Returns the moves and relocations to cancel, including any that the runs have just begun."""
+    """Make these journaled reassignment runs stop, and return the reassignments and log directory moves to cancel.
+
+    The result includes any that the runs started just before they stopped.
+    """
     live_entry.stop_runs([run.id for run in runs])
     partitions = {target.key for run in runs for target in run.plan}
     partitions |= {move.key for move in moves} | {replica.key for replica in relocating}

@@ -11,7 +11,7 @@ from kcli_protocol.records.batch import Record
 
 
 def records_with_schemas(batch: FetchedBatch) -> list[Record]:
-    """Return all records of a batch, or none if its bytes show that no record has a schema id. Raises Corrupt."""
+    """Return a batch's records, or an empty list if a quick scan of its bytes rules out schema ids. Raises Corrupt."""
     if batch.head.is_control:
         return []
     return batch.records_at(lambda data: None if HEADER_ENDING in data or has_leading_zero(data) else ())

@@ -71,9 +71,7 @@ def without_units_in_pairs(pairs: Iterable[str]) -> tuple[str, ...]:
 
 
 def name_for_topics(name: str) -> str | None:
-    """Return a hint with the topic config that corresponds to the broker config `name`; None if there is no such
-    config.
-    """
+    """Return a hint with the topic-level equivalent of the broker config `name`, or None if it has no equivalent."""
     from kcli_server.model.configs.topic import TOPIC
 
     for config in TOPIC.values():

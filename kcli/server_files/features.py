@@ -39,7 +39,10 @@ class UnsupportedLevel(Failure):
 
 
 def dependencies(name: str, level: int) -> tuple[FeatureLevel, tuple[FeatureLevel, ...]]:
-    """A feature level, and the levels that it depends on. Raises Failure: no such feature or level."""
+    """Return this feature level, and the levels of other features that it requires.
+
+    Raises Failure if the feature or level does not exist.
+    """
     if name == METADATA_VERSION:
         if level not in NAMES:
             raise Failure(f"Unknown metadata.version {level}")

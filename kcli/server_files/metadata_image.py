@@ -124,7 +124,10 @@ def _base_offset(segment: str) -> int:
 
 
 class _Replayer:
-    """Replays files in order into a single Delta, so that each record has the same cost."""
+    """Replays metadata log segments and snapshots in order to build a metadata image.
+
+    All records go into one Delta, so that the cost per record does not grow with the image.
+    """
 
     def __init__(self, troubles: list[str] | None = None) -> None:
         self.troubles: list[str] = [] if troubles is None else troubles

@@ -102,7 +102,7 @@ def _first_voter(text: str) -> FirstVoter:
 
 
 def _host(text: str) -> tuple[str, str]:
-    """Split `host:rest`; an IPv6 address is in brackets."""
+    """Split a string at the colon after its leading host name or bracketed IPv6 address. Returns (host, rest)."""
     if not text:
         raise Failure("No hostname found after node id.")
     if text.startswith("["):

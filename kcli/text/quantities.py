@@ -85,7 +85,7 @@ def parse_rate(text: str) -> int:
 
 
 def parse_share(text: str) -> float:
-    """The share that a percentage stands for: 0.8 for 80%. Raises ValueError."""
+    """Parse a percentage such as 80% into a fraction such as 0.8. Raises ValueError."""
     match = re.fullmatch(r"([0-9]{1,4}(?:\.[0-9]{1,6})?) ?%?", text.strip())
     if not match:
         raise ValueError(text)

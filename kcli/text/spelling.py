@@ -16,9 +16,9 @@ MAX_COMPARED = 20_000  # names; comparing this many similar names takes half a s
 
 
 def nearest(name: str, existing: Iterable[str]) -> str | None:
-    """Return the existing name that `name` resembles, or is the first or last part of (`server`: `bootstrap-server`).
+    """Return the name in `existing` that `name` is most likely a typo or abbreviation of, or None.
 
-    Case and leading dashes do not matter.
+    For example, `server` matches `bootstrap-server`. Case and leading dashes are ignored.
     """
     import difflib  # needed only after a typo
 
@@ -40,9 +40,10 @@ def similar_names(name: str, existing: Iterable[str]) -> list[str]:
 
 
 def related(name: str, descriptions: Mapping[str, str]) -> str | None:
-    """Return the key of `descriptions` that is most related to `name`, or None.
+    """Suggest the key of `descriptions` that best matches the unknown `name`, or return None.
 
-    A key that is a dash-separated part of `name` wins. Otherwise shared words are counted, and count double in the key.
+    A key that is a dash-separated part of `name` is preferred. Otherwise keys are scored by the words they share with
+    `name`: two points for a word in the key, and one for a word in its description.
     """
     if parts := [part for part in name.split("-") if part in descriptions]:
         return parts[-1]

@@ -17,9 +17,7 @@ class TypedTimestamp(NamedTuple):
 
 
 class DoubtfulNumber(NamedTuple):
-    """A warning about a number that is unlikely to be ms since 1970: the time it would mean, and what was probably
-    intended.
-    """
+    """A warning, with advice, about a number that is unlikely to be a timestamp in epoch milliseconds."""
 
     message: str
     advice: str

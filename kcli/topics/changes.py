@@ -23,7 +23,7 @@ UNKNOWN_COUNT = -1
 
 
 class RecordedTopic(TypedDict):
-    """A topic as recorded in a journal entry. `configs` has its config overrides, or is None if they were not read."""
+    """A topic as saved in the undo journal. `configs` has its config overrides, or is None if they were not read."""
 
     topic: str
     id: str
@@ -67,7 +67,9 @@ class TopicCreation(_Topics[bool]):
         return {name: name in topics for name in keys}
 
     def is_unchanged(self, previous: bool, actual: bool) -> bool:
-        """Report no conflict: the controller never replaces a topic that another client has created."""
+        """Always return True: no check for concurrent changes is needed, since CreateTopics never overwrites a
+        topic.
+        """
         return True
 
     def send(self, values: Mapping[str, bool]) -> Errors[str]:
@@ -148,8 +150,9 @@ class TopicDeletion(_Topics[RecordedTopic | None]):
         return previous == actual
 
     def is_visible(self, key: str, requested: RecordedTopic | None) -> bool:
-        """Return whether the deletion can be observed: without topic IDs, a recreated topic looks like the deleted
-        one.
+        """Return whether metadata can confirm that the topic `key` was deleted.
+
+        This needs a topic id: without it, a recreated topic looks like the deleted topic.
         """
         return self._ids[key] != ZERO_ID
 
@@ -197,9 +200,9 @@ class TopicGrowth(_Topics[int]):
 
 
 class StreamsTopics:
-    """The internal topics that a change of a Streams application deletes as its last step.
+    """Deletes a Kafka Streams application's internal topics, as the last step of changing its group.
 
-    The topics are read before anything is shown or changed. `preview` is empty unless `is_shown` is set.
+    The constructor describes the topics before anything is changed. It fills `preview` only if `is_shown` is set.
     """
 
     def __init__(self, admin: Admin, names: Collection[str], *, is_shown: bool) -> None:
@@ -212,9 +215,10 @@ class StreamsTopics:
         self.preview.require_still_empty(self._admin)
 
     def delete(self, names: Collection[str], main_change: Resources[Any, Any]) -> dict[str, BrokerError]:
-        """Delete topics, and return the errors. The deletion gets a journal entry only if `main_change` has none.
+        """Delete the topics in `names`, and return the errors by topic.
 
-        Until the topics are deleted, the main change is unfinished, so that a repeated command continues its entry.
+        The deletion is recorded in the journal entry of `main_change`, if it has one. That entry stays unfinished until
+        the topics are deleted, so that running the command again resumes it.
         """
         ids = {topic.name: topic.id for topic in self._existing if topic.name in names}
         journal = main_change.journal

@@ -37,7 +37,7 @@ class Resource(IntEnum):
 
 
 class Pattern(IntEnum):
-    """How a name selects resources. ANY and MATCH are only for filters."""
+    """The pattern type of an ACL resource name. ANY and MATCH are valid only in filters."""
 
     UNKNOWN = 0
     ANY = 1

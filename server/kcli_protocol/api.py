@@ -50,7 +50,7 @@ def write_response(api_key: int, version: int, portions: Portions) -> Iterator[b
 
 
 def split_long_response(api_key: int, version: int, message: Any) -> Portions | None:
-    """Wrap a response for encoding in portions if one of its arrays is long. Return None if no array is long."""
+    """Prepare a response with a long array for incremental encoding, or return None if all its arrays are short."""
     for name in _struct_array_fields(api_key, version):
         elements = getattr(message, name)
         if elements is not None and len(elements) > ENTRIES_PER_PAUSE:

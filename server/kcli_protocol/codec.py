@@ -116,7 +116,9 @@ def _decoder(source: Source, name: str) -> Decoder:
 
 
 class Packers(dict[int, Callable[..., bytes]]):
-    """A lazy cache, by array length, of functions that pack some fixed-size fields followed by an array of numbers."""
+    """A cache of `struct` pack functions, keyed by array length, for fixed-size fields followed by an array of
+    numbers.
+    """
 
     def __init__(self, formats: tuple[str, str]) -> None:
         super().__init__()
@@ -168,8 +170,8 @@ def _compiled(source: Source, name: str, function: str) -> Any:
 
 
 def precompiled_name(function: str, text: str) -> str:
-    """Return a function's name in `precompiled_codecs`.
+    """Return the name under which a generated encoder or decoder is stored in `precompiled_codecs`.
 
-    The name has a checksum of the source, so stale code is never used.
+    The name includes a checksum of the source `text`, so that stale code is never used.
     """
     return f"{function}_{crc32(text.encode()):08x}"

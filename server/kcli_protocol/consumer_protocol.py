@@ -20,7 +20,7 @@ _VERSION = Layout(">h")
 
 
 class TopicPartition(NamedTuple):
-    """Partitions of one topic."""
+    """A topic and some of its partition numbers, in a consumer's subscription or assignment."""
 
     topic: str
     partitions: Sequence[int]
@@ -55,7 +55,7 @@ _NESTED = {"owned_partitions": TopicPartition, "assigned_partitions": TopicParti
 
 
 def schema(kind: type, version: int) -> str:
-    """The fields of a version, in the notation of Kafka's schemas."""
+    """Return the field definitions of a consumer protocol subscription or assignment in this version."""
     return ", ".join(_FIELDS[kind][: version + 1])
 
 
@@ -66,7 +66,7 @@ def _codec(kind: type, version: int) -> tuple[Encoder, Decoder]:
 
 
 def version_of(data: bytes) -> int:
-    """Return the version to decode a message with: its own, capped at NEWEST. Raises Malformed."""
+    """Return the version in the first two bytes of a subscription or assignment, capped at NEWEST. Raises Malformed."""
     if len(data) < _VERSION.size:
         raise Malformed(f"a message of the consumer protocol has {len(data)} bytes")
     version: int = _VERSION.unpack_from(data)[0]

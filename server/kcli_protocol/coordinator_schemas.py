@@ -155,7 +155,7 @@ LOGS = {"GROUPS": GROUPS, "TRANSACTIONS": TRANSACTIONS, "SHARE_STATE": SHARE_STA
 
 
 class Schema(NamedTuple):
-    """The schema of one type of record, with that of its value in each version."""
+    """The key schema of one coordinator record type, and its value schema for each version."""
 
     name: str
     key: str

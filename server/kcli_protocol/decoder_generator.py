@@ -43,7 +43,9 @@ class Source:
 
 
 class Run:
-    """Consecutive fixed-size values, as (format, variable)."""
+    """Collects consecutive fixed-size fields, so that the generated decoder reads them with one `struct` unpack
+    call.
+    """
 
     def __init__(self, source: Source) -> None:
         self.source = source
@@ -130,9 +132,9 @@ def _skip_tags(source: Source, struct: Struct, count: str, depth: int) -> None:
 
 
 def _trailing_lists(source: Source, struct: Struct, fields: list[Field], depth: int) -> dict[str, str]:
-    """Generate code that decodes the number arrays at the end of an array element.
+    """Generate code that decodes the integer arrays at the end of a struct inside an array, such as replicas and ISR.
 
-    The code reuses the arrays of an earlier element with the same bytes, including unknown tagged fields.
+    For speed, the generated code reuses the decoded arrays of an earlier struct whose bytes are identical.
     """
     known, size, start = source.fresh("known"), source.fresh("size"), source.fresh("start")
     source.memory.append(f"{known}, {size} = {{}}, 0")
@@ -211,7 +213,10 @@ def _single_field(source: Source, struct: Struct, field: Field, depth: int) -> s
 
 
 def _variable_size_field(source: Source, struct: Struct, field: Field, variable: str, run: Run, depth: int) -> None:
-    """Generate code that decodes a variable-size field. Its length, count or null marker is unpacked with `run`."""
+    """Generate code that decodes a string, bytes, array or struct field.
+
+    The field's length prefix is unpacked in one call with the preceding fixed-size fields, which are in `run`.
+    """
     if isinstance(field.type, Struct) and not field.array:
         if not field.nullable:
             run.flush(depth)
@@ -276,8 +281,9 @@ def _array(source: Source, struct: Struct, field: Field, variable: str, count: s
 
 
 def _alike(source: Source, struct: Struct, field: Field, variable: str, count: str, depth: int) -> None:
-    """Generate code that decodes an array, reusing the element at the same index of an earlier array if the bytes
-    match.
+    """Generate code that decodes an array whose elements often repeat those of an earlier array in the message.
+
+    If an element has the same index and bytes as an earlier element, the decoded object is reused.
     """
     known, index, start, cached = (source.fresh(stem) for stem in ("known", "i", "start", "r"))
     source.memory.append(f"{known} = {{}}")

@@ -75,7 +75,7 @@ def _tags(source: Source, struct: Struct, message: str, out: str, depth: int) ->
 
 
 def _differs(source: Source, field: Field, value: str) -> str:
-    """The condition under which a tagged field is written."""
+    """Return a Python expression that is true if a tagged field differs from its default, and so must be encoded."""
     if field.array:
         # By length, as a list and a tuple are never equal.
         if field.default is None:
@@ -151,7 +151,9 @@ def _present(source: Source, struct: Struct, field: Field, value: str, run: Run,
 
 
 def _numbers(source: Source, kind: str, value: str, run: Run, compact: bool, depth: int) -> None:
-    """Generate code that packs an array of numbers, together with the run and the count before it."""
+    """Generate code that encodes an array of numbers in one pack call with its length and the pending fields in
+    `run`.
+    """
     count = source.fresh("n")
     source.add(depth, f"{count} = len({value})")
     if compact:

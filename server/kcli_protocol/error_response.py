@@ -51,9 +51,9 @@ def rejection(key: int, version: int, request: Any, code: ErrorCode, message: st
 
 
 def has_per_entry_errors(key: int, version: int) -> bool:
-    """Return whether each request entry can get its own error code.
+    """Return whether this API's response has an error code for each topic, partition or other item of the request.
 
-    In DescribeLogDirs, errors belong to directories.
+    False for DescribeLogDirs, whose error codes belong to log directories instead.
     """
     schema: Rows = import_module(f"kcli_protocol.messages.{ALL[key][0]}").SCHEMA
     return (

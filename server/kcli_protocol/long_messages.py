@@ -33,7 +33,7 @@ class Portions(NamedTuple):
 
     @classmethod
     def of(cls, message: Any, field: str) -> "Portions":
-        """Split the list `field` of a complete message into portions."""
+        """Split the list `field` of a message into chunks of ROWS entries, to be encoded one chunk at a time."""
         entries = getattr(message, field)
         return cls(
             message,

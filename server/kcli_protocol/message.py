@@ -25,7 +25,10 @@ class _Fields:
 
 
 class Message:
-    """The base class of messages. Two are equal if their classes and fields are. They cannot be hashed."""
+    """The base class of Kafka protocol messages.
+
+    Instances compare equal by class and field values, and are unhashable.
+    """
 
     __slots__: tuple[str, ...] = ()
     __dataclass_fields__ = _Fields()
@@ -40,7 +43,7 @@ class Message:
 
 
 class Frozen(Message):
-    """A message that cannot be changed, as it is the default value of a field and many messages share it."""
+    """An immutable protocol message, used as a field's default value that many messages share."""
 
     __slots__: tuple[str, ...] = ()
 

@@ -68,10 +68,10 @@ class Field:
 
 
 class Struct:
-    """One version of a struct. It must not change, as codecs are cached for it.
+    """The wire layout of one version of a protocol struct. Treat it as immutable, since codecs are cached for it.
 
     make   the constructor, which takes the fields by name
-    alike  many array elements of this struct are equal, so a decoder returns the same object for equal elements
+    alike  whether arrays of this struct have many equal elements; the decoder then reuses one object for them
     """
 
     __slots__ = ("alike", "fields", "flexible", "make", "name", "plain", "tagged")

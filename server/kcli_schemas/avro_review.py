@@ -16,7 +16,10 @@ Type = dict[str, Any]
 
 
 class AvroTypes:
-    """An Avro schema with its named types indexed by full name. For `is_bare`, see Layout. Raises InvalidSchema."""
+    """A parsed Avro schema, with its named types indexed by full name. Raises InvalidSchema.
+
+    With `is_bare`, properties that do not affect compatibility are omitted.
+    """
 
     def __init__(self, text: str, imports: Iterable[str] = (), *, is_bare: bool = False) -> None:
         self.root = rewritten(text, imports, Layout(inlines_imports=True, has_full_names=True, is_bare=is_bare))

@@ -25,7 +25,7 @@ Attributes = Mapping[str, object]
 
 
 class Layout(NamedTuple):
-    """How a schema is written.
+    """Options for formatting an Avro schema as JSON.
 
     inlines_imports  an imported type is defined where it is first used
     sorts            normalize: sort everything that is unordered, and use one spelling where two exist

@@ -89,8 +89,10 @@ class _Writer:
         groups_before: Iterable[FieldDescriptorProto],
         groups_after: Iterable[FieldDescriptorProto],
     ) -> bool:
-        """Return whether writing these proto2 groups before and after a scope's other messages changes message
-        positions.
+        """Return whether printing proto2 groups before and after the other messages of a scope would reorder its
+        messages.
+
+        Always false unless the text has to be exact.
         """
         names = [f"{scope}.{message.name}" for message in messages]
         others = [name for name in names if name not in self._written_in_fields]
@@ -232,7 +234,8 @@ class _Writer:
 
 
 def _option_numbers(compiled: CompiledProto) -> dict[int, tuple[Message, list[int]]]:
-    """Map the `id()` of each options message to the message and its option numbers in source order.
+    """Return the order in which options appear in the .proto source, as {id(options message): (message, field
+    numbers)}.
 
     The value includes the message because its `id()` is stable only while something refers to it.
     """

@@ -24,7 +24,9 @@ CLAIMS = {
 
 
 def is_set(configs: Mapping[str, str]) -> bool:
-    """Whether a client authenticates by an assertion."""
+    """Return whether the configs specify a JWT assertion (a file or an issuer claim) for OAuth client
+    authentication.
+    """
     return bool(configs.get(FILE) or configs.get(CLAIMS["iss"]))
 
 

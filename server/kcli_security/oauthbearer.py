@@ -21,7 +21,10 @@ MAX_EXTENSIONS = 100
 
 
 class BearerCredentials(NamedTuple):
-    """A client's token, and the user as whom it wants to act. An empty `identity` is the token's owner."""
+    """An OAUTHBEARER token with the requested authorization identity.
+
+    An empty `identity` means the token's own subject.
+    """
 
     token: str
     identity: str

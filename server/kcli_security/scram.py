@@ -145,7 +145,7 @@ class Challenge:
 def challenge(algorithm: str, message: bytes, find: Callable[[str, bool], Credential], nonce: str) -> Challenge:
     """Parse a client's first SCRAM message, and return the server's challenge. Raises AuthenticationFailed.
 
-    find  returns the credential of a user, or (True) of a delegation token. For unknown names it returns one that no
+    find  looks up a credential by (name, is_delegation_token). For an unknown name it returns a credential that no
           password matches, so that clients cannot find out which names exist
     """
     flag, authzid, first = [*_text(message).split(",", 2), "", ""][:3]

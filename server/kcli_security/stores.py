@@ -155,7 +155,7 @@ def _pkcs12_identity(store: Any) -> Identity:
 
 
 def _chain(store: Any) -> Sequence[Any]:
-    """The certificate chain of the key, in order. The store may have the certificates in any order."""
+    """Return the certificate chain of a PKCS #12 keystore's key, ordered from the leaf to the root."""
     if store.cert is None:
         return []
     chain = [store.cert.certificate]

@@ -47,7 +47,7 @@ EXTENSIONS = {  # the prefix of JAAS options that are sent with the token, by ha
 
 
 class TokenCache:
-    """The tokens in use, by the configs and options with which they were obtained."""
+    """Caches OAuth bearer tokens by client configs and JAAS options, and renews them before they expire."""
 
     def __init__(self) -> None:
         self._tokens: dict[object, tuple[Token, float]] = {}

@@ -33,14 +33,14 @@ BOTH = BROKER | CONTROLLER
 
 @value_class
 class Api:
-    """One row of the table of APIs.
+    """How the server handles one Kafka API: its authorization, listeners and forwarding.
 
     permissions         the authorization rule for its requests
     forwarded           handled by the active controller; brokers forward it (KIP-590)
-    timed               rejected if the client's timeout is not positive
-    shared              the broker's handler does its part first, and forwards the rest itself
-    controller_handler  another handler, for nodes only, on a controller's listener
-    stages              appends, and leaves the write to the end of the socket read (broker/staged_writes.py)
+    timed               whether a request is rejected if its timeout is not positive
+    shared              whether the broker handles part of the request, and forwards the rest to the controller
+    controller_handler  a different handler for requests from other nodes on a controller listener
+    stages              whether its log writes are deferred until the socket read ends (broker/staged_writes.py)
     """
 
     key: int

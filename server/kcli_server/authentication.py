@@ -47,7 +47,8 @@ EncodeResponse = Callable[[bytes, str | None, int], Bytes]
 def service(
     broker: Broker, peer: ConnectionPeer, listener: str, plane: int, access: ListenerAccess | None = None
 ) -> Service:
-    """The service for a new connection of a listener.
+    """Return the request handler for a new connection, which authenticates the client first if the listener requires
+    it.
 
     plane   which APIs the listener serves: apis.BROKER or apis.CONTROLLER
     access  how clients authenticate; None: all clients are served anonymously

@@ -99,20 +99,22 @@ class ClientSession:
         broker.quotas.watch(self)
 
     def forget(self) -> None:
-        """Reset the request context and fast paths, because the client's quotas or principal have changed."""
+        """Discard the connection's cached request context and fast paths after its quotas or principal have changed."""
         self._context = self._make_context(-1, None)
         self._fast_paths = ConnectionFastPaths(self._broker) if self._plane == BROKER else None
 
     def serve_repeated(self, received: memoryview, start: int, end: int) -> ServedFrames | None:
-        """Let the fast paths serve the received requests. Returns None if they served none."""
+        """Serve requests that repeat an earlier Produce or Fetch without fully decoding them.
+
+        Return None if there are none.
+        """
         return None if self._fast_paths is None else self._fast_paths.serve(received, start, end)
 
     def reserve_turn(self, frame: memoryview) -> Future[None] | None:
-        """Return a future for the loop turn that a request must wait for, as thousands of group members may send at
-        once.
+        """Return a future that the request must await before it runs, or None if it may run now.
 
-        Returns None if the request may begin now. Produce, Fetch and requests whose handler is not a coroutine never
-        wait.
+        This spreads a burst of requests, as from thousands of group members, over several event loop iterations.
+        Produce, Fetch and requests whose handler is not a coroutine never wait.
         """
         if len(frame) < START.size:
             return None
@@ -241,9 +243,10 @@ class AuthorizedClientSession(ClientSession):
 
 
 class Call(AfterWrite[Settled]):
-    """One request in progress.
+    """A Kafka request that is being handled, from authorization to the encoded response.
 
-    It also serves as the `AfterWrite` result if the response must wait for staged writes.
+    If the response must wait until buffered batches are written to the log, this object is also its `AfterWrite`
+    placeholder.
     """
 
     __slots__ = (
@@ -376,7 +379,10 @@ class Call(AfterWrite[Settled]):
         return [response_head(self.correlation_id, api_route.response_header_version, size), *pieces]
 
     async def _visible(self, long: Portions, finish: Callable[[Any], Any], portion: Callable[[Any], Any]) -> Portions:
-        """Filter a long response to the entries that the client may see, up front, as their count is encoded first."""
+        """Remove the entries that the client is not authorized to see from a long response.
+
+        This happens before encoding starts, because the entry count is encoded first.
+        """
         seen = [
             getattr(portion(replace(long.message, **{long.field: entries})), long.field)
             async for entries in self.broker.loop_turns.one_per_turn(long.portions)
@@ -517,7 +523,10 @@ class MeteredCall(Call):
         return encoded
 
     def _throttle(self, response: Any) -> float:
-        """Set the throttle time of a response, to which the handler may add. Returns the seconds of work so far."""
+        """Charge the request's processing time to the client's quota, and set the response's throttle time.
+
+        Returns the processing time so far, in seconds.
+        """
         now_ms = self.broker.clock.now_ms()
         worked = self.work.seconds
         has_throttle_time = hasattr(response, "throttle_time_ms")

@@ -65,7 +65,10 @@ class CannotStart(Exception):
 
 
 class Node:
-    """All parts of a running node. Once it cannot continue, `fatal` gets the reason, and the caller stops it."""
+    """A running broker or controller with all its components.
+
+    After a fatal error, the future `fatal` has the reason, and the caller must stop the node.
+    """
 
     def __init__(
         self,
@@ -372,8 +375,9 @@ class Node:
             )
 
     def _check_failure_is_reported(self, directory: LogDir) -> None:
-        """Stop the node if no controller knows that a directory failed: the node leads partitions that it cannot
-        serve.
+        """Stop the node if a log directory's failure could not be reported to the controller.
+
+        Otherwise the node would remain the leader of partitions that it cannot serve.
         """
         if not self.broker.lifecycle.has_reported_failed(directory):
             self._set_fatal(f"The log directory {directory.path} failed, and no controller could be notified in time.")

@@ -190,7 +190,10 @@ class ProcessJob(Protocol):
     """Heavy Python code for a worker process: the job is pickled, and so are its results."""
 
     def steps(self, disk: Disk) -> Iterator[object]:
-        """Yield results, and integers: the bytes read and written since the last integer."""
+        """Run the job and yield its results.
+
+        A yielded integer instead reports the bytes of I/O since the last report.
+        """
         ...
 
 

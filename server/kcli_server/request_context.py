@@ -41,7 +41,9 @@ class ClientConnection:
 
 @dataclass(slots=True)
 class RequestContext:
-    """The context of one request, or of several that are alike. Handlers may change `client` for later requests.
+    """The connection, API version and quotas of a request; similar requests may share one context.
+
+    A handler's changes to `client` also apply to later requests.
 
     controller  whether the request arrived at a listener of the controller
     advertised  API key -> (lowest, highest version) that this listener serves

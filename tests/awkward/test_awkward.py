@@ -31,11 +31,11 @@ def commands_of(chosen):
     return {name for line in chosen for name in names[parse(line.text.partition(" < ")[0]).command]}
 
 
-def test_every_cluster_changing_command_has_an_awkward_cluster_case():
+def test_every_command_that_changes_a_cluster_has_a_case_in_the_permission_tests():
     assert CHANGES - WITHOUT_SCENARIO - commands_of(lines.CHANGES) == set()
 
 
-def test_every_cluster_reading_tool_has_an_awkward_cluster_case():
+def test_every_tool_that_reads_a_cluster_has_a_case_in_the_permission_tests():
     tools = {name.split()[0] for name in commands_of(lines.VIEWS + lines.CHANGES)}
     assert cli.COMMANDS.keys() - cli.ALIASES.keys() - tools == WITHOUT_LINE
 

@@ -27,7 +27,7 @@ def printed(cluster, topic: str) -> list[dict]:
     return [json.loads(output_line) for output_line in kcli(*line, *cluster.options).stdout.splitlines()]
 
 
-def test_record_search_reports_its_coverage_and_can_be_continued(editor, cluster, topic: str) -> None:
+def test_record_search_shows_how_many_records_it_searched_and_can_be_continued(editor, cluster, topic: str) -> None:
     produce(cluster.bootstrap, topic, [b"order %d%s" % (n, b" Lost" * (n % 100 == 0)) for n in range(7_000)])
     editor.go("records", name=topic, text="lost")
     editor.shows("Searched 5,000 of 7,000 records, back to", "50 match so far")
@@ -63,7 +63,7 @@ def test_live_records_arrive_until_they_are_stopped(editor, cluster, topic: str)
     editor.shows("Stopped. 1 new record.")
 
 
-def test_stopping_a_live_record_view_frees_its_search_in_the_monitor(editor, topic: str) -> None:
+def test_live_record_view_can_be_restarted_more_often_than_the_limit_of_open_searches(editor, topic: str) -> None:
     editor.go("records", name=topic, order="live")
     for _ in range(MAX_SEARCHES + 2):
         editor.shows("live 0 new records")

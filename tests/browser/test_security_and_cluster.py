@@ -26,7 +26,7 @@ def test_added_scram_user_can_authenticate_and_its_password_is_not_recorded(edit
     expect(editor.section("Users")).to_contain_text("No user has a SCRAM password.")
 
 
-def test_acls_are_shown_as_sentences_and_decide_the_access_check(editor, topic: str) -> None:
+def test_acls_are_shown_as_sentences_and_the_access_check_shows_the_deciding_acl(editor, topic: str) -> None:
     editor.go("topic", name=topic)
     editor.change(
         "Add ACL",
@@ -56,7 +56,7 @@ def test_html_in_a_user_name_is_shown_as_plain_text(editor, admin) -> None:
     assert admin.describe_client_quotas({"user": True}) == {}
 
 
-def test_a_quota_is_set_changed_and_undone(editor) -> None:
+def test_quota_can_be_added_and_changed_in_the_browser_and_the_change_undone(editor) -> None:
     editor.go("security")
     editor.change("Add quota", {"Client id": "(default)", "Limit": "10MB"}, preview="--client-defaults")
     editor.change("Change producer_byte_rate of client (default)", {"Limit": "20MB"})

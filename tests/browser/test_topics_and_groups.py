@@ -21,7 +21,7 @@ def test_rejected_topic_creation_can_be_corrected_in_its_form(editor) -> None:
     expect(editor.row("Configs", "What happens to old segments")).to_contain_text("this topic")
 
 
-def test_a_retention_needs_a_unit_and_is_previewed_in_words(editor, cluster) -> None:
+def test_create_topic_form_requires_a_retention_unit_and_previews_the_retention(editor, cluster) -> None:
     editor.go("topics")
     editor.press("Create topic")
     editor.fill({"Name": "refunds", "Retention": "30"})
@@ -52,7 +52,7 @@ def test_undoing_a_topic_deletion_restores_the_topic_with_its_configs(editor, cl
     editor.shows("2.0 MB (2000000)")
 
 
-def test_partitions_are_added(editor, topic: str) -> None:
+def test_add_partitions_dialog_increases_the_partition_count(editor, topic: str) -> None:
     editor.go("topic", name=topic)
     editor.change("Add partitions", {"Total partitions": "5"}, preview="from 2 to 5 partitions")
     expect(editor.section("Partitions").get_by_role("rowheader")).to_have_count(5)
@@ -77,7 +77,7 @@ def test_configs_are_copied_to_another_topic(editor, cluster, topic: str) -> Non
     editor.shows("1m (60000)")
 
 
-def test_a_topic_is_emptied(editor, cluster, topic: str) -> None:
+def test_delete_records_dialog_can_delete_all_records_of_a_topic(editor, cluster, topic: str) -> None:
     produce(cluster.bootstrap, topic, [b"1", b"2", b"3"])
     editor.go("topic", name=topic)
     editor.change("Delete records", {"all records": True}, preview="first offset 3: would delete 3 records and keep 0")

@@ -22,7 +22,7 @@ Step = tuple[Operation, Kind]
         ([], True, ["unwritten-topic"]),
     ],
 )
-def test_final_topics_are_checked_against_acknowledged_operations(
+def test_topic_that_contradicts_an_acknowledged_create_or_delete_is_an_anomaly(
     steps: list[Step], exists: bool, found: list[str]
 ) -> None:
     events = [AdminEvent(kind, operation, 0, "made-1") for operation, last in steps for kind in ("invoke", last)]

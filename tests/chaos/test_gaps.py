@@ -10,7 +10,7 @@ def ok(partition: str, *seconds: float) -> list[Event]:
     return [Event("ok", "send", int(second * S), "p", partition, str(second), 0) for second in seconds]
 
 
-def test_the_gap_of_a_fault_is_that_of_the_partition_hit_hardest() -> None:
+def test_longest_pause_between_produce_acks_is_taken_from_the_worst_partition() -> None:
     times = gaps.acknowledgements(ok("a", 1, 2, 3, 4, 5) + ok("b", 1, 2, 4.5, 5))
     assert gaps.longest(times, int(2.5 * S), 5 * S) == (2.5, "b")
 
@@ -20,7 +20,7 @@ def test_gaps_before_and_after_a_fault_are_not_attributed_to_it() -> None:
     assert gaps.longest(times, int(5.5 * S), int(6.5 * S)) == (1.0, "a")
 
 
-def test_gap_may_begin_before_a_fault_but_is_cut_off_at_the_window_end() -> None:
+def test_pause_between_produce_acks_is_measured_from_the_last_ack_to_the_window_end() -> None:
     times = gaps.acknowledgements(ok("a", 1, 9))
     assert gaps.longest(times, 2 * S, 3 * S) == (2.0, "a")
 

@@ -58,7 +58,7 @@ def test_power_cut_does_not_bring_back_synced_bytes_that_were_truncated(tmp_path
     assert len(log) >= 2
 
 
-def test_replaced_files_and_files_older_than_the_journal_stay_whole(tmp_path: Path, disk: JournalingDisk) -> None:
+def test_power_cut_keeps_preexisting_and_atomically_replaced_files_intact(tmp_path: Path, disk: JournalingDisk) -> None:
     (tmp_path / "data" / "old").write_bytes(b"old")
     disk.replace(str(tmp_path / "data" / "new"), b"new")
     assert left(tmp_path) == {"new": b"new", "old": b"old"}

@@ -12,7 +12,7 @@ from tests.support.compiled_modules import COMPILED_MODULES
 
 
 @pytest.mark.parametrize("name", COMPILED_MODULES)
-def test_a_listed_module_is_compiled(name: str) -> None:
+def test_module_listed_for_compilation_is_loaded_as_a_c_extension(name: str) -> None:
     assert isinstance(import_module(name).__loader__, ExtensionFileLoader)
 
 

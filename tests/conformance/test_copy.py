@@ -121,7 +121,7 @@ def test_records_that_the_source_deletes_during_an_interruption_are_reported(bro
     assert data["warnings"] == [], "the deleted offsets are no old records"
 
 
-def test_there_are_no_checksums_if_the_target_has_deleted_copies(broker, copy, kcli) -> None:
+def test_copy_reports_no_checksums_if_copied_records_were_deleted_from_the_target(broker, copy, kcli) -> None:
     source, target = interrupted_copy(broker, copy, kcli)
     delete_records(broker, target, 10)
     data = copy(f"{source} --to-topic {target}", exit_code=1)
@@ -129,7 +129,7 @@ def test_there_are_no_checksums_if_the_target_has_deleted_copies(broker, copy, k
     assert (data["result"]["sourceChecksum"], data["result"]["targetChecksum"]) == (None, None)
 
 
-def test_until_value_in_1970_is_rejected_with_a_hint_to_until_offset(kcli) -> None:
+def test_copy_rejects_an_until_time_in_1970_and_suggests_the_until_offset_option(kcli) -> None:
     _, err, code = kcli("copy orders --to-topic copies --until 500")
     assert (code, "1970" in err, "--until-offset" in err) == (1, True, True)
 

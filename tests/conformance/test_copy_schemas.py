@@ -134,7 +134,7 @@ def test_dry_run_reports_a_schema_that_the_target_registry_rejects(source, targe
     assert error.startswith(f"The target registry rejected a schema for subject {topic}-value: ")
 
 
-def test_copy_within_one_registry_remaps_only_ids_of_a_schema_context(source, copy) -> None:
+def test_copy_in_one_registry_needs_new_schema_ids_only_for_a_non_default_context(source, copy) -> None:
     plain, in_context = (create_topic(source.bootstrap) for _ in range(2))
     for topic, context in ((plain, ""), (in_context, ":.eu:")):
         schema_id = source.registry.register(f"{context}{topic}-value", avro("Pay", **{f"cents{len(context)}": "int"}))

@@ -43,7 +43,7 @@ def values(broker, topic: str) -> list[bytes | None]:
     return [record.value for record in consume(broker.bootstrap, topic)]
 
 
-def test_each_dead_letter_is_replayed_once_across_runs_with_other_options(broker, kcli) -> None:
+def test_repeated_replays_send_each_dead_letter_once_even_if_their_filters_differ(broker, kcli) -> None:
     origin, dlq = create_topic(broker.bootstrap), create_topic(broker.bootstrap)
     produce(broker.bootstrap, dlq, [b"a"], headers=failed_in(origin, "Invalid"))
     produce(broker.bootstrap, dlq, [b"b", b"c"], headers=failed_in(origin))
@@ -102,7 +102,7 @@ def test_replay_after_a_kill_sends_only_the_missing_records(broker, kcli, tmp_pa
     assert values(broker, origin) == [b"a", b"b", b"c"]
 
 
-def test_replay_keeps_newer_values_of_a_compacted_topic_without_overwrite(broker, kcli) -> None:
+def test_replay_to_a_compacted_topic_skips_keys_with_newer_values_by_default(broker, kcli) -> None:
     origin, dlq = create_topic(broker.bootstrap, cleanup_policy="compact"), create_topic(broker.bootstrap)
     for offset, key in enumerate((b"changed", b"deleted", b"same")):
         produce(broker.bootstrap, origin, [b"old"], key=key)

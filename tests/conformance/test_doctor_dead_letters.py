@@ -38,7 +38,7 @@ FINDINGS = [
 ]
 
 
-def test_each_cause_of_lost_dead_letters_is_reported_with_a_working_fix(
+def test_doctor_reports_each_cause_of_lost_dead_letters_with_a_command_that_fixes_it(
     tmp_path: Path, broker_kind: type[Node], calls: Calls
 ) -> None:
     with broker_kind(tmp_path) as node:

@@ -209,7 +209,7 @@ def validated(schema_name, text):
     return document
 
 
-def test_cluster_commands_still_work_under_a_fault_closing_all_connections(cluster, kcli) -> None:
+def test_cluster_status_and_fault_commands_work_while_a_fault_closes_all_connections(cluster, kcli) -> None:
     (added,) = validated("cluster-fault", kcli("cluster fault --close-connection --output json")[0])["faults"]
     rule = "closed connection for any request (always)"
     status = kcli("cluster status")[0]
@@ -222,7 +222,7 @@ def test_cluster_commands_still_work_under_a_fault_closing_all_connections(clust
     assert kcli("cluster fault --list") == ("There are no faults.\n", "", 0)
 
 
-def test_fault_list_shows_the_fired_count_and_doctor_warns_while_active(cluster, kcli) -> None:
+def test_doctor_warns_of_an_active_fault_and_the_fault_list_shows_how_often_it_fired(cluster, kcli) -> None:
     kcli("cluster fault --request list-groups --client-id tests --error policy_violation --delay 1ms --times 2")
     rule = "delay of 0.001 s, POLICY_VIOLATION for ListGroups, client id tests (2 times)"
     with RawClient(cluster.addresses[1]) as client:

@@ -75,7 +75,7 @@ def test_a_client_has_only_the_permissions_of_its_user(cluster) -> None:
         cluster.admin(user="ann")
 
 
-def test_a_reset_closes_the_clients_even_if_they_wait_for_a_paused_node(cluster) -> None:
+def test_cluster_reset_closes_its_clients_even_if_they_wait_for_a_paused_node(cluster) -> None:
     producer = cluster.producer()
     producer.send("orders", b"book").get(30)
     consumer = cluster.consumer("orders", group_id="billing")
@@ -147,7 +147,7 @@ def test_rejected_records_are_counted_with_exit_code_1(cluster, kcli) -> None:
     assert err.endswith("5 of 5 records were not sent.\n")
 
 
-def test_a_run_ends_if_no_broker_accepts_records(cluster, kcli) -> None:
+def test_producer_perf_test_exits_with_1_if_no_broker_accepts_records(cluster, kcli) -> None:
     timeouts = "delivery.timeout.ms=1000 request.timeout.ms=500"
     with cluster.fault("Produce", error="NOT_ENOUGH_REPLICAS"):
         _, err, code = kcli(

@@ -55,7 +55,7 @@ def test_printed_records_are_committed_and_the_next_member_continues(node: Node,
         assert sorted(printed + second.values) == sorted([*VALUES, b"last"] * 2)
 
 
-def test_from_beginning_says_that_the_group_has_committed_offsets(node: Node) -> None:
+def test_consumer_warns_that_from_beginning_is_ignored_if_the_group_has_offsets(node: Node) -> None:
     topic = create_topic(node.bootstrap, partitions=1)
     produce(node.bootstrap, topic, VALUES, partition=0)
     with Consumer(node, topic, f"--max-messages {len(VALUES)}") as first:
@@ -119,7 +119,7 @@ def test_exit_at_end_consumer_leaves_late_records_for_the_next_run(node: Node) -
     assert drain(node, topic)[0] == [b"late"]
 
 
-def test_a_member_whose_output_is_closed_says_how_many_records_it_commits(node: Node) -> None:
+def test_group_consumer_reports_how_many_records_it_commits_when_stdout_is_closed(node: Node) -> None:
     topic = create_topic(node.bootstrap, partitions=1)
     produce(node.bootstrap, topic, VALUES)
     line = f"consume {topic} -g g-{topic} --from-beginning -b {node.bootstrap}"

@@ -91,7 +91,7 @@ def table_of_the_manual() -> dict[str, dict[str, bool]]:
 
 
 @pytest.mark.parametrize("service", SERVICES)
-def test_commands_work_as_the_manual_says(services: Services, service: str) -> None:
+def test_commands_succeed_or_fail_on_each_managed_service_as_documented(services: Services, service: str) -> None:
     expected = table_of_the_manual()[service]
     results = {command: services.call(service, command) for command in expected}
     exit_codes = {command: result.returncode for command, result in results.items()}
@@ -109,7 +109,7 @@ def test_the_doctor_lists_the_checks_that_do_not_apply_in_one_line(services: Ser
     ]
 
 
-def test_replicas_that_are_not_reported_cause_no_finding(services: Services) -> None:
+def test_doctor_skips_replica_checks_on_event_hubs_which_reports_no_replicas(services: Services) -> None:
     assert services.data("event-hubs", "doctor min-isr replication") == {
         "findings": [],
         "checks": ["min-isr", "replication"],
@@ -196,7 +196,7 @@ def test_reassignment_works_on_redpanda_but_throttles_are_rejected(services: Ser
     services.output("kafka", "topics delete tiered --yes")
 
 
-def test_a_service_account_is_granted_access_by_name_and_listed_by_number(services: Services) -> None:
+def test_confluent_cloud_acl_for_a_service_account_is_listed_under_its_numeric_id(services: Services) -> None:
     acl = f"--allow-principal {SERVICE_ACCOUNT} --operation Read --topic payments"
     services.output("confluent-cloud", f"acls --add {acl}")
     assert [entry["principal"] for entry in services.data("confluent-cloud", "acls --list")["acls"]] == [ACCOUNT_NUMBER]
@@ -205,7 +205,9 @@ def test_a_service_account_is_granted_access_by_name_and_listed_by_number(servic
 
 
 @pytest.mark.parametrize("service", SERVICES if IS_THOROUGH else ["event-hubs", "confluent-cloud"])
-def test_changes_are_made_and_undone_without_a_warning(services: Services, service: str) -> None:
+def test_changes_on_a_managed_service_are_applied_and_undone_without_a_warning(
+    services: Services, service: str
+) -> None:
     def state() -> object:
         return [services.output("kafka", view) for view in ("manifest export", "consumer-groups describe --all-groups")]
 

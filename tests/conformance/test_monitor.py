@@ -134,7 +134,7 @@ def test_filter_and_sort_order_survive_back_navigation_and_reload(editor: Monito
     expect(editor.main.get_by_role("columnheader", name="Size")).to_have_attribute("aria-sort", "descending")
 
 
-def test_a_record_is_found_and_copied(editor: MonitorPage) -> None:
+def test_record_can_be_found_in_the_browser_and_copied_to_the_clipboard_as_json(editor: MonitorPage) -> None:
     editor.go("records", name="orders")
     editor.fill({"Text": "ONERROR", "Partition": "1"})
     editor.press("Search")

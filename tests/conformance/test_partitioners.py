@@ -38,7 +38,7 @@ def librdkafka_partitions(broker, topic, partitioner):
         ("random", KEYS),
     ],
 )
-def test_keys_go_where_librdkafka_puts_them(broker, partitioner, random_keys):
+def test_partitioner_maps_each_key_to_the_same_partition_as_librdkafka(broker, partitioner, random_keys):
     create_topic(broker.bootstrap, partitioner, PARTITIONS)
     partitions = librdkafka_partitions(broker, partitioner, partitioner)
     expected = {key: partitions[key] for key in KEYS if key not in random_keys}

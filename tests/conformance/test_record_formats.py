@@ -189,7 +189,7 @@ def test_schema_option_decodes_values_that_have_no_schema_id(shop):
     assert err.endswith("1 record matches. The match is in a header of 1 record; to print it, use -f '%k %h %s\\n'.\n")
 
 
-def test_value_without_a_schema_is_reported_even_in_a_separate_batch(shop):
+def test_consumer_reports_a_schemaless_value_even_if_its_batch_has_no_avro_values(shop):
     shop.send((None, None, []), (None, b'"bob"', []))
     shop.send((None, AvroSerializer(shop.registry, '"string"')("ann", shop.context()), []))
     out, err, code = shop.kcli(f"console-consumer {ALL}")

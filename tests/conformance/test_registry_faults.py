@@ -51,7 +51,7 @@ def test_registry_fault_returns_its_http_status_and_error_code(cluster, connect,
         ({"lose_response": True}, httpx2.TransportError, True),
     ],
 )
-def test_registry_fault_effect_decides_if_the_request_is_processed(
+def test_failed_schema_registration_is_stored_or_not_depending_on_the_injected_fault(
     cluster, connect, effect, exception, is_processed
 ) -> None:
     subject = "-".join(effect)

@@ -31,7 +31,7 @@ def test_throttle_stop_and_rollback_act_on_a_running_reassignment(cluster: Moved
     safe_moves.steered(cluster)
 
 
-def test_two_operators_keep_each_others_throttles_and_a_rollback_cancels_first(cluster: Moved) -> None:
+def test_concurrent_reassignments_keep_each_others_throttles_and_can_be_rolled_back(cluster: Moved) -> None:
     safe_moves.shared(cluster)
 
 

@@ -55,7 +55,7 @@ def test_producer_sends_no_stale_schema_id_to_a_recreated_topic(cluster):
     assert consume(cluster.bootstrap, "t") == []
 
 
-def test_producing_json_whose_schema_id_changed_meaning_warns_once(cluster):
+def test_producer_warns_once_if_a_schema_id_in_json_input_now_means_another_schema(cluster):
     start_over(cluster, "price")
     produce(cluster.bootstrap, "t", [HUNDRED, HUNDRED])
     lines = kcli("consume", "t", "--last", "2", "--json", "-b", cluster.bootstrap).stdout

@@ -31,7 +31,7 @@ EARLY_CALLS = {
 RESET = "--group billing --topic orders --reset-offsets --to-earliest --execute"
 
 
-def test_calls_wait_for_a_broker_that_starts_late(tmp_path: Path) -> None:
+def test_kafka_compatible_commands_wait_for_a_broker_that_starts_late(tmp_path: Path) -> None:
     broker = Broker(tmp_path, SMALL_INTERNAL_TOPICS)
     broker.format()
     address = ("--bootstrap-server", broker.bootstrap)

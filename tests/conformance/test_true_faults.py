@@ -110,7 +110,7 @@ def test_all_nodes_know_a_moved_leader_and_no_record_is_lost(cluster, topic) -> 
     assert len(consume(cluster.bootstrap, topic)) == 3
 
 
-def test_a_coordinator_moves_to_any_broker_with_its_group(cluster, admin, topic) -> None:
+def test_group_keeps_its_member_when_its_coordinator_is_moved_to_any_broker(cluster, admin, topic) -> None:
     with member(cluster, topic, CLASSIC):
         cluster.wait_for_group(topic, members=1)
         for node in cluster.nodes:
@@ -120,7 +120,9 @@ def test_a_coordinator_moves_to_any_broker_with_its_group(cluster, admin, topic)
     assert len(admin.describe_topics(["__consumer_offsets"])[0].partitions[0].replicas) == 2
 
 
-def test_leader_and_coordinator_commands_move_show_and_obey_read_only(cluster, topic, kcli, monkeypatch) -> None:
+def test_leader_and_coordinator_can_be_shown_and_moved_but_not_moved_if_read_only(
+    cluster, topic, kcli, monkeypatch
+) -> None:
     assert kcli(f"leader {topic}-0 --to 2") == kcli(f"leader {topic}-0") == (0, f"Broker 2 leads {topic}-0.\n", "")
     assert kcli("coordinator --transactional-id t --to 1")[1] == "Broker 1 coordinates the transactional id 't'.\n"
     for command, line in ("leader", f"{topic}-0"), ("coordinator", "--group billing"):
@@ -150,7 +152,7 @@ def test_impossible_leader_or_coordinator_move_is_rejected(cluster, topic, kcli)
     assert rejection.startswith("Broker 2 cannot lead: it is paused.")
 
 
-def test_for_real_not_leader_fault_moves_the_leader_and_producer_follows(cluster, topic) -> None:
+def test_injected_not_leader_error_can_really_move_the_leader_without_record_loss(cluster, topic) -> None:
     previous = cluster.leader(topic, 0)
     with cluster.fault("Produce", topic=topic, error="NOT_LEADER_OR_FOLLOWER", for_real=True, times=1):
         assert not produce(cluster.bootstrap, topic, [b"x"], config=QUICK).errors
@@ -158,7 +160,7 @@ def test_for_real_not_leader_fault_moves_the_leader_and_producer_follows(cluster
     assert len(consume(cluster.bootstrap, topic)) == 1
 
 
-def test_for_real_not_coordinator_fault_moves_the_coordinator(cluster, topic) -> None:
+def test_injected_not_coordinator_error_can_really_move_the_coordinator(cluster, topic) -> None:
     producer, previous = open_transaction(cluster, topic), cluster.coordinator(transactional_id=topic)
     with cluster.fault("EndTxn", error="NOT_COORDINATOR", for_real=True, times=1):
         producer.commit_transaction(WAIT_S)
@@ -173,7 +175,7 @@ def test_for_real_not_coordinator_fault_moves_the_coordinator(cluster, topic) ->
         cluster.wait_for_group(topic, members=1)
 
 
-def test_for_real_unknown_member_id_removes_a_classic_member_that_rejoins(cluster, admin, topic) -> None:
+def test_injected_unknown_member_id_can_really_remove_a_classic_group_member(cluster, admin, topic) -> None:
     with member(cluster, topic, CLASSIC):
         cluster.wait_for_group(topic, members=1)
         # The delay keeps the consumer from joining again before the group is examined.
@@ -183,7 +185,7 @@ def test_for_real_unknown_member_id_removes_a_classic_member_that_rejoins(cluste
         cluster.wait_for_group(topic, members=1)
 
 
-def test_for_real_unknown_member_id_bumps_the_consumer_group_epoch_twice(cluster, admin, topic) -> None:
+def test_injected_unknown_member_id_can_really_make_a_kip_848_member_leave_and_rejoin(cluster, admin, topic) -> None:
     with member(cluster, topic, CONSUMER):
         cluster.wait_for_group(topic, members=1)
         previous_epoch = admin.describe_groups([topic])[topic].epoch
@@ -193,7 +195,7 @@ def test_for_real_unknown_member_id_bumps_the_consumer_group_epoch_twice(cluster
         assert admin.describe_groups([topic])[topic].epoch == previous_epoch + 2
 
 
-def test_for_real_rebalance_in_progress_fault_starts_a_rebalance(cluster, admin, topic) -> None:
+def test_injected_rebalance_in_progress_error_can_really_start_a_rebalance(cluster, admin, topic) -> None:
     with member(cluster, topic, CLASSIC):
         cluster.wait_for_group(topic, members=1)
         with cluster.fault("Heartbeat", error="REBALANCE_IN_PROGRESS", for_real=True, delay=60, times=1) as fault:

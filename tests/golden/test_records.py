@@ -29,19 +29,21 @@ NEED_A_PROCESS = ("console-", "verifiable-", "perf-test", "e2e-latency", "replic
 
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("path", RECORDS, ids=lambda path: path.stem)
-def test_kcli_prints_what_kafka_prints(path: Path, calls: Calls, rewrite: bool) -> None:
+def test_kcli_output_matches_the_recorded_output_of_kafkas_tools(path: Path, calls: Calls, rewrite: bool) -> None:
     _play(path, calls, "{}", records.complaints, rewrite=rewrite)
 
 
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("path", FAILURES, ids=lambda path: path.stem)
-def test_failure_output_under_script_names_matches_kafkas_scripts(path: Path, calls: Calls, rewrite: bool) -> None:
+def test_kcli_invoked_as_a_kafka_script_reports_failures_like_that_script(
+    path: Path, calls: Calls, rewrite: bool
+) -> None:
     _play(path, calls, SCRIPT, script_failures.complaints, rewrite=rewrite)
 
 
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("name", RECORDS_FOR_SCRIPTS)
-def test_usage_errors_under_script_names_match_kafkas_scripts(name: str, calls: Calls) -> None:
+def test_kcli_invoked_as_a_kafka_script_reports_usage_errors_like_that_script(name: str, calls: Calls) -> None:
     """Skips the recorded steps that differ on purpose, which are about kcli's own names."""
 
     def complaints(step: records.Step, got: records.Printed) -> list[str]:

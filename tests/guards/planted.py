@@ -69,7 +69,7 @@ PINNED_CLUSTER = (
         old="self._pins.setdefault(connection.bootstrap, ClusterPin(os.environ.get(PINNED) or None))",
         new="ClusterPin(os.environ.get(PINNED) or None)",
         harm="doctor --fix changes another cluster than it has examined",
-        tests=(f"{PROTECTION_TESTS}::test_connections_of_one_command_line_share_the_cluster_id_pin",),
+        tests=(f"{PROTECTION_TESTS}::test_connections_to_the_same_address_in_one_command_expect_the_same_cluster_id",),
     ),
 )
 
@@ -81,7 +81,7 @@ PROTECTION = (
         old="os.environ.get(APPROVED) == context",
         new="APPROVED in os.environ",
         harm="the approval of one context opens every protected cluster",
-        tests=(f"{PROTECTION_TESTS}::test_the_approval_of_one_context_does_not_open_another_protected_cluster",),
+        tests=(f"{PROTECTION_TESTS}::test_confirming_one_protected_context_does_not_allow_changes_to_another",),
     ),
     GuardBug(
         name="the-first-mark-counts-for-all-clusters",
@@ -113,7 +113,7 @@ PROTECTION = (
         old="if self._call.meta.get(DRY_RUN):",
         new="if False:",
         harm="a dry run registers a schema",
-        tests=(f"{PROTECTION_TESTS}::test_the_guard_lets_no_dry_run_change_a_cluster",),
+        tests=(f"{PROTECTION_TESTS}::test_dry_run_fails_instead_of_registering_a_schema",),
     ),
     GuardBug(
         name="the-read-only-variable-is-ignored",
@@ -161,7 +161,7 @@ PROTECTION = (
         old="RegistryIdentity(self._connection.urls, self.kafka_cluster_id)",
         new="RegistryIdentity(self._connection.urls, lambda: None)",
         harm="the registry of another broker changes a read-only cluster",
-        tests=(f"{PROTECTION_TESTS}::test_a_registry_is_guarded_by_the_cluster_that_stores_its_schemas",),
+        tests=(f"{PROTECTION_TESTS}::test_schema_registry_change_is_rejected_if_its_backing_cluster_is_read_only",),
     ),
     GuardBug(
         name="registry-requests-skip-the-guard",
@@ -169,7 +169,7 @@ PROTECTION = (
         old='if not READING.fullmatch(f"{method} {path}"):',
         new="if False:",
         harm="Confluent's producer registers a schema in a dry run",
-        tests=(f"{PROTECTION_TESTS}::test_the_guard_lets_no_dry_run_change_a_cluster",),
+        tests=(f"{PROTECTION_TESTS}::test_dry_run_fails_instead_of_registering_a_schema",),
     ),
     GuardBug(
         name="admin-requests-skip-the-guard",
@@ -303,7 +303,9 @@ KEEPING_DATA = (
         old="        if changes:\n            raise ConfigurationError(warning",
         new="        if False:\n            raise ConfigurationError(warning",
         harm="a time in microseconds deletes all records",
-        tests=("tests/unit/kcli/records/test_ranges.py::test_timestamp_not_in_milliseconds_is_rejected_for_changes",),
+        tests=(
+            "tests/unit/kcli/records/test_ranges.py::test_commands_that_change_data_reject_a_numeric_timestamp_not_in_milliseconds",
+        ),
     ),
     GuardBug(
         name="a-topic-is-copied-onto-itself",
@@ -455,7 +457,7 @@ PLANNING = (
         old="if candidate in open_brokers and ",
         new="if ",
         harm="a dead or cordoned broker becomes the second replica",
-        tests=(f"{HARD_RULE_TESTS}::test_ineligible_broker_does_not_become_first_or_second_replica",),
+        tests=(f"{HARD_RULE_TESTS}::test_balance_never_lists_a_broker_that_must_not_lead_as_first_or_second_replica",),
     ),
     GuardBug(
         name="a-move-counts-only-racks",
@@ -490,7 +492,7 @@ PLANNING = (
         old="max(room.values(), default=0)",
         new="sum(room.values())",
         harm="a partition is planned for a broker whose disks are each too small",
-        tests=(f"{HARD_RULE_TESTS}::test_partition_skips_a_broker_whose_directories_are_each_too_small",),
+        tests=(f"{HARD_RULE_TESTS}::test_replica_is_not_moved_to_a_broker_if_it_fits_in_none_of_its_log_dirs",),
     ),
     GuardBug(
         name="a-balance-needs-no-safe-order",
@@ -514,7 +516,7 @@ PLANNING = (
         old="if broker in controller.cordoned and",
         new="if broker in controller.cordoned and broker not in replicas and",
         harm="the controller rejects half of a drain",
-        tests=(f"{HARD_RULE_TESTS}::test_cordoned_replica_is_replaced_only_in_changed_partitions_on_4_4",),
+        tests=(f"{HARD_RULE_TESTS}::test_on_kafka_4_4_a_reassigned_partition_also_moves_off_cordoned_brokers",),
     ),
     GuardBug(
         name="every-gain-is-worth-copies",
@@ -522,7 +524,7 @@ PLANNING = (
         old="    if copied_bytes(layout, moves) < worth:",
         new="    if True:",
         harm="every run copies data again",
-        tests=(f"{ECONOMY_TESTS}::test_noise_causes_almost_no_copying_if_balance_goals_are_unreachable",),
+        tests=(f"{ECONOMY_TESTS}::test_small_measurement_changes_cause_almost_no_moves_in_an_unbalanceable_cluster",),
     ),
 )
 

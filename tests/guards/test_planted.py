@@ -13,7 +13,7 @@ def test_planted_bug_names_are_unique() -> None:
 
 
 @pytest.mark.parametrize("bug", BUGS, ids=lambda bug: bug.name)
-def test_a_bug_can_be_planted_and_its_tests_exist(bug: GuardBug) -> None:
+def test_each_deliberate_bug_applies_to_the_source_and_lists_tests_that_exist(bug: GuardBug) -> None:
     """If you have rewritten a guard, update its GuardBug, and run: make guard-mutants MUTANT=NAME."""
     compile(mutated(bug), bug.file, "exec")
     assert bug.tests

@@ -18,5 +18,5 @@ def test_reassignment_invariants_hold_under_faults_on_up_to_30_brokers(seed, tmp
 
 
 @pytest.mark.parametrize("seed", seeds(4, thorough=40))
-def test_maintenance_commands_keep_invariants_alongside_a_scheduled_balance(seed, tmp_path):
+def test_broker_maintenance_stays_safe_while_a_scheduled_partition_balancing_runs(seed, tmp_path):
     Maintenance(seed, tmp_path).play()

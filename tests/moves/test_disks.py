@@ -10,7 +10,7 @@ from tests.moves.layouts import MB
 from tests.moves.stories import options, plan
 
 
-def test_a_copy_begins_only_when_the_replica_that_makes_room_is_deleted(story):
+def test_replica_move_to_a_full_disk_waits_until_another_replica_has_moved_away(story):
     story.topic("full", (0,), (0,), (0,), megabytes=300)
     story.topic("coming", (1,), megabytes=200)
     story.ann.apply(plan(coming=[(0,)], full=[(2,)]))
@@ -50,7 +50,7 @@ def test_disk_check_counts_a_recovering_replica_at_full_size(story, abort_on):
         story.ann.apply(plan(t=[(1,)]), options(abort_on=abort_on))
 
 
-def test_plan_may_replace_a_recovering_replica_to_free_its_disk_space(story):
+def test_reassignment_can_use_disk_space_freed_by_moving_a_recovering_replica_away(story):
     story.topic("own", (0, 1), megabytes=600)
     story.topic("t", (2,), megabytes=400)
     story.cluster.kill_broker(1)

@@ -12,7 +12,7 @@ from tests.moves.stories import options, plan
 from tests.support.operator import Operator
 
 
-def test_deleted_and_replaced_topics_are_skipped_by_a_run_and_by_its_rollback(story):
+def test_reassignment_and_its_rollback_skip_deleted_and_recreated_topics(story):
     for topic in ("deleted", "replaced", "stays"):
         story.topic(topic, (0,))
     story.ann.apply(plan(stays=[(1,)], deleted=[(1,)], replaced=[(1,)]), options(batch_size=1))
@@ -82,7 +82,7 @@ def test_canceled_reassignment_fails_despite_stale_replica_metadata(story):
     assert story.finish(story.ann).data["outcome"] == "failed"
 
 
-def test_a_dead_broker_holds_up_only_the_moves_that_need_it(story):
+def test_dead_broker_fails_only_the_reassignments_that_add_a_replica_to_it(story):
     story.topic("t", (0, 3), (0,), (0, 3))
     story.cluster.kill_broker(3)
     story.ann.apply(plan(t=[(1, 3), (3,), (3, 0)]))
@@ -145,7 +145,7 @@ def test_reassignment_paused_for_under_replication_fails_at_its_timeout(story):
     assert failures == ("t-1: Gave up waiting for the under-replicated partitions outside the plan.",)
 
 
-def test_abort_on_ignores_partitions_that_were_already_under_replicated(story):
+def test_abort_on_option_ignores_partitions_under_replicated_before_the_reassignment(story):
     story.topic("t", (0,))
     story.topic("old", (0, 2))
     story.topic("new", (0, 3))
@@ -165,7 +165,7 @@ def test_one_broker_with_stale_metadata_fails_no_move(story):
 
 
 @pytest.mark.parametrize("was_seen", [True, False])
-def test_no_move_to_a_broker_begins_while_it_omits_a_log_directory(was_seen, story):
+def test_no_replica_moves_to_a_broker_whose_describe_log_dirs_omits_a_directory(was_seen, story):
     story.topic("t", (0,), (0,))
     story.cluster.disks[1][0].is_hidden = not was_seen
     story.ann.apply(plan(t=[(1,), (1,)]), options(50, batch_size=1))
@@ -199,7 +199,7 @@ def test_a_partition_that_another_operator_moved_to_the_same_brokers_keeps_their
     assert (report.failed, story.replicas("t")) == (True, [(1, 2)])
 
 
-def test_a_run_whose_moves_were_all_cancelled_elsewhere_starts_no_more(story):
+def test_reassignment_starts_no_further_batch_after_another_operator_cancels_it(story):
     story.topic("t", (0,), (0,))
     story.ann.apply(plan(t=[(1,), (1,)]), options(1, batch_size=1))
     story.play(2, story.ann)
@@ -221,7 +221,7 @@ def test_resume_and_rollback_keep_the_original_throttle_and_batch_size(story):
     assert story.cluster.now_s >= 60
 
 
-def test_running_reassignment_honors_a_broker_demotion_from_its_machine(story):
+def test_running_reassignment_makes_no_leader_of_a_broker_demoted_in_another_terminal(story):
     story.topic("t", (1, 2), (1, 2), megabytes=10)
     story.ann.apply(plan(t=[(0, 1), (0, 1)]), options(1, batch_size=1))
     story.play(1, story.ann)
@@ -232,7 +232,7 @@ def test_running_reassignment_honors_a_broker_demotion_from_its_machine(story):
     assert [(partition.replicas, partition.leader) for partition in story.cluster.topics["t"]] == [((1, 0), 1)] * 2
 
 
-def test_a_drain_fails_if_a_new_topic_has_a_replica_on_its_broker(story):
+def test_draining_a_broker_fails_if_a_topic_is_created_on_it_meanwhile(story):
     story.topic("t", (2,))
     story.ann.apply(plan(t=[(0,)])._replace(cordons={2: ("*",)}))
     story.topic("new", (2,))
@@ -287,7 +287,7 @@ def test_reassignment_sends_no_more_requests_after_the_cluster_id_changes(story)
     assert (story.finish(story.ann).failed, len(requests)) == (True, 1)
 
 
-def test_each_progress_poll_reads_only_a_share_of_unrelated_partitions(story):
+def test_reassignment_progress_poll_reads_only_a_fraction_of_unrelated_partitions(story):
     story.topic("others", *[(0, 1)] * 20_000, megabytes=0)
     story.topic("t", (0,))
     story.ann.apply(plan(t=[(1,)]), options(1))
@@ -306,7 +306,7 @@ def test_leaders_are_elected_in_batches_while_other_partitions_move(story):
 
 
 @pytest.mark.parametrize(("target", "has_failed"), [((1, 0), True), ((2, 0), False)])
-def test_rejected_leader_election_fails_only_a_leader_only_plan(target, has_failed, story):
+def test_rejected_leader_election_fails_a_reassignment_only_if_it_moves_no_replicas(target, has_failed, story):
     def reject(name, arguments, is_done):
         if name == "elect_leaders":
             raise BrokerError(ErrorCode.UNSUPPORTED_VERSION, "Not here.")
@@ -351,7 +351,7 @@ def test_interrupted_and_repeated_drain_is_rolled_back_as_a_whole(story):
 
 
 @pytest.mark.parametrize("is_own", [True, False])
-def test_rollback_lifts_a_blocking_cordon_only_if_kcli_set_it(is_own, story):
+def test_rollback_uncordons_the_original_broker_only_if_kcli_cordoned_it(is_own, story):
     story.topic("t", (2,), megabytes=10)
     if is_own:
         story.ann.apply(plan()._replace(cordons={2: ("*",)}))

@@ -47,7 +47,7 @@ def test_short_reassignment_does_not_clear_the_throttle_of_a_long_one(bobs_rate,
     assert story.configs() == {}
 
 
-def test_lower_throttle_stays_for_another_run_until_its_owner_clears_it(story):
+def test_lower_throttle_of_a_finished_reassignment_stays_while_another_is_running(story):
     story.topic("short", (0,), megabytes=10)
     story.topic("long", (0,))
     story.cluster.configs["broker", "1"][FOLLOWER_RATE] = str(70 * MB)
@@ -102,7 +102,7 @@ def test_reassignment_lowers_a_raised_throttle_but_keeps_a_lower_one(others_rate
     assert story.configs() == {}
 
 
-def test_unthrottle_on_the_machine_of_a_run_lifts_its_throttle(story):
+def test_unthrottle_lifts_the_throttle_of_a_reassignment_run_from_the_same_machine(story):
     story.topic("t", (0,), (0,), megabytes=400)
     story.ann.apply(plan(t=[(1,), (2,)]), options(1, batch_size=1))
     story.play(2, story.ann)
@@ -112,7 +112,7 @@ def test_unthrottle_on_the_machine_of_a_run_lifts_its_throttle(story):
     assert (story.replicas("t"), story.configs()) == ([(1,), (2,)], {})
 
 
-def test_a_run_takes_over_the_throttle_that_kafkas_tool_has_set_for_its_moves(story):
+def test_reassignment_adopts_and_finally_clears_a_throttle_set_by_kafkas_tool(story):
     story.topic("t", (0,), (0,), megabytes=10)
     story.cluster.reassign(story.cluster.partition(("t", 0)), (1,))
     story.cluster.configs["topic", "t"] |= {LEADERS: "0:0", FOLLOWERS: "0:1"}

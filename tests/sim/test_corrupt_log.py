@@ -19,7 +19,7 @@ LOG = f"{DATA}/__cluster_metadata-0/00000000000000000000.log"
 
 
 @pytest.mark.parametrize("seed", seeds(2, thorough=5))
-def test_voter_with_a_truncated_log_elects_no_leader_that_lacks_commits(
+def test_voter_that_lost_committed_records_votes_for_no_candidate_that_lacks_them(
     seed: int, caplog: pytest.LogCaptureFixture
 ) -> None:
     """One voter lags and two have a topic. Of those two, one dies and one loses the topic: no leader is elected."""

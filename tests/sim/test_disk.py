@@ -93,7 +93,9 @@ def test_files_read_what_was_written_and_gaps_are_zeros() -> None:
         (lambda d: d.open("/d/f").pwritev([b""], -1), errno.EINVAL),
     ],
 )
-def test_mistakes_get_the_errors_of_a_real_disk(act: Callable[[MemoryDisk], object], code: int) -> None:
+def test_invalid_operations_on_the_memory_disk_raise_the_errno_of_a_real_disk(
+    act: Callable[[MemoryDisk], object], code: int
+) -> None:
     disk = disk_with("/d", "/e")
     write(disk, "/d/f", b"x")
     before = disk.files()
@@ -187,7 +189,7 @@ def test_crash_can_undo_a_removal_until_the_directory_is_synced() -> None:
     assert outcomes(disk, content("/d/f")) == {None}
 
 
-def test_a_change_that_depends_on_a_lost_change_is_lost_with_it() -> None:
+def test_file_survives_a_disk_crash_only_if_its_directory_does() -> None:
     """A file cannot survive the directory it is in, nor a rename the file it renames."""
     disk = MemoryDisk()
     disk.make_dirs("/d/sub")
@@ -228,7 +230,7 @@ def test_file_replace_is_atomic_at_every_crash_point() -> None:
     pytest.fail("replace never came to its end")
 
 
-def test_after_a_crash_files_locks_and_sessions_are_dead() -> None:
+def test_disk_crash_invalidates_open_files_and_sessions_and_releases_locks() -> None:
     disk = disk_with("/d")
     session = disk.session()
     file = session.open("/d/f", create=True)

@@ -53,7 +53,7 @@ async def kill_controller_before_response(
     nodes.crash(leader, power=True)
 
 
-async def test_create_topics_applied_by_a_dead_controller_times_out_not_exists() -> None:
+async def test_create_topics_times_out_if_the_controller_dies_after_creating_the_topic() -> None:
     nodes = await cluster()
     task = asyncio.create_task(create(nodes, "t"))
     await kill_controller_before_response(nodes, task, "t", exists=True)
@@ -64,7 +64,7 @@ async def test_create_topics_applied_by_a_dead_controller_times_out_not_exists()
     ]
 
 
-async def test_delete_topics_applied_by_a_dead_controller_times_out_not_unknown() -> None:
+async def test_delete_topics_times_out_if_the_controller_dies_after_deleting_the_topic() -> None:
     nodes = await cluster()
     await create(nodes, "t")
     task = asyncio.create_task(delete(nodes, "t"))

@@ -9,7 +9,7 @@ from tests.sim.one_partition import Three, play
 LOGGER = "kcli_server.active_controller.leaderless_partitions"
 
 
-def test_partitions_that_lose_their_leader_are_reported_once_and_so_is_their_return(
+def test_controller_logs_once_when_a_partition_loses_its_leader_and_once_on_recovery(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     async def main(three: Three) -> None:

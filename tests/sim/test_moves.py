@@ -169,7 +169,7 @@ def test_moving_back_cancels_a_log_dir_move_and_removes_the_future_log() -> None
     play(main, DIRS)
 
 
-def test_impossible_moves_are_rejected_and_a_future_replica_is_remembered() -> None:
+def test_invalid_log_dir_move_is_rejected_but_remembered_for_an_unknown_partition() -> None:
     async def main(three: Three) -> None:
         assert await move(three, 1, "/nowhere") == ErrorCode.LOG_DIR_NOT_FOUND
         assert await move(three, 1, TWO, "none") == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
@@ -183,7 +183,7 @@ def test_impossible_moves_are_rejected_and_a_future_replica_is_remembered() -> N
 
 
 @pytest.mark.parametrize("seed", seeds(4, thorough=25))
-def test_a_crash_anywhere_in_a_move_loses_nothing(seed: int) -> None:
+def test_broker_crash_at_any_point_of_a_log_dir_move_loses_no_records(seed: int) -> None:
     """Power cuts and kills while replicas move back and forth, with or without a throttle; then all moves finish."""
 
     async def main(three: Three) -> None:

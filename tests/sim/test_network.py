@@ -229,7 +229,7 @@ def test_crashed_process_receives_nothing_and_its_peer_is_reset() -> None:
     run(main)
 
 
-def test_a_host_without_power_is_silent_until_it_is_back() -> None:
+def test_connection_to_a_powered_off_host_is_reset_only_after_the_host_restarts() -> None:
     async def main(net: MemoryNetwork) -> None:
         ours, _ = await connected(net)
         net.crash("b", power=True)
@@ -245,7 +245,7 @@ def test_a_host_without_power_is_silent_until_it_is_back() -> None:
     run(main)
 
 
-def test_a_cut_link_ends_in_a_time_out() -> None:
+def test_writing_or_connecting_over_a_cut_network_link_times_out() -> None:
     async def main(net: MemoryNetwork) -> None:
         ours, theirs = await connected(net)
         net.cut("a", "*")
@@ -261,7 +261,7 @@ def test_a_cut_link_ends_in_a_time_out() -> None:
     run(main)
 
 
-def test_dialling_waits_for_a_link_to_mend() -> None:
+def test_connect_over_a_cut_network_link_completes_once_the_link_is_restored() -> None:
     async def main(net: MemoryNetwork) -> None:
         await net.host("b").listen(Reads, "", 9092)
         net.cut("b", "a")
@@ -306,7 +306,7 @@ def test_half_closed_connection_still_delivers_the_response() -> None:
     run(main)
 
 
-def test_a_protocol_that_fails_loses_its_connection_and_fails_the_run() -> None:
+def test_exception_in_data_received_fails_the_network_simulation() -> None:
     class Fails(Reads):
         def data_received(self, data: bytes) -> None:
             raise ZeroDivisionError

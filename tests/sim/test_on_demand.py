@@ -55,7 +55,9 @@ async def test_metadata_responds_quickly_while_no_controller_is_reachable(way: s
         assert loop.time() - began < 0.6
 
 
-def test_why_there_is_no_coordinator_is_reported_and_logged_once(caplog: pytest.LogCaptureFixture) -> None:
+def test_reason_for_coordinator_not_available_is_in_every_response_but_logged_once(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
     async def main() -> None:
         world = OneNode(properties="offsets.topic.replication.factor=3\n")
         await world.start()

@@ -15,7 +15,7 @@ MADE = (
 )
 
 
-def test_topic_in_its_acknowledged_state_has_no_reported_problems() -> None:
+def test_metadata_checker_accepts_a_topic_that_matches_its_acknowledged_creation() -> None:
     changes = Changes()
     changes.made("t", 1)
     assert changes.problems(apply_records(Image(), MADE), "t") == []

@@ -51,7 +51,7 @@ async def test_schema_change_acknowledged_by_one_node_is_visible_on_all_nodes() 
 
 
 @pytest.mark.parametrize("seed", range(2))
-async def test_confirmed_schemas_keep_their_ids_while_leaders_are_killed(seed: int) -> None:
+async def test_acknowledged_schemas_keep_their_ids_when_the_schemas_topic_leader_is_killed(seed: int) -> None:
     registries, confirmed = await started(seed, min_insync_replicas="2"), {}
     nodes = registries.nodes
 
@@ -82,7 +82,7 @@ async def test_confirmed_schemas_keep_their_ids_while_leaders_are_killed(seed: i
         assert {size: schemas[schema_id] for size, schema_id in confirmed.items()} == {n: fixed(n) for n in confirmed}
 
 
-async def test_without_a_schemas_leader_known_ids_are_served_and_others_get_50002() -> None:
+async def test_registry_serves_only_cached_schema_ids_while_the_schemas_topic_has_no_leader() -> None:
     registries = await started(offsets_topic_replication_factor="1")
     await registries.register("s", "int")
     leader = await registries.leader()

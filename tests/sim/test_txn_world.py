@@ -14,7 +14,7 @@ TRANSACTIONS, MOST_S = 20, 100 * HOP_S  # for one transaction that writes to fou
 
 
 @pytest.mark.parametrize("seed", seeds(1, thorough=5))
-def test_records_are_copied_exactly_once(seed: int) -> None:
+def test_transactions_copy_each_record_exactly_once_while_nodes_crash(seed: int) -> None:
     report = txn_world.run(seed, 6)
     assert report.commits > 0
     assert report.read > 0

@@ -62,7 +62,7 @@ class Quiet(Groups):
 
 
 @pytest.mark.parametrize("seed", seeds(1, thorough=2))
-def test_members_continue_without_a_rebalance_after_an_upgrade_from_0_1(seed: int) -> None:
+def test_group_members_continue_without_a_rebalance_after_an_upgrade_from_kcli_0_1(seed: int) -> None:
     quorum_world.run(seed, 0, make=Quiet)
 
 
@@ -185,7 +185,9 @@ def _moves(group: str) -> bool:
     return partition_for(group, SHARDS) != previous_partition_for(group, SHARDS)
 
 
-def test_coordinator_serves_after_a_delay_if_a_0_1_offsets_log_is_offline(caplog: pytest.LogCaptureFixture) -> None:
+def test_coordinator_stops_waiting_for_an_offline_offsets_partition_from_kcli_0_1(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
     """The coordinator waits for a while, since a group without its offsets starts over.
 
     Later commits take precedence.

@@ -45,7 +45,7 @@ def test_missing_committed_record_is_a_lost_write() -> None:
     assert anomalies(attempt("a", 0, 1), final="0:a 1:a", position=3) == {"lost-write"}
 
 
-def test_record_copied_without_its_offset_commit_is_an_unread_offset() -> None:
+def test_transaction_that_commits_its_output_but_not_its_input_offset_is_an_anomaly() -> None:
     assert anomalies(attempt("a", 0, 1), final="0:a 1:a", position=1) == {"unread-offset"}
 
 

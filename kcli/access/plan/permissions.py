@@ -77,8 +77,9 @@ def check_access(
 
 
 def _hosts_with_other_verdict(acls: Collection[Acl], question: AccessQuestion) -> dict[str, bool]:
-    """Return the ACL hosts and ranges whose verdict differs from the default, and the exceptions within those
-    ranges.
+    """Return whether access is allowed, for each ACL host or CIDR range that is treated differently from other clients.
+
+    Hosts that are exceptions within such a range are included.
     """
     usual_verdict = check_acls(acls, question).allowed
     hosts = sorted({acl.entry.host for acl in acls} - {EVERY})
@@ -94,7 +95,9 @@ def _hosts_with_other_verdict(acls: Collection[Acl], question: AccessQuestion) -
 
 
 def _matches(acl_host: str, host: str) -> bool:
-    """Return whether an ACL applies to all clients at `host`: an address, a range, or * for addresses in no ACL."""
+    """Return whether an ACL's host covers `host`, which is an IP address, a CIDR range, or * for any unlisted
+    address.
+    """
     return acl_host in (EVERY, host) or (is_range(acl_host) and range_contains(acl_host, host))
 
 
@@ -122,7 +125,7 @@ def alternative_right(question: AccessQuestion) -> AccessQuestion | None:
 
 
 def allow_command(question: AccessQuestion) -> tuple[str, ...]:
-    """The command that adds the missing ACL."""
+    """Return the arguments of the `kcli acls --add` command that would grant the requested access."""
     words = ["acls", "--add", "--allow-principal", question.principal]
     if question.host != EVERY:
         words += ["--allow-host", question.host]
@@ -130,7 +133,7 @@ def allow_command(question: AccessQuestion) -> tuple[str, ...]:
 
 
 def check_command(question: AccessQuestion) -> tuple[str, ...]:
-    """The command that shows which ACL decides."""
+    """Return the arguments of the `kcli acls check` command that shows which ACL allows or denies the access."""
     return ("acls", "check", "--principal", question.principal, *_operation_and_resource(question))
 
 

@@ -18,7 +18,7 @@ class Api(NamedTuple):
 class Support(NamedTuple):
     """A broker's support for one API.
 
-    name     None: unknown to Kafka 4.4.0
+    name     the API's name, or None if Kafka 4.4.0 does not know the API
     offered  the broker's oldest and newest version; None: it does not support the API
     usable   the newest version that both the broker and Kafka's clients support
     why_not  why there is no usable version

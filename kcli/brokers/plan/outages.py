@@ -46,7 +46,9 @@ class AffectedPartition(NamedTuple):
 
     @property
     def can_recover(self) -> bool:
-        """Whether the partition could do without the stopped brokers once its other replicas have caught up."""
+        """Return whether the partition can reach min.insync.replicas without the stopped brokers, once its other
+        replicas catch up.
+        """
         return len(self.in_sync) + len(self.awaited) >= self.min_isr
 
 
@@ -191,5 +193,5 @@ def late_voters(quorum: Quorum, max_silence_ms: int) -> list[int]:
 
 
 def rules_from_configs(configs: Mapping[str, str | None]) -> TopicRules:
-    """The rules of a topic with these effective configs."""
+    """Extract min.insync.replicas and unclean.leader.election.enable from a topic's effective configs."""
     return TopicRules(int(configs.get(MIN_ISR) or 1), configs.get(UNCLEAN_ELECTION) == "true")

@@ -36,7 +36,7 @@ class Effect(Enum):
 
     @staticmethod
     def on_records(count: int | None) -> "Effect":
-        """Return the effect of deleting `count` records; None means that the count could not be read."""
+        """Classify the deletion of `count` records as NONE or SOME, or as UNKNOWN if `count` is None."""
         return Effect.UNKNOWN if count is None else Effect.SOME if count else Effect.NONE
 
     @staticmethod
@@ -99,9 +99,9 @@ class TopicLoss(NamedTuple):
 
 
 class Losses(NamedTuple):
-    """What the new configs of one topic or broker do to records.
+    """The records that each topic would lose through a change to the retention configs of a topic or broker.
 
-    has_unseen_topics  whether they may also apply to topics that the user cannot see, or whose configs are unknown
+    has_unseen_topics  whether the change may also affect topics that the user cannot see, or whose configs are unknown
     """
 
     topics: Mapping[str, TopicLoss] = {}
@@ -132,7 +132,7 @@ class Losses(NamedTuple):
         return sorted({size for loss in self.topics.values() if (size := loss.change.limits.bytes) is not None})
 
     def exceeds(self, shown: "Losses") -> bool:
-        """Whether records would be lost for a reason that an earlier preview has not shown."""
+        """Return whether these record losses go beyond `shown`, the losses that the user saw in the preview."""
         covered = {name: shown.topics[name].change for name in shown.affected_topics}
         return not shown.has_unseen_topics and (
             self.has_unseen_topics
@@ -245,7 +245,7 @@ def starts_compaction(before: Configs, after: Configs) -> bool:
 
 
 def of_broker(configs: Configs) -> Configs:
-    """The values for RETENTION that topics take from a broker with these configs."""
+    """Translate a broker's retention configs to the topic configs that its topics inherit, converting the units."""
     inherited: dict[str, object] = {}
     for broker_name, (name, unit) in BROKER_CONFIGS.items():
         if (value := configs.get(broker_name)) is not None:

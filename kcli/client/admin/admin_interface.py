@@ -97,10 +97,10 @@ class Admin(Protocol):
         defaults: Collection[str] | None = None,
         synonyms: bool = False,
     ) -> Mapping[ConfigResource, tuple[ConfigEntry, ...] | BrokerError]:
-        """The configs of each resource, in the broker's order.
+        """Return the configs of each resource, in the order of the broker's response.
 
-        names     only these configs
-        defaults  among configs that have their default value, only these: a thousand topics have 35,000 configs
+        names     return only the configs with these names
+        defaults  omit configs at their default value unless listed here: a thousand topics have 35,000 configs
         """
 
     def incremental_alter_configs(
@@ -118,7 +118,7 @@ class Admin(Protocol):
         """Describe the cluster and its live brokers, sorted by id.
 
         fenced       include fenced brokers
-        controllers  the controllers instead, if the connection leads to controllers
+        controllers  describe the controllers instead, if the client is connected to controllers
         """
 
     def lacks_cluster_acls(self) -> bool:
@@ -194,10 +194,10 @@ class Admin(Protocol):
         """
 
     def list_groups(self, missing: dict[FailedItem, BrokerError] | None = None) -> tuple[GroupListing, ...]:
-        """All groups of all coordinators, by id.
+        """List the groups of all coordinators, sorted by group id.
 
-        missing  gets the reasons why groups may be missing: brokers that do not respond (None: that is raised), and
-                 partitions of the coordinators' topic that have no leader
+        missing  if given, collects why the list may be incomplete: unreachable brokers (raised otherwise), and
+                 leaderless partitions of __consumer_offsets
         """
 
     def describe_groups(self, groups: Collection[str]) -> Mapping[str, Group | BrokerError]:
@@ -280,7 +280,9 @@ class Admin(Protocol):
     def describe_producers(
         self, partitions: Collection[TopicPartition], broker: int | None = None
     ) -> Mapping[TopicPartition, tuple[ActiveProducer, ...] | BrokerError]:
-        """The producers that partitions remember, by id; from the leaders, or from the replica on `broker`."""
+        """Return the active producers of each partition, sorted by id, from its leader or from the replica on
+        `broker`.
+        """
 
     def abort_transaction(
         self, partition: TopicPartition, producer_id: int, producer_epoch: int, coordinator_epoch: int

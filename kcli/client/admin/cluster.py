@@ -60,7 +60,10 @@ def unregister_broker(kafka: Routing, broker: int) -> None:
         response_values.raise_error(kafka.change_at(node, UnregisterBrokerRequest(broker)))
 
     def find_results(keys: list[int]) -> dict[int, None]:
-        """Whether the broker is gone. Older brokers do not list fenced brokers."""
+        """Report success for `keys` if the broker is no longer registered.
+
+        Older clusters, which hide fenced brokers, cannot confirm that.
+        """
         fenced_are_listed = kafka.version_at(ANY, "DescribeCluster") >= FENCED_SINCE
         is_registered = not fenced_are_listed or any(
             registered.id == broker for registered in describe_cluster(kafka, fenced=True).brokers
@@ -84,7 +87,10 @@ def unregister_controller(kafka: Routing, controller: int) -> None:
             raise rejected
 
     def find_results(keys: list[int]) -> dict[int, None]:
-        """Whether the controller is gone. Only controllers list controllers."""
+        """Report success for `keys` if the controller is no longer registered.
+
+        Only a connection to controllers can confirm that.
+        """
         is_registered = kafka.supports("Metadata") or controller in kafka.find_controllers()
         return {} if is_registered else dict.fromkeys(keys)
 

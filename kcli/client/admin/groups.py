@@ -290,7 +290,7 @@ def _classic_group(group: Any, coordinator: Broker) -> Group | BrokerError:
 
 
 def read_assignment(assignment: Any) -> tuple[TopicPartition, ...]:
-    """The partitions in an assignment that the coordinator has made."""
+    """Return the sorted partitions of a member's assignment, as computed by the group coordinator."""
     return tuple(
         sorted(
             TopicPartition(topic.topic_name, index)

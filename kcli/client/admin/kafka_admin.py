@@ -60,7 +60,9 @@ else:
 
 
 class _Method(Generic[Parameters, Result]):
-    """A method whose function is loaded when it is used. The type checker sees the signature of that function."""
+    """A descriptor that loads a method's implementation on use, while keeping its signature visible to the type
+    checker.
+    """
 
     def __init__(self, load_function: Callable[[], Callable[Concatenate[Routing, Parameters], Result]]) -> None:
         self.load_function = load_function

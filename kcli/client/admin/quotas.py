@@ -98,7 +98,10 @@ def alter_user_scram_credentials(kafka: Routing, user: str, new: Sequence[NewScr
 
 
 def _component(entity_type: str, name: str | bool | None) -> ComponentData:
-    """The filter for a name, where None is the default entity and True is any entity."""
+    """Build a DescribeClientQuotas filter component.
+
+    A `name` of None matches the default entity, and True any entity.
+    """
     if isinstance(name, str):
         return ComponentData(entity_type=entity_type, match_type=EXACT, match=name)
     return ComponentData(entity_type=entity_type, match_type=DEFAULT if name is None else ANYBODY, match=None)

@@ -56,7 +56,7 @@ def topics(entries: Iterable[MetadataResponseTopic]) -> tuple[Topic, ...]:
 
 
 def described_topics(entries: "Iterable[DescribeTopicPartitionsResponseTopic]") -> tuple[Topic, ...]:
-    """As `topics`, for DescribeTopicPartitions, which also returns eligible leader replicas."""
+    """Return the topics in a DescribeTopicPartitions response, including their eligible leader replicas."""
     return _topics(entries, _described_partitions)
 
 

@@ -47,7 +47,7 @@ class RetryingRequests(BrokerConnections):
     _quota_reported = False
 
     def fail_over_quota(self) -> None:
-        """See kcli.client.admin.admin_interface.Admin."""
+        """Fail requests that exceed the controller mutation quota, instead of waiting and retrying."""
         self._waits_for_quota = False
 
     def request_each(
@@ -111,7 +111,10 @@ class RetryingRequests(BrokerConnections):
         retry_times: RetryTimes,
         split: Split[Key],
     ) -> Iterator[tuple[Mapping[Key, Result | BrokerError | Unreachable], list[Key]]]:
-        """Yield results, and the keys among them whose change may have been made although no response came."""
+        """Send one round of requests to the brokers in parallel, without retries.
+
+        Yields pairs: the results by key, and the keys that got no response but whose change may have been applied.
+        """
         keys_by_broker: dict[int, list[Key]] = {}
         failures: dict[Key, Result | BrokerError | Unreachable] = {}
         brokers = find_brokers(keys)
@@ -148,7 +151,7 @@ class RetryingRequests(BrokerConnections):
         return True
 
     def _retry_time_s(self, key: Hashable, result: object, retry_times: RetryTimes, unreachable_s: float) -> float:
-        """For how long after the first request a result like this one is retried."""
+        """Return how many seconds after the first attempt a request that got `result` may still be retried."""
         if _is_over_quota(result) and not self._waits_for_quota:
             return 0.0
         retry_s: float | None = 0.0

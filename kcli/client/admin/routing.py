@@ -92,7 +92,7 @@ class Routing(RetryingRequests):
         """Send requests to the controller. KRaft brokers forward them; with ZooKeeper, other brokers return
         NOT_CONTROLLER.
 
-        size  the number of changes for a key
+        size  returns the number of metadata changes that the request for a key causes
         """
 
         def send_and_check(broker: int, keys: list[Key]) -> Mapping[Key, Result | BrokerError]:
@@ -161,9 +161,9 @@ class Routing(RetryingRequests):
     ) -> dict[str, Result | BrokerError]:
         """Send queries to the coordinator of each group or transactional id.
 
-        The first coordinator lookup creates the coordinators' topic. If the user has marked any cluster as read-only or
-        protected, a query must not do that: without the topic there is nothing to find, and `if_unknown` gives the
-        result for each key.
+        A FindCoordinator request creates __consumer_offsets or __transaction_state if that topic is missing. To avoid
+        this side effect when any context is read-only or protected, no request is sent if the topic is missing, and
+        `if_unknown` supplies the result for each key.
         """
         if self._must_not_look_up(kind):
             return {key: if_unknown(key) for key in keys}
@@ -318,8 +318,9 @@ class Routing(RetryingRequests):
         ]
 
     def _must_not_look_up(self, kind: int) -> bool:
-        """Return whether a coordinator lookup must be skipped: the user has protected clusters, and this one has no
-        such topic.
+        """Return whether to skip FindCoordinator because it would create the coordinator's internal topic.
+
+        This applies only if the user has marked some cluster as read-only or protected.
         """
         from kcli.client.connection import marks
 

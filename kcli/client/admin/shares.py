@@ -93,7 +93,7 @@ def delete_share_group_offsets(kafka: Routing, group: str, topics: Collection[st
         return {group: error_of(response) or {topic.topic_name: error_of(topic) for topic in response.responses}}
 
     def find_results(_: list[str]) -> dict[str, dict[str, BrokerError | None]]:
-        """Detect whether a request with a lost response has deleted the offsets, as repeating it would fail."""
+        """Check whether the share group's offsets were deleted although the response was lost; a retry would fail."""
         starts = list_share_group_offsets(kafka, [group])[group]
         is_deleted = not isinstance(starts, BrokerError) and {topic for topic, _ in starts}.isdisjoint(topics)
         return {group: dict.fromkeys(topics)} if is_deleted else {}

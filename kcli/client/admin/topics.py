@@ -93,7 +93,7 @@ def create_topics(
         }
 
     def find_results(names: list[str]) -> dict[str, CreatedTopic]:
-        """Return the topics that exist as requested, taking them as created by a request whose response was lost."""
+        """Check which topics were created although the CreateTopics response was lost: they exist as requested."""
         return {
             topic.name: CreatedTopic(topic.name, topic.id, len(topic.partitions), len(topic.partitions[0].replicas))
             for topic in _topics_named(kafka, names)
@@ -172,7 +172,10 @@ def _topics_named(kafka: Routing, names: Iterable[str]) -> tuple[Topic, ...]:
 
 
 def _describe_by_page(kafka: Routing, names: Sequence[str] | None, page: int) -> tuple[Topic, ...]:
-    """Request DescribeTopicPartitions page by page. Each request repeats the names, so they are sent in portions."""
+    """Describe topics with paginated DescribeTopicPartitions requests.
+
+    The request for every page repeats the topic names, so a long list of names is split up.
+    """
     if names is None:
         return _pages(kafka, (), page)
     return tuple(topic for some_names in chunks(sorted({*names}), page) for topic in _pages(kafka, some_names, page))

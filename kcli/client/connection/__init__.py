@@ -19,8 +19,8 @@ Address = tuple[str, int]
 class Connection(NamedTuple):
     """A client's bootstrap servers, its configs (Kafka's names, string values), and the context that they came from.
 
-    pin   the cluster id, shared by all clients of this connection and its copies; None: each client has its own
-    wait  the startup wait, shared likewise; None: a client fails at once if no broker responds
+    pin   the expected cluster id, shared by all clients that use this connection; None: each client keeps its own
+    wait  the shared timeout for reaching a first broker; None: a client fails at once if no broker responds
     """
 
     bootstrap: tuple[Address, ...]

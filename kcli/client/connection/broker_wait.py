@@ -17,7 +17,7 @@ SHORTEST_ATTEMPT_S = 3.0
 
 
 class BrokerWait:
-    """The time for which a command tries to reach its cluster. All its clients share it, so that it waits only once.
+    """A timeout for reaching the first broker, shared by all clients of a command so that the command waits only once.
 
     timeout_ms  counted from the first attempt; may be infinite
     for_names   whether to also wait for a host name that does not resolve. Kafka's clients fail at once

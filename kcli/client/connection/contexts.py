@@ -117,7 +117,7 @@ def contexts_with(key: str) -> dict[str, dict[str, str]]:
 
 
 def leads_to(bootstrap: str) -> bool:
-    """Return whether a command without an address would connect to `bootstrap`."""
+    """Return whether `bootstrap` is the address that kcli uses when --bootstrap-server is not specified."""
     try:
         return cluster_source().bootstrap == bootstrap
     except ConfigurationError:  # connecting reports it
@@ -127,7 +127,7 @@ def leads_to(bootstrap: str) -> bool:
 def configs_of(contexts: Contexts, name: str, source: str = "") -> dict[str, str]:
     """Return the configs of the context `name`.
 
-    Raises ConfigurationError if it does not exist, with `source` ending the message.
+    Raises ConfigurationError if the context does not exist; `source` is appended to the error message.
     """
     if name in contexts.named:
         return contexts.named[name]

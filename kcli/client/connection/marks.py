@@ -16,7 +16,7 @@ OFF = ("", "0", "false", "no", "off")
 
 
 class Mark(NamedTuple):
-    """A READ_ONLY or PROTECTED mark on a context, with what is known of that context's cluster.
+    """The READ_ONLY or PROTECTED restriction of a saved context, with the identity of the cluster that it guards.
 
     context  None if $KCLI_READ_ONLY has set the mark
     """
@@ -41,7 +41,10 @@ def applicable_mark(
     find_cluster_id: Callable[[], str | None],
     registry: RegistryIdentity | None = None,
 ) -> Mark | None:
-    """Return the mark of $KCLI_READ_ONLY, else of the chosen context, else the strictest for this cluster or registry.
+    """Return the read-only or protected restriction that applies to a cluster, or None.
+
+    $KCLI_READ_ONLY takes precedence, then the chosen context, then the strictest context for the same cluster or schema
+    registry.
 
     find_cluster_id  called only if the id is needed; where either id is unknown, the addresses are compared
     registry         the schema registry to be changed. If it belongs to another cluster, that mark counts, too

@@ -98,7 +98,7 @@ def options(
 
 
 def _of_context(path: str) -> dict[str, str]:
-    """The configs of a context's file. Relative paths of stores are also resolved next to that file."""
+    """Load a context's properties file. Relative keystore and truststore paths are also looked up in its directory."""
     configs = properties.resolve_configs(properties.load(path))
     for name in RELATIVE_TO_CONTEXT:
         store_path = os.path.join(os.path.dirname(path), configs.get(name, ""))

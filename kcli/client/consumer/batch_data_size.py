@@ -44,8 +44,9 @@ def known_data_size(data: Buffer, count: int, start: int, end: int) -> int | Non
 
 
 def remember_data_size(records: Buffer, count: int, data_size: int) -> None:
-    """Remember the layout of records that were read without an error, once a second batch has the same size and
-    count.
+    """Cache the key and value size of a valid batch, so that batches with the same record lengths need no decoding.
+
+    The size is cached only when a second batch with the same byte length and record count is seen.
     """
     key = len(records), count
     if key in _layouts:
@@ -61,7 +62,10 @@ def remember_data_size(records: Buffer, count: int, data_size: int) -> None:
 
 
 def _batch_pattern(records: bytes) -> bytes | None:
-    """Build a regex that matches batches with these records' lengths. Return None for headers or too many runs."""
+    """Build a regex that matches batches whose records have the same field lengths as `records`.
+
+    Return None if a record has headers, or if the lengths change too often from record to record.
+    """
     runs: list[bytes] = []
     for pattern, run in groupby(_record_patterns(records)):
         if pattern is None or len(runs) == MAX_RUNS:

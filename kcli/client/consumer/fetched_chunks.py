@@ -36,10 +36,10 @@ CorruptBatches = list[tuple[FetchedBatch, Corrupt]]
 
 
 class BatchRules(NamedTuple):
-    """Which batches a consumer gets.
+    """The options that decide which fetched batches are returned to the application.
 
     committed  whether aborted transactions are left out
-    markers    whether it gets transaction markers
+    markers    whether transaction markers are returned
     corrupt    if this is a list, batches with a wrong CRC are added to it and skipped
     """
 
@@ -150,7 +150,9 @@ class ChunkSplitter:
         return chunks
 
     def _is_visible(self, data: memoryview) -> bool:
-        """Whether the consumer may see a transactional batch or a marker."""
+        """Return whether to deliver this transactional or control batch, given the isolation level and `markers`
+        rule.
+        """
         head = header(data)
         return self._visibility.is_visible(head) or (self._rules.markers and head.is_control)
 

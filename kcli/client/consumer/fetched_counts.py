@@ -53,11 +53,11 @@ def count_partition(
     check: bool,
     receive: Receive | None = None,
 ) -> tuple[FetchedCount, int]:
-    """Read the visible records from `position` on; returns their count and the next position. Raises Corrupt.
+    """Count a fetched partition's records from offset `position`; return the count and next offset. Raises Corrupt.
 
-    enough     stop after the batch that completes this number of records
+    enough     stop after the batch in which the count reaches this number of records
     committed  leave out the records of aborted transactions
-    check      compare each CRC
+    check      verify the CRC of each batch
     receive    gets every record; None: records are counted without being created
 
     The lengths of the batches have been checked by `decoding.last_header`.

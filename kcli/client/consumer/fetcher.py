@@ -214,7 +214,9 @@ class Fetcher:
             self._partitions[partition].wait_until_ms = now_ms + self._network.configs.request_timeout_ms
 
     def _duration_lookup(self, partition: TopicPartition) -> int:
-        """The next timestamp to look up for a start at BY_DURATION."""
+        """Return the next ListOffsets timestamp for auto.offset.reset=by_duration: first LATEST, then now minus the
+        duration.
+        """
         if self._partitions[partition].end_before_lookup is None:
             return LATEST
         return max(0, wall_clock_ms() - self._config.reset_duration_ms)
@@ -247,9 +249,9 @@ class Fetcher:
     def count_records(
         self, timeout_ms: float, enough: int, receive: Receive | None = None
     ) -> tuple[FetchedCount, set[int]]:
-        """Wait for data like `poll`, and count its records, stopping after the batch that reaches `enough` records.
+        """Wait for fetched data and count its records, stopping after the batch in which the count reaches `enough`.
 
-        receive  gets every record; None: they are counted without being created
+        receive  a callback for every record; None: records are counted without being decoded into objects
         """
         if self._network.meter:
             self._network.meter.repeated("poll")

@@ -60,7 +60,7 @@ def _check_crc(message: OldMessage, partition_name: str) -> None:
 
 
 def _batches(records: Iterable[_Record]) -> bytes:
-    """Batches for these records. With LogAppendTime, all records of a batch have the same timestamp."""
+    """Encode legacy messages as record batches. With LogAppendTime, each new timestamp starts a new batch."""
     groups = groupby(records, lambda record: (record.append_time, record.append_time and record.timestamp_ms))
     return b"".join(_batch(list(group), append_time=append_time) for (append_time, _), group in groups)
 

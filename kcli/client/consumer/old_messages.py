@@ -78,7 +78,7 @@ def frames(data: Buffer) -> Iterator[memoryview]:
 
 
 def read_message(frame: Buffer) -> OldMessage:
-    """Read what precedes the key, without checking the CRC. Raises UnreadableMessage."""
+    """Parse the header of a format 0 or 1 message, without checking the CRC. Raises UnreadableMessage."""
     if len(frame) < _MIN_SIZE:
         raise UnreadableMessage(f"A message of {len(frame)} bytes is too short")
     offset, _, crc, magic, attributes = _FRONT.unpack_from(frame)

@@ -36,9 +36,9 @@ ONE_BATCH = FetchLimits(max_wait_ms=0, min_bytes=1, max_bytes=1, partition_bytes
 
 
 class LogPosition(NamedTuple):
-    """An offset that a log had reached.
+    """An offset in a partition's log with its leader epoch, used to detect log truncation.
 
-    epoch     no record before the offset has a higher leader epoch
+    epoch     an upper bound for the leader epoch of the records before the offset
     is_exact  whether the last record before the offset has exactly this epoch
     """
 
@@ -47,7 +47,7 @@ class LogPosition(NamedTuple):
     is_exact: bool = False
 
     def moved_back(self, offset: int) -> "LogPosition":
-        """Return the position at `offset`, or this position if `offset` is not before it."""
+        """Return a copy of this position rewound to `offset`, or this position if `offset` is not earlier."""
         return self if offset >= self.offset else LogPosition(offset, self.epoch)
 
 
@@ -86,6 +86,7 @@ def first_lost_offset(position: LogPosition, end: EpochEnd) -> int | None:
     """Return the first offset that a truncated log has lost.
 
     Returns None if the leader lacks the position's epoch, and an older epoch extends to the position or beyond.
+    Returns None if the OffsetForLeaderEpoch result `end` is not before `position`, so that the offset is unknown.
     """
     return end.offset if end.offset < position.offset else None
 

@@ -82,7 +82,8 @@ class ShareStart(NamedTuple):
 class PartitionProgress(NamedTuple):
     """A group's position in a partition.
 
-    A field is None if there is no committed offset, the end is unknown, or no member is assigned.
+    `committed` is None without a committed offset, `end` if the log end offset is unknown, and `member` if the
+    partition is unassigned.
     """
 
     topic: str

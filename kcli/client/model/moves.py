@@ -64,7 +64,7 @@ class ElectionPreview(NamedTuple):
 class StoredReplica(NamedTuple):
     """A replica on a broker's disk.
 
-    lag     how many offsets it is behind
+    lag     the number of offsets by which the replica is behind
     future  whether it is a copy that will replace the current replica
     """
 
@@ -109,7 +109,10 @@ class TargetReplicas(NamedTuple):
 
 
 class ReassignmentPlan(NamedTuple):
-    """The content of a reassignment file. Only kcli's own files have `cluster_id`, and the old replicas as `former`."""
+    """The contents of a partition reassignment JSON file.
+
+    Only files that kcli wrote have `cluster_id` and `former`, the replicas of each partition before the move.
+    """
 
     targets: tuple[TargetReplicas, ...]
     cluster_id: str | None = None
@@ -183,7 +186,7 @@ class DirectoryMoveStatus(NamedTuple):
 
     @property
     def state(self) -> str:
-        """One of: completed, in progress, elsewhere, cancelled, no directory, no response."""
+        """Return the state of the move between log directories, such as "in progress", "completed" or "cancelled"."""
         if not self.known:
             return "no answer"
         if self.current is None:
@@ -240,7 +243,9 @@ class ConfigKey(NamedTuple):
 
 
 class ThrottleClaim(NamedTuple):
-    """A throttle config that a reassignment has changed. None stands for a config that is not set.
+    """A record of a reassignment's change to a replication throttle config, kept so that the change can be reverted.
+
+    None stands for a config that is not set.
 
     former    the value to restore
     value     the value that was set; None for a list to which replicas are only added
@@ -254,12 +259,12 @@ class ThrottleClaim(NamedTuple):
     borrowed: str | None = None
 
     def knows(self, value: str | None) -> bool:
-        """Whether the config is unset or has a value from the time of the claim, rather than a newer value."""
+        """Return whether the throttle config's `value` is unset or was recorded here, rather than set later."""
         return value in (None, self.value, self.previous, self.borrowed)
 
 
 class RunLimits(TypedDict, total=False):
-    """The limits that the user has specified for a reassignment run. `Pace` documents them and has the defaults."""
+    """The user's limits for a reassignment, such as the batch size. `Pace` documents each limit and its default."""
 
     batch_size: int
     max_moving_bytes: int
@@ -310,5 +315,5 @@ class RecordedReassignment(NamedTuple):
 
     @property
     def what(self) -> str | None:
-        """The action in the terms of kcli's other histories, which call a rollback "undo"."""
+        """Return the action's name for display: "undo" for a rollback, as in kcli's other histories."""
         return "undo" if self.action == "rollback" else self.action

@@ -29,7 +29,7 @@ class ReplicaBatches(NamedTuple):
 
 
 class BatchDifference(NamedTuple):
-    """Batches of two replicas that should be equal but are not: their offsets differ, or else their checksums."""
+    """A mismatch between two replicas of a partition: corresponding batches have different offsets or checksums."""
 
     partition: TopicPartition
     replicas: tuple[int, int]
@@ -52,7 +52,7 @@ class BatchComparison(NamedTuple):
 
 
 class LargestLag(NamedTuple):
-    """The partition with the most records that have not been compared yet."""
+    """The partition in which replica verification is furthest behind, with the number of records left to compare."""
 
     records: int
     partition: TopicPartition

@@ -53,7 +53,7 @@ class TopologyDescription(NamedTuple):
 
 
 class StreamsTasks(NamedTuple):
-    """Tasks as (id of the subtopology, numbers of its partitions)."""
+    """The active, standby and warm-up tasks of a Streams member, each as (subtopology id, partition numbers)."""
 
     active: tuple[tuple[str, tuple[int, ...]], ...] = ()
     standby: tuple[tuple[str, tuple[int, ...]], ...] = ()
@@ -61,7 +61,10 @@ class StreamsTasks(NamedTuple):
 
 
 class StreamsMember(NamedTuple):
-    """A streams group member, which is a stream thread. `classic`: it uses the protocol from before KIP-1071."""
+    """A member of a streams group, which is one stream thread.
+
+    `classic` is true if the member uses the classic group protocol instead of KIP-1071.
+    """
 
     id: str
     process: str

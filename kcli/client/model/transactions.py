@@ -15,7 +15,10 @@ class TransactionListing(NamedTuple):
 
 
 class Transaction(NamedTuple):
-    """A transactional id with all details. `start_ms` is None if it has no open transaction."""
+    """The state of a transactional id, as its coordinator describes it.
+
+    `start_ms` is None if no transaction is open.
+    """
 
     id: str
     coordinator: int
@@ -42,7 +45,7 @@ class ActiveProducer(NamedTuple):
 
 
 class HangingTransaction(NamedTuple):
-    """An open transaction in a partition that is unknown to all coordinators."""
+    """A transaction that is open in a partition's log, but that no transaction coordinator knows."""
 
     topic: str
     partition: int

@@ -61,7 +61,7 @@ class ConnectionLost(ConnectionError):
 
 
 class HeaderFormat(NamedTuple):
-    """The headers of a version of a request and of its response."""
+    """The request header suffix and the response header version for one version of an API."""
 
     request_tail: bytes  # what follows the correlation id
     response_version: int  # the version of the response header
@@ -236,7 +236,10 @@ class BrokerConnection:
         deadline_ms: float,
         on_bodies: OnResponseBodies | None,
     ) -> None:
-        """Queue requests that are already encoded, each in pieces. Without `on_bodies` no responses are expected."""
+        """Queue requests whose bodies are already encoded, each as a sequence of buffers.
+
+        `on_bodies` receives the response bodies; if it is None, no responses are expected.
+        """
         header_format = self._header_formats.get((api, version)) or self._header_format(api, version)
         tail = header_format.request_tail
         outgoing = self._outgoing
@@ -348,7 +351,7 @@ class BrokerConnection:
     # --- continuing on another socket
 
     def continue_on(self, new_connection: "BrokerConnection", timeout_ms: float) -> None:
-        """Move to the socket of `new_connection` as soon as `can_switch` allows it."""
+        """Schedule a switch to the socket of `new_connection`, once the requests on the old socket are complete."""
 
         def on_final_response(bodies: Sequence[memoryview | None]) -> None:
             self._final_request = 0
@@ -369,7 +372,7 @@ class BrokerConnection:
         )
 
     def switch(self) -> None:
-        """Replace the old socket by the new one."""
+        """Close the old socket, and continue on the socket that was passed to `continue_on`."""
         new_connection = self._next_connection
         assert new_connection, "there is a new connection"
         if self._final_request:  # the old socket ended before the final response
@@ -462,7 +465,7 @@ class BrokerConnection:
 def _traced(
     tracer: request_trace.RequestTracer, api: int, version: int, request: Sequence[Buffer], on_bodies: OnResponseBodies
 ) -> OnResponseBodies:
-    """Wrap `on_bodies` so that the tracer (--explain) sees the response to `request` first."""
+    """Return a callback that passes the response to the --explain tracer, and then to `on_bodies`."""
     pieces = [bytes(piece) for piece in request]
 
     def on_traced_body(bodies: Sequence[memoryview | None]) -> None:

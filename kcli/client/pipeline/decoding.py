@@ -175,9 +175,10 @@ class FetchedBatch:
         return [record for record in records if start <= record.offset < end]
 
     def records_at(self, find: Callable[[bytes], Iterable[int] | None]) -> list[Record]:
-        """Return the records from `start` up to `end` that contain the ascending byte positions returned by `find`.
+        """Return only the records that match a search of the batch's raw bytes, between offsets `start` and `end`.
 
-        `find` receives the decompressed records of the batch; if it returns None, all records are selected.
+        `find` receives the decompressed records and returns the byte positions of its matches in ascending order, or
+        None to select all records.
         """
 
         def parse(data: bytes, head: Header) -> list[Record]:
@@ -231,7 +232,7 @@ def _records_at(data: bytes, head: Header, positions: Iterable[int]) -> list[Rec
 
 
 def _values(data: bytes, head: Header) -> list[bytes | None]:
-    """All values of a batch."""
+    """Decode the value of every record in `data`, the uncompressed records of a batch."""
     values: list[bytes | None] = []
     position = 0
     end = len(data)
@@ -309,7 +310,7 @@ def has_leading_zero(data: bytes) -> bool:
 def _read_same_size_run(
     data: bytes, position: int, stride: int, size: int, delta_size: int, offset_size: int, values: list[bytes | None]
 ) -> int:
-    """Add the values of the following records of the same size; returns where they end."""
+    """Decode the consecutive equal-size records at `position` into `values`, and return the position after them."""
     pattern, unpack = run_pattern(stride, size, delta_size, offset_size)
     match: re.Match[bytes] | None = pattern.match(data, position)
     if not match:

@@ -58,7 +58,7 @@ class RecordChunk(NamedTuple):
 
 
 class Batch(NamedTuple):
-    """A closed batch. `pieces` adds the producer id and the attributes."""
+    """An encoded record batch that accepts no more records. Its header is built by `pieces` when it is sent."""
 
     body: bytes  # the records, compressed
     codec: int
@@ -100,9 +100,9 @@ class OpenBatch:
         self.add_content(record_content(key, value, header_list(headers)), timestamp_ms)
 
     def add_content(self, content: bytes, timestamp_ms: int, mark: object = None, index: int = 0) -> None:
-        """Add a record whose key, value and headers are encoded.
+        """Add a record whose key, value and headers are already encoded as `content`.
 
-        `mark` tags its chunk, `index` is its position there.
+        For delivery reports, `mark` identifies the record's RecordChunk, and `index` is its position in that chunk.
         """
         timestamp_delta = NUMBERS[timestamp_ms - self.base_ms]
         offset_delta = NUMBERS[self.count]
@@ -180,7 +180,10 @@ def encode_values(
 
 
 def marks_between(marks: Sequence[MarkedRecords], first: int, stop: int) -> list[MarkedRecords]:
-    """Return the marks (chunk tags with record indexes) of a batch's records from index `first` up to `stop`."""
+    """Return the part of `marks` that covers a batch's records from index `first` up to `stop`.
+
+    Each entry of `marks` is a caller's tag for delivery reports, with the indexes of the tagged records.
+    """
     selected: list[MarkedRecords] = []
     position = 0
     for mark, indexes in marks:
@@ -191,7 +194,7 @@ def marks_between(marks: Sequence[MarkedRecords], first: int, stop: int) -> list
 
 
 def merge_marks(marks: Sequence[MarkedRecords]) -> Iterator[MarkedRecords]:
-    """Merge the entries with the same mark, so that each chunk has one entry with all its record indexes."""
+    """Yield each delivery report tag in `marks` once, with the record indexes of all its entries combined."""
     chunks: dict[int, tuple[object, list[Sequence[int]]]] = {}
     for mark, indexes in marks:
         if id(mark) in chunks:
@@ -219,7 +222,10 @@ def value_overhead(largest: int, delta_ms: int) -> int:
 
 
 class _Fronts(dict[int, bytes]):
-    """Cache by value size of the bytes from the previous record's empty header count to this record's timestamp."""
+    """A cache of encoded record prefixes, by value size.
+
+    A prefix is the previous record's header count (0), then this record's length, attributes and timestamp delta.
+    """
 
     def __init__(self, delta: bytes, offset_size: int) -> None:
         self._delta = delta
@@ -251,7 +257,10 @@ def _values(values: Sequence[bytes], sizes: Sequence[int], first: int, delta_ms:
 
 @lru_cache(maxsize=128)
 def _frame(count: int, size: int, first: int, delta_ms: int) -> list[bytes]:
-    """Return the record framing for `count` values of one size, with every second element left free for a value."""
+    """Return a template for encoding `count` value-only records whose values all have `size` bytes.
+
+    The caller puts the values into every second element of the list, and joins it.
+    """
     parts = _parts([size] * count, first, delta_ms)
     frame = [b""] * (2 * count + 1)
     frame[0:-1:2] = [b"".join(parts[position : position + 3]) for position in range(0, 4 * count, 4)]
@@ -260,7 +269,10 @@ def _frame(count: int, size: int, first: int, delta_ms: int) -> list[bytes]:
 
 
 def _parts(sizes: Sequence[int], first: int, delta_ms: int) -> list[bytes]:
-    """Return the record framing for values of these sizes, with every fourth element left free for a value."""
+    """Return a template for encoding value-only records whose values have these `sizes`.
+
+    The caller puts the values into every fourth element of the list, and joins it.
+    """
     count = len(sizes)
     while len(_OFFSETS) < first + count:
         _OFFSETS.append(zigzag(len(_OFFSETS)) + b"\1")

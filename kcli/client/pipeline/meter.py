@@ -56,7 +56,7 @@ class Meter:
             self.add(scope, "request", size)
 
     def set(self, scope: str, measure: str, value: float) -> None:
-        """Set a measurement of which only the last value is needed."""
+        """Set a gauge: a metric that keeps only its latest value."""
         self.rows[scope, measure] = Series(1, value, value)
 
     def response_received(self, node: str, size: int, api: int, sent_ms: float) -> None:

@@ -514,7 +514,7 @@ class Network:
             self.meter.add(CLIENT, "connection-creation")
 
     def receive_after_pause(self, now_ms: float) -> None:
-        """After a time without polls, read what has arrived, and notice closed connections before anything is sent."""
+        """Read from all connections if none was polled recently, to detect closed connections before sending."""
         if now_ms - self.polled_ms >= QUIET_MS:
             self.polled_ms = now_ms
             for connection in 2 * list(self._connections.values()):

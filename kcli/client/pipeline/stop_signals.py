@@ -16,7 +16,7 @@ EXIT_CODES = {signal.SIGHUP: 129, signal.SIGINT: 130, signal.SIGTERM: 143}
 
 
 class Stopped(KeyboardInterrupt):
-    """A signal has arrived; `exit_code` is what a shell expects then."""
+    """Raised on SIGINT, SIGTERM or SIGHUP. `exit_code` is the shell's conventional exit code for that signal."""
 
     def __init__(self, number: int) -> None:
         super().__init__(number)
@@ -24,9 +24,10 @@ class Stopped(KeyboardInterrupt):
 
 
 class DeferredStop:
-    """In this block the first signal is only raised by `check`; a second signal is raised at once.
+    """A context manager that postpones the first stop signal until `check` is called or the block ends.
 
-    For work that must not be interrupted in the middle. `wake` ends a wait in progress.
+    A second signal raises Stopped at once. Use it for work that must not be interrupted midway. `wake` is called on the
+    first signal, to end a wait in progress.
     """
 
     _now: "DeferredStop | None" = None
@@ -110,9 +111,9 @@ def unblock_signals() -> None:
 
 
 def write_all(file: int, data: bytes, hold: DeferredStop | None = None) -> None:
-    """Write all data to a file. With `hold`, check for signals between portions that do not block.
+    """Write all of `data` to a file descriptor. Raises OSError, Stopped.
 
-    Raises OSError, Stopped.
+    With `hold`, a deferred stop signal is raised while the descriptor is not writable.
     """
     rest = memoryview(data)
     poller = select.poll()

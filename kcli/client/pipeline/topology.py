@@ -53,9 +53,9 @@ class Topology:
         self.topics: dict[str, TopicView] = {}
 
     def update(self, metadata: MetadataResponse, *, whole: bool) -> None:
-        """Add the contents of a Metadata response.
+        """Update the known brokers and topics from a Metadata response.
 
-        A `whole` response lists all topics, so any other topic is dropped.
+        If `whole` is true, the response lists all topics, so topics that it lacks are dropped.
         """
         self.racks = {broker.node_id: broker.rack for broker in metadata.brokers}
         self.nodes = {broker.node_id: (broker.host, broker.port) for broker in metadata.brokers}

@@ -28,10 +28,9 @@ CORRUPT_ATTEMPTS = 3
 
 
 class RejectedRecords(NamedTuple):
-    """The result of a write in which a partition accepted the first `delivered` records, and rejected some later
-    records.
+    """The result of a write to a partition that accepted the first `delivered` records and rejected later records.
 
-    reasons  by the index of the record in the write
+    reasons  the error message for each rejected record, by its index in the write
     """
 
     delivered: int
@@ -65,9 +64,9 @@ class BatchProducer(Sender):
         return queue.next_number
 
     def continue_at(self, partition: TopicPartition, number: Number) -> None:
-        """Set the producer id, epoch and sequence of a partition's next batch.
+        """Set the producer id, epoch and sequence number of a partition's next batch.
 
-        The broker deduplicates a batch that it has.
+        If a batch with these numbers is already in the log, the broker discards the new batch as a duplicate.
         """
         queue = self._queue_of(*partition)
         queue.set_producer(*number)

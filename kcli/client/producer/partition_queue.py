@@ -92,7 +92,7 @@ class Outcome(Enum):
 
 
 class BufferUse:
-    """The bytes of a producer's closed batches, which are held until they are in a log, and then delivered."""
+    """Two byte counters of a producer: batches that are still buffered, and batches that have been delivered."""
 
     __slots__ = ("delivered_bytes", "held_bytes")
 
@@ -175,7 +175,7 @@ class PartitionQueue:
         return self.current.size if self.current else 0
 
     def is_first(self, batch: QueuedBatch) -> bool:
-        """Whether all earlier batches have left the queue."""
+        """Return whether `batch` is at the head of the queue."""
         return self._queue[0] is batch
 
     @property
@@ -246,7 +246,7 @@ class PartitionQueue:
             self._epoch_is_known = number is not None and number[:2] == (self.producer_id, self._epoch)
 
     def on_error(self, batch: QueuedBatch, error: int, now_ms: float) -> Outcome:
-        """Handle a result that is not IN_THE_LOG. The batch stays in the queue only if the outcome is RETRY.
+        """Handle a failed Produce attempt for `batch`, and return whether to retry it. Only RETRY keeps it queued.
 
         error: NETWORK_EXCEPTION if there will be no response
         """
@@ -293,9 +293,9 @@ class PartitionQueue:
         return expired
 
     def wake_times(self) -> Iterator[float]:
-        """Yield the times at which `next_batches` or `remove_expired` may have work.
+        """Yield the times at which a batch's linger.ms, delivery timeout or retry backoff ends.
 
-        A past time means that it is blocked.
+        A time in the past means that the queue is blocked.
         """
         if self.current:
             yield self._opened_ms + self._config.linger_ms
@@ -319,8 +319,10 @@ class PartitionQueue:
         return batches
 
     def _repair_sequence(self) -> QueuedBatch | None:
-        """With nothing in flight, restart a broken sequence in a new epoch, or return an uncertain batch to resend
-        first.
+        """After a gap in the sequence numbers, bump the producer epoch and restart at sequence 0.
+
+        If a queued batch may already be in the log, return that batch instead: it must be resent first. No batch may be
+        in flight.
         """
         if self._sequence_is_broken:
             uncertain = next((batch for batch in self._queue if batch.may_be_in_log), None)

@@ -61,7 +61,7 @@ class PartitionSender:
 
     @property
     def room(self) -> int:
-        """How many requests may be sent now."""
+        """Return how many more Produce requests may be sent now, given max.in.flight and throttling."""
         connection = self.connection
         if connection.muted_until_ms:
             return 0

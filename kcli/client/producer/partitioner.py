@@ -46,9 +46,9 @@ def murmur2(keys: Sequence[bytes]) -> Sequence[int]:
 
 
 def _words_in_lanes(keys: Sequence[bytes]) -> Iterator[int]:
-    """Yield the first word of all keys as one integer, then the second, and so on.
+    """Yield one large integer for each 4-byte position, which packs that word of every key, to hash all keys at once.
 
-    The last word is padded with zeros.
+    The last word of each key is padded with zeros.
     """
     padding = bytes(-len(keys[0]) % _WORD_BYTES)
     words = array("I", padding.join(keys) + padding)

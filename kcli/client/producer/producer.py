@@ -34,9 +34,9 @@ QUEUES_PER_BATCH = 4  # sending examines every active queue, so a burst needs mo
 
 
 class Producer(Sender):
-    """Writes records through a `network` that must be started.
+    """A Kafka producer that collects records in batches and sends them through `network`, which must be started.
 
-    With `offsets`, delivered batches are reported with their offsets.
+    If `offsets` is true, the batches passed to the `delivered` callback have their base offset.
     """
 
     def __init__(
@@ -92,7 +92,10 @@ class Producer(Sender):
             self._add_records(topic, chunk, mark)
 
     def _add_records(self, topic: str, chunk: RecordChunk, mark: object) -> None:
-        """Add records of any kind, in their order."""
+        """Append a chunk's records to their partitions' batches one by one.
+
+        Unlike `_add_values`, this handles all fields.
+        """
         partition_count, available = self._partitions.of(topic)
         partitions = self._fixed_partitions(chunk, partition_count)
         timestamps_ms = self._timestamps_ms(chunk)
@@ -204,7 +207,7 @@ class Producer(Sender):
         return True
 
     def _slow_down(self) -> None:
-        """When throttled, accept only as much as can be sent in time: records would expire in the buffer."""
+        """While throttled, block until the buffered records can be delivered in time, so that they do not expire."""
         buffer_use = self._buffer_use
         network = self._network
         self._throttled_since = self._throttled_since or (network.now_ms(), buffer_use.delivered_bytes)

@@ -53,7 +53,10 @@ class ProducerIdSource:
 
     @property
     def must_abandon(self) -> bool:
-        """Whether nothing more may be sent, and waiting batches must be given up."""
+        """Return whether the producer must stop sending and fail its queued batches.
+
+        Always False without transactions.
+        """
         return False
 
     def request_id(self) -> None:

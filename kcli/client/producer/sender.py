@@ -49,7 +49,7 @@ KEPT_HEAP_BYTES = 1 << 25
 
 
 class FailedRecords(NamedTuple):
-    """Records that are not in the log as far as is known: (key, value, reason) each."""
+    """Records whose delivery to a partition failed or was not confirmed, each as (key, value, reason)."""
 
     topic: str
     partition: int
@@ -66,7 +66,10 @@ def _keep_freed_memory() -> None:
 
 
 class Sender:
-    """Sends a producer's batches. With `offsets`, delivered batches are reported with their offsets."""
+    """Sends a producer's batches to the partition leaders, with retries.
+
+    If `offsets` is true, the batches passed to the `delivered` callback have their base offset.
+    """
 
     def __init__(
         self,
@@ -109,9 +112,9 @@ class Sender:
 
     @property
     def _has_one_broker(self) -> bool:
-        """Whether the cluster has a single broker: then the client is fastest if it never sleeps.
+        """Return whether the cluster has a single broker, in which case busy polling is faster than sleeping.
 
-        Several brokers respond later, and on a shared machine polling would take CPU time from them.
+        Several brokers take longer to respond, and on a shared machine busy polling would take CPU time from them.
         """
         return len(self._network.topology.nodes) == 1
 

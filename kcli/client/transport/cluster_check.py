@@ -23,7 +23,7 @@ CHECKED_SINCE = 5  # the version of ApiVersions
 
 
 class ExpectedBroker(NamedTuple):
-    """The broker that the metadata has at an address."""
+    """The cluster id and node id that the broker at `address` should have, according to the metadata."""
 
     cluster_id: str
     node: int

@@ -12,7 +12,7 @@ PORTION_BYTES = 1 << 20
 
 
 class Deadline:
-    """The time by which an exchange must be complete."""
+    """The time by which a network operation, such as a request and its response, must be complete."""
 
     def __init__(self, timeout_s: float, clock: Callable[[], float] = time.monotonic) -> None:
         self._clock, self._end_s = clock, clock() + timeout_s

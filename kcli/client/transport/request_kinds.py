@@ -17,7 +17,7 @@ READING = frozenset({
 
 
 def only_reads(api_name: str, request: object = None) -> bool:
-    """Whether a request leaves the cluster as it is. Without the message, only its API decides."""
+    """Return whether a request is read-only. If `request` is None, decide by the API name alone."""
     if getattr(request, "allow_auto_topic_creation", False):
         return False
     return api_name in READING or bool(getattr(request, "validate_only", False))

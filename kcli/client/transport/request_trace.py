@@ -17,7 +17,7 @@ class RequestTracer(Protocol):
     """Observes connections and requests to find the permissions that a command lacks. Implemented by `--explain`.
 
     findings  what the tracer has found; worker processes send this to their parent
-    cluster   the options that specify the cluster for a user with other credentials and other contexts
+    cluster   the command-line options that select the cluster, independent of this user's credentials and contexts
     """
 
     findings: dict[Any, None]
@@ -27,7 +27,10 @@ class RequestTracer(Protocol):
         """Record that a connection was opened with these configs."""
 
     def assign(self, findings: Sequence[Any], cluster: tuple[str, ...], configs: Mapping[str, str]) -> None:
-        """Attribute findings to this cluster, unless they already have a cluster. For commands with two clusters."""
+        """Record which cluster the missing permissions in `findings` belong to, unless that is already known.
+
+        This is needed for commands that use two clusters.
+        """
 
     def on_response(self, api: int, version: int, request: Sequence[Buffer], response: Buffer) -> None:
         """Inspect the body of a request, given in pieces, and the body of its response."""

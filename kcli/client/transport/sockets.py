@@ -107,7 +107,7 @@ def client_id(configs: Mapping[str, str]) -> str:
 
 
 def early_end(address: Address, error: OSError, during: str) -> Failure:
-    """The error for a new connection that ended before its first response.
+    """Return the error to raise when a broker closes a new connection before its first response.
 
     With TLS 1.3, a broker rejects a missing or wrong client certificate only after the handshake.
     """

@@ -30,7 +30,10 @@ def first_image(formatted: Sequence[Record], min_insync_replicas: int) -> Image:
 
 
 def register_broker(image: Image, broker: NodeId, incarnation: UUID, directories: Sequence[DirectoryId]) -> Image:
-    """Register a broker that has never run. The controller would not trust the logs of an unknown one."""
+    """Return the image with a registration for a broker that has never run.
+
+    The controller would not trust the logs of an unregistered broker.
+    """
     features = tuple(FeatureRange(name, *levels) for name, levels in SUPPORTED.items())
     record = RegisterBrokerRecord(
         broker_id=broker,
@@ -87,9 +90,9 @@ def add_partitions(image: Image, name: str, count: int, random_below: Callable[[
 
 
 def choose_leaders(image: Image, leaders: Mapping[TopicPartition, tuple[NodeId, int]]) -> Image:
-    """Make one replica of each partition the only one that may lead, in a new epoch.
+    """Return the image with one chosen replica as each partition's only eligible leader, and a higher leader epoch.
 
-    leaders  the broker, and the lowest leader epoch that the partition is to have
+    leaders  for each partition, the chosen broker and the minimum new leader epoch
     """
     has_elr, records = image.feature(ELR_VERSION) > 0, []
     for (name, index), (broker, min_epoch) in leaders.items():
@@ -110,12 +113,12 @@ def choose_leaders(image: Image, leaders: Mapping[TopicPartition, tuple[NodeId, 
 
 
 def skip_producer_ids(image: Image, first_id: int) -> Image:
-    """Give new producers no id below `first_id`."""
+    """Return the image with the next producer id raised to at least `first_id`."""
     return replace(image, next_producer_id=ProducerId(max(image.next_producer_id or 0, first_id)))
 
 
 def _with_active_brokers(image: Image) -> Image:
-    """The image for the placement of replicas, which uses running brokers only."""
+    """Return the image with all brokers unfenced, because replica placement only uses active brokers."""
     brokers = {
         node: replace(broker, fenced=False, in_controlled_shutdown=False) for node, broker in image.brokers.items()
     }

@@ -21,7 +21,10 @@ def publish(cluster: LocalCluster, file_name: str, data: bytes) -> None:
 
 
 def install(cluster: LocalCluster) -> None:
-    """Copy the pending snapshot to all nodes, if there is one; it replaces their older ones. Raises Failure."""
+    """Finish distributing a pending metadata snapshot: copy it to every node, and delete older snapshots.
+
+    Raises Failure.
+    """
     pending = os.path.join(cluster.path, PENDING_SNAPSHOT)
     if not os.path.isdir(pending):
         return

@@ -109,7 +109,10 @@ class StoppedCluster:
                     )
 
     def close(self) -> None:
-        """Close the logs cleanly, unless a change was interrupted: then they are recovered as after a crash."""
+        """Close the logs cleanly.
+
+        After an interrupted change, skip this, so that the next start runs crash recovery.
+        """
         self._syncs.wait()
         if self._is_consistent:
             for node in self._nodes.values():
@@ -235,7 +238,10 @@ class StoppedCluster:
                     log.truncate_to(offset)
 
     def open_log(self, tp: TopicPartition, start: int = 0) -> None:
-        """Open the log of the chosen leader, after `save_metadata`. If it has no records, it begins at `start`."""
+        """Open or create a partition's log for writing, on the replica that will lead it. Call `save_metadata` first.
+
+        The log start offset of an empty log is advanced to `start`.
+        """
         node = self._longest_replica(tp)
         topic = self._image.topics[tp.topic]
         with self._changing_logs():

@@ -56,7 +56,7 @@ class StoppedNode:
         return [directory.directory_id for directory in self.logs.dirs if directory.directory_id]
 
     def formatted_records(self) -> tuple[Record, ...]:
-        """The features and users with which a cluster that has never run was formatted."""
+        """Return the bootstrap metadata records (feature levels and users) written when the cluster was formatted."""
         return self._snapshots.read(FIRST).records
 
     def read_image(self) -> Image:

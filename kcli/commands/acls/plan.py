@@ -183,7 +183,9 @@ def removals(entries_of: Entries) -> tuple[AclRemoval, ...]:
 
 
 def others(removals: Iterable[AclRemoval], existing: Mapping[ResourcePattern, Iterable[Acl]]) -> tuple[Acl, ...]:
-    """Other ACLs of the same principals for the same resources, to suggest when nothing matches."""
+    """Return existing ACLs with the same principal, permission and resource as `removals`, to suggest if none
+    matched.
+    """
     similar = {
         acl
         for removal in removals
@@ -195,7 +197,7 @@ def others(removals: Iterable[AclRemoval], existing: Mapping[ResourcePattern, It
 
 
 def by_pattern(acls: Iterable[Acl]) -> dict[ResourcePattern, list[AclEntry]]:
-    """The entries of each resource, in the same order."""
+    """Group ACL entries by their resource pattern, preserving their order."""
     entries_of: dict[ResourcePattern, list[AclEntry]] = {}
     for acl in acls:
         entries_of.setdefault(acl.pattern, []).append(acl.entry)

@@ -88,7 +88,7 @@ def others(acls: Sequence[Acl]) -> list[str]:
 
 
 def history(previous: Sequence[Acl], new: Sequence[Acl]) -> str:
-    """What an entry of the journal added and removed."""
+    """Summarize the ACLs that a journal entry removed and added, for `kcli acls history`."""
     parts = (("removed", previous), ("added", new))
     return ", ".join(f"{word} {few_of([_short(acl) for acl in acls], '; ')}" for word, acls in parts if acls)
 

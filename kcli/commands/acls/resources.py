@@ -82,8 +82,9 @@ class AclFilters(ClusterResources[AclRemoval, frozenset[Acl]]):
         return _filter_name(key)
 
     def removed(self, previous: MatchingAcls) -> list[Acl]:
-        """Return the removed ACLs: from the DeleteAcls response, and from the earlier read, since a retry matches
-        none.
+        """Return the deleted ACLs: those in the DeleteAcls response, plus those that matched before the request.
+
+        The response to a retried request omits the ACLs that the first attempt deleted.
         """
         return sorted({acl for matching in (previous, self._removed) for acls in matching.values() for acl in acls})
 
@@ -91,7 +92,7 @@ class AclFilters(ClusterResources[AclRemoval, frozenset[Acl]]):
         return {"former": render.data(acls), "new": []} if (acls := self.removed(previous)) else None
 
     def from_entry(self, entry: ChangeEntry) -> tuple[MatchingAcls, MatchingAcls]:
-        """Return the ACLs before and after a journal entry, using each single ACL as its own filter."""
+        """Return the state before and after the change in a journal entry, with one exact-match filter for each ACL."""
         previous, new = (
             {AclRemoval(*acl): frozenset([acl] if exists else []) for acl, exists in side.items()}
             for side in Acls(self.admin).from_entry(entry)

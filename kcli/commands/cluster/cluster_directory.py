@@ -31,7 +31,7 @@ timeout_option = click.option(
 
 
 def dir_option(function: Function) -> Function:
-    """Add --dir; the function gets it as `path`."""
+    """Add the --dir option to a command, whose function receives the value as `path`."""
     return click.option(
         "--dir",
         "path",
@@ -95,9 +95,9 @@ def existing_cluster(path: str | None) -> LocalCluster:
 
 
 def cluster_under_test(path: str | None) -> LocalCluster:
-    """Return the cluster of --dir, or in the container image its own server.
+    """Return the local cluster that --dir selects or, in the container image, the container's own server.
 
-    For commands that start and stop no node.
+    For commands that neither start nor stop nodes.
     """
     is_default_missing = path is None and not cluster_at(None).directories()
     return (is_default_missing and container_node.container_cluster()) or existing_cluster(path)
@@ -145,8 +145,8 @@ def chosen_nodes(cluster: LocalCluster, ids: Sequence[int]) -> list[NodeDirector
 
 
 def report(cluster: LocalCluster, text: str, **more_data: object) -> Report:
-    """Return the report of a command that changed nodes: `text`, or as data the cluster's new status plus
-    `more_data`.
+    """Build the report of a command that changed nodes: `text` as text output, and the cluster's status plus
+    `more_data` as JSON.
     """
     known_clusters.note_cluster(cluster)
     rows = local.node_rows(cluster)
@@ -156,8 +156,9 @@ def report(cluster: LocalCluster, text: str, **more_data: object) -> Report:
 
 
 def _note_on_default_cluster(cluster: LocalCluster, bootstrap: str, text: str) -> str | None:
-    """Return a note on which cluster a command without --dir changed, if other commands use another and `text` omits
-    that.
+    """Return a note that this command changed the default local cluster, if other commands connect to a different one.
+
+    Return None if --dir was given, or if `text` already has the note.
     """
     note = other_target_note(bootstrap) if click.get_current_context().params.get("path") is None else ""
     return f"This is the local cluster in {cluster.path}. {note.rstrip()}" if note and note not in text else None

@@ -14,7 +14,9 @@ SELECTION_OPTIONS = ("request", "topic", "partition", "group", "transactional-id
 
 
 def selection_options(function: Function) -> Function:
-    """Add SELECTION_OPTIONS; the function gets `request`, and the others by the names in `faults.Selection`."""
+    """Decorate a command with the options that filter Kafka requests by API, topic, partition, group, client and
+    broker.
+    """
     decorators = (
         click.option(
             "--request",

@@ -219,7 +219,10 @@ def _change_configs(cluster: LocalCluster, configs: dict[str, str]) -> None:
 
 
 def _registry_port(cluster: LocalCluster, requested: int | None, broker_port: int | None) -> int | None:
-    """Resolve --schema-registry. Without a PORT, an existing registry stays; a new one takes any port if brokers do."""
+    """Return the port for --schema-registry, or None to leave the registry config unchanged.
+
+    If the option has no value, a new registry gets the default port, or any free port if `broker_port` is 0.
+    """
     if requested != USUAL_PORT:
         return requested
     if any(local.read_node(directory).registry_port for directory in cluster.directories()):

@@ -68,7 +68,7 @@ def alter(
 
 
 def undo(admin: Admin, entry: ChangeEntry, *, dry_run: bool, yes: bool) -> Report:
-    """Restore the previous values of an entry. Raises Failure."""
+    """Undo a journaled config or quota change by restoring the previous values. Raises Failure."""
     entities = entities_of(entry)
     defaults = entry.details.get("defaults", {})
     resources = Quotas(admin, entities) if entities.has_quotas else Configs(admin, entities, defaults)
@@ -116,7 +116,10 @@ def change_configs(
     unlisted: Collection[str] = (),
     undo: Undo[str, ConfigValue] | None = None,
 ) -> Report:
-    """Show and apply a change to resources that were just read. The `unlisted` configs are sent but not shown."""
+    """Preview and apply a config change. The current values of `resources` must just have been read.
+
+    The `unlisted` configs are sent to the broker but left out of the preview.
+    """
     previous, new = (
         {name: side[name] for name in side if name not in unlisted} for side in (change.former, change.new)
     )

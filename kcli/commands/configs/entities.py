@@ -9,7 +9,10 @@ QUOTA_TYPES = {"users": USER, "clients": CLIENT, "ips": IP}
 
 
 class ConfigEntities(NamedTuple):
-    """The entities whose configs are requested: each type has a name; "" is the default entity, no names means all."""
+    """The entity types and names of a `kcli configs` command.
+
+    The name "" means the default entity; no names means all.
+    """
 
     types: tuple[str, ...]
     names: tuple[str, ...]

@@ -33,9 +33,10 @@ class LossPreview:
 
     @property
     def needs_prompt(self) -> bool:
-        """Whether to prompt. A script on a terminal is prompted only for a lower limit that it sets on a topic.
+        """Return whether the user must confirm this config change.
 
-        A change that harms an internal topic always needs a prompt.
+        A change that harms an internal topic always needs confirmation. Any other change that can delete records needs
+        it if the command was typed by hand, or explicitly lowers a topic's retention.
         """
         is_explicit = any(
             limit is not None and self._specifies(name)
@@ -46,7 +47,7 @@ class LossPreview:
         return self.harms_internal_topic or (is_attended and self._losses.effect is not Effect.NONE)
 
     def _specifies(self, limit: str) -> bool:
-        """Whether the command sets this limit for a topic, or the policy that enforces it."""
+        """Return whether the command sets the retention config `limit` on a topic, or a cleanup.policy with delete."""
         return self._topic is not None and (self._new.get(limit) is not None or "delete" in str(self._new.get(POLICY)))
 
     def consumer_lines(self) -> list[str]:

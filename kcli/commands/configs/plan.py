@@ -192,7 +192,10 @@ def entity(entities: ConfigEntities) -> Entity:
 
 
 def quota_filter(entities: ConfigEntities) -> dict[str, str | bool | None]:
-    """The quotas to describe, by type: a name, None for the default, True for all."""
+    """Return the DescribeClientQuotas filter.
+
+    It maps each entity type to a name, None (the default entity) or True (any).
+    """
     names: list[str | bool | None] = [name or None for name in entities.names]
     names += [True] * (len(entities.types) - len(names))
     return dict(zip((QUOTA_TYPES[kind] for kind in entities.types), names, strict=True))
@@ -326,7 +329,9 @@ def secret(configs: Iterable[ConfigEntry], names: Iterable[str]) -> list[str]:
 
 
 def source(kind: str, name: str) -> str | None:
-    """The source of configs that are set for this entity itself; None for loggers, which have no such levels."""
+    """Return the ConfigSource of configs set directly on this entity, such as DYNAMIC_TOPIC_CONFIG; None for
+    loggers.
+    """
     return "DYNAMIC_DEFAULT_BROKER_CONFIG" if kind == "brokers" and not name else OWN_SOURCES.get(kind)
 
 

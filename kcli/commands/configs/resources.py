@@ -56,7 +56,7 @@ class EntityConfigs(ClusterResources[str, ConfigValue]):
         """Let the cluster check a change without making it. Raises BrokerError."""
 
     def edit(self, previous: Values, new: Values) -> ConfigsEdit:
-        """Return the change in the form in which it is shown and journaled."""
+        """Return the config change as it is shown to the user and recorded in the undo journal."""
         return ConfigsEdit(self.entities, previous, new)
 
     def to_entry(self, previous: Values, new: Values) -> Document | None:
@@ -153,9 +153,9 @@ class Configs(EntityConfigs):
             raise error
 
     def edit(self, previous: Values, new: Values) -> ConfigsEdit:
-        """Return the change with secrets hidden.
+        """Return the config change for display and the undo journal, with secret values hidden.
 
-        That a plugin's secret config was unset is kept, so it can be restored.
+        If a plugin's config was previously unset, that fact is recorded, so that undo can delete the config again.
         """
         shown_previous = {
             name: value
@@ -167,7 +167,10 @@ class Configs(EntityConfigs):
         return ConfigsEdit(self.entities, shown_previous, shown_new, defaults)
 
     def _is_secret(self, name: str, value: ConfigValue) -> bool:
-        """Whether a value is secret. As on brokers, a config of unknown type is: it may be the token of a plugin."""
+        """Return whether a config value must be hidden.
+
+        Like brokers, treat unknown configs as secret: they may hold tokens.
+        """
         if value is None or self.kind == LOGGERS:
             return False
         is_plain = name in self._reported_as_plain or server_files.is_plain_config(name)

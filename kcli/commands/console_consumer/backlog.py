@@ -24,9 +24,10 @@ class Backlog:
         return min((lookup.request_missing() for lookup in incomplete), default=FOREVER_MS)
 
     def limit(self, chunk: FetchedChunk) -> None:
-        """Cut off the records after the end: they are neither printed nor committed.
+        """Trim `chunk` to the partition's end offset for --until latest, so that later records are not printed or
+        committed.
 
-        A chunk that arrives before the end offset is known was fetched before that offset was read, and stays whole.
+        If the end offset is not known yet, the chunk was fetched before the lookup and needs no trimming.
         """
         if (end := self._end(chunk.key)) is not None:
             # The end of a printed chunk is committed, and another member may have committed a later offset.

@@ -36,7 +36,7 @@ class GroupPrinter(Printer, GroupListener):
         check: Callable[[], None],
         now_ms: Callable[[], float],
     ) -> None:
-        """`check` raises Stopped when the run has to end."""
+        """Create the printer. `check` is a callback that raises Stopped when the consumer must exit."""
         super().__init__(formatter, record_filter, remaining, skip=skip)
         self._out = out
         self._check = check
@@ -49,7 +49,9 @@ class GroupPrinter(Printer, GroupListener):
         super().print_chunk(chunk)
 
     def print_batch(self, batch: FetchedBatch) -> None:
-        """Skip the batch if its partition was given up while earlier batches of its chunk were being written."""
+        """Print a batch, unless its partition was revoked while earlier batches from the same fetch were being
+        written.
+        """
         if batch.key not in self._given_up:
             super().print_batch(batch)
 

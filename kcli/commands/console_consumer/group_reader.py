@@ -36,7 +36,7 @@ class MemberReader(TaskReader):
         check: Callable[[], None],
         random_bytes: Callable[[int], bytes] = os.urandom,
     ) -> None:
-        """`check` raises Stopped when the run has to end."""
+        """Create the reader. `check` is a callback that raises Stopped when the consumer must exit."""
         super().__init__(task, network)
         self._out = out
         self._check = check
@@ -111,9 +111,9 @@ class MemberReader(TaskReader):
         return has_records
 
     def _has_read(self, backlog: Backlog) -> bool:
-        """Return whether the member's share of the backlog is written.
+        """Return whether this member has printed its assigned partitions up to their end offsets.
 
-        Raises Failure if it has no share, or cannot read it.
+        Raises Failure if other members hold all partitions, or if the unread partitions have no leader.
         """
         member = self._member
         if not member.is_stable:

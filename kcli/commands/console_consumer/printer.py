@@ -129,7 +129,7 @@ class Printer:
         os.dup2(os.open(os.devnull, os.O_WRONLY), STDOUT)
 
     def _add(self, source: Source, text: bytes, next_offset: int, records: Sequence[Record]) -> None:
-        """Add the text of some records. Reading would continue at `next_offset`."""
+        """Buffer the formatted `text` of `records` for output. `next_offset` is the offset after these records."""
         self._append(text, len(records))
 
     def _append(self, text: bytes, count: int) -> None:

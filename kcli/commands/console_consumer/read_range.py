@@ -166,7 +166,7 @@ class ReadRange:
         return end if self._until_offset is None else min(end, self._until_offset)
 
     def _start_of_last(self, partition: TopicPartition) -> int:
-        """Where to begin to count the last records between the start and the end."""
+        """Return the offset from which to fetch in order to find the partition's last N records in the range."""
         first = self._start_offset(partition)
         return self._last.start(
             partition, self._offset(first, partition) if first < 0 else first, self._end_offset(partition)
@@ -217,7 +217,7 @@ class ReadRange:
         return describe_open_transactions(stable, ends)
 
     def limit(self, chunk: FetchedChunk) -> bool:
-        """Cut off the records outside of the range. Returns whether to print the chunk."""
+        """Trim a fetched chunk to the requested offset range, and return whether it should be printed."""
         end = self._ends.get(chunk.key)
         if end is not None:
             chunk.end = min(chunk.end, end)

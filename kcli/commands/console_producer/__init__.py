@@ -54,7 +54,7 @@ DEPRECATED = {
 
 
 class TuningOptions(NamedTuple):
-    """The options that stand for configs of the producer."""
+    """The command line options that map to producer configs, such as --batch-size."""
 
     batch_size: int | None
     max_partition_memory_bytes: int | None

@@ -73,9 +73,9 @@ def _search(connection: Connection, topic: str, key: bytes) -> KeySearch:
 
 
 def _read_partitions(source: RangeSource, partitions: Sequence[TopicPartition], key: bytes) -> KeySearch:
-    """Search partitions for a key, within time and size limits.
+    """Search partitions for a record key, within time and size limits.
 
-    Those of the two default partitioners are read first.
+    The partitions that the default partitioners of Java and librdkafka choose for the key are read first.
     """
     count = len(partitions)
     likely = {partition_for_key(key, count), partition_for_key(key, count, LIBRDKAFKA_HASH)}

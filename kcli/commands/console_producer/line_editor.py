@@ -107,7 +107,7 @@ def _write(file: int, data: bytes) -> None:
 def _input() -> "Input":
     """Return a terminal input that treats characters arriving together as one paste.
 
-    Singly, a long line would take minutes.
+    Handling each character as a separate key press would take minutes for a long line.
     """
     from prompt_toolkit.input.vt100 import Vt100Input
     from prompt_toolkit.key_binding.key_processor import KeyPress

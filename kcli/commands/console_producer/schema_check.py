@@ -19,8 +19,7 @@ MAX_SHOWN = 100  # characters of a decoded key or value
 
 
 class SchemaCheck:
-    """Decodes keys and values as a consumer of `topic` would, and compares the result with the decoded form in the
-    input line.
+    """Detects input lines whose schema ids would decode to different data for a consumer of `topic`.
 
     encoded  which of KEY and VALUE are re-encoded, and so get an id from the target's registry
     """

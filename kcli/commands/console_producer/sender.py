@@ -293,7 +293,7 @@ class LineSender:
         return max(filter(None, chunk.partitions), default=0) < producer.partitions(self._topic)
 
     def _has_partition(self, producer: Producer, partition: int | None) -> bool:
-        """Whether the topic has the partition of a line. If not, the line is rejected."""
+        """Return whether the partition that an input line specifies exists in the topic. If not, reject the line."""
         if partition is None or partition < (count := producer.partitions(self._topic)):
             return True
         if self._partition is not None:

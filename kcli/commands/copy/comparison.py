@@ -19,9 +19,10 @@ LOW_BITS = 0xFFFFFFFF
 
 
 def compare(sent: Sequence[Batch], stored: Sequence[tuple[int, FetchedBatch]]) -> Comparison:
-    """Compare the checksums of what was sent and what is stored.
+    """Verify copied records by comparing the checksums of the batches sent with those read back from the target.
 
-    Each stored batch is paired with the index of its first record among the sent records.
+    `stored` has (index, batch) pairs, where the index is the position of the batch's first record among all sent
+    records.
     """
     records = different = source_sum = target_sum = 0
     for count, source_crc, target_crc in _checksums(sent, stored):

@@ -68,7 +68,9 @@ class Sides(NamedTuple):
 
 
 class Copier:
-    """Copies records from source to target in journaled rounds. `state` and `deleted` are valid however `run` ends.
+    """Copies records between topics in steps, saving each step in a journal so that the copy can be resumed.
+
+    The attributes `state` and `deleted` are up to date even if `run` raises.
 
     deleted         the offset ranges that the source deleted before they were read
     deleted_copies  the copied ranges that the target has deleted; None if the final check did not run
@@ -214,9 +216,9 @@ class Copier:
         return arrived
 
     def _write(self, current: Round, packed: Packed, written: Mapping[TopicPartition, int]) -> None:
-        """Write the records of a round that the target lacks, and advance the state past the round. Raises Failure.
+        """Produce the unwritten records of the `current` copy step, then record the step as complete. Raises Failure.
 
-        written  how many of the round's records each target partition already has
+        written  how many of the step's records each target partition already has
         """
         self.state = self.state._replace(round=current)
         with topics.at_target(self._target_cluster):
@@ -256,7 +258,11 @@ class Copier:
         written: Mapping[TopicPartition, int],
         rejections: Mapping[TopicPartition, RejectedRecords],
     ) -> Round:
-        """Take rejected records out of the round and its batches. Raises BrokerError: there are too many."""
+        """Remove the records that the target broker rejected from `packed`, and return `current` with them listed as
+        rejected.
+
+        Raises BrokerError if more than MAX_REJECTED records have been rejected.
+        """
         writes = dict(current.writes)
         left = list[LeftRecords]()
         for tp, rejected in rejections.items():

@@ -12,7 +12,10 @@ from kcli.records.resumable.target_writer import WriteStart
 
 
 class TargetWrite(NamedTuple):
-    """One round's write to a target partition: of its `records`, all but the first `skipped` are written at `start`."""
+    """A planned write to one target partition: `records` records, of which the first `skipped` are not sent again.
+
+    `start` is the position in the target partition at which the write begins.
+    """
 
     start: WriteStart
     records: int
@@ -20,7 +23,9 @@ class TargetWrite(NamedTuple):
 
 
 class Round(NamedTuple):
-    """One journaled step of a copy: the records in `ranges`, packed for `routes`, except those the target rejected."""
+    """One resumable step of a copy: the source offset ranges, their target topics, the writes, and any rejected
+    records.
+    """
 
     ranges: Sequence[OffsetRange]
     routes: Mapping[str, Route]

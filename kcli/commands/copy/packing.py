@@ -55,8 +55,9 @@ class Packed:
         self.unreadable = unreadable
 
     def origins_of(self, target: TopicPartition, reasons: Mapping[int, str]) -> list[LeftRecords]:
-        """Return the source offset and reason of each record in `reasons`, which is keyed by index among the records
-        for `target`.
+        """Map records that `target` rejected back to their source partitions and offsets.
+
+        `reasons` maps the index of a record, among all records for `target`, to the reason for its rejection.
         """
         origins = self._origins[target]
         left = []
@@ -69,7 +70,9 @@ class Packed:
         return left
 
     def leave_out(self, left: Iterable[LeftRecords]) -> None:
-        """Remove the source records in `left`. Only the batches that contained them are re-encoded."""
+        """Remove the records at the source offsets in `left` from the target batches, re-encoding only affected
+        batches.
+        """
         left_offsets = defaultdict[TopicPartition, list[int]](list)
         for part, _ in sorted(left):
             left_offsets[part.key] += range(part.start, part.end)

@@ -56,7 +56,7 @@ class Comparison(NamedTuple):
 
 
 class Totals(NamedTuple):
-    """What a copy has written, in all its runs. `maybe_twice` counts records that it may have written a second time."""
+    """The record and byte counts of a copy, summed over resumed runs. `maybe_twice` counts possible duplicates."""
 
     records: int = 0
     bytes: int = 0
@@ -94,9 +94,9 @@ def target_names(sources: Sequence[str], to_topic: str | None, to_prefix: str | 
 
 
 def reject_loops(sources: Mapping[str, Topic], targets: Mapping[str, Topic]) -> None:
-    """Raise ConfigurationError if a target topic is also a source topic. Call this when both clusters have the same id.
+    """Raise ConfigurationError if a topic would be copied onto itself. Call this when both clusters have the same id.
 
-    Clusters from one container image share their id, so the ids of the topics decide.
+    Topic ids are compared, because separate clusters started from one container image can share a cluster id.
     """
     for name, target in targets.items():
         if name in sources and sources[name].id == target.id:
@@ -124,7 +124,9 @@ def new_topic(name: str, source: Topic, config_values: Sequence[ConfigEntry], br
 
 
 def needed_overrides(source: Sequence[ConfigEntry], target: Mapping[str, str | None]) -> dict[str, str]:
-    """The configs that a new topic needs where its cluster's defaults would delete, reject or change copies."""
+    """Return the config overrides that keep the target cluster's defaults from deleting, rejecting or altering copied
+    records.
+    """
     needed = {config.name: config.value for config in source if config.name in KEPT_DEFAULTS and config.value}
     # Copies are older than their originals were when the source accepted them.
     needed |= {TIMESTAMP_TYPE: "CreateTime", BEFORE_MAX: NO_LIMIT, DIFFERENCE_MAX: NO_LIMIT}

@@ -143,7 +143,11 @@ class SchemaTransfer:
         return str(subject)
 
     def check(self, uses: Iterable[SchemaUse]) -> None:
-        """Check, without registering anything, that each target subject would accept the first schema that it lacks."""
+        """Check that the source schemas are compatible with their subjects in the target registry, without registering
+        them.
+
+        Only the oldest missing schema of each subject is checked.
+        """
         checked = set[str]()
         for use in self._oldest_first(uses):
             subject = self.subject(use)
@@ -200,7 +204,9 @@ class SchemaTransfer:
             raise SchemasDiffer(*render.schema_rejected(subject, error.message)) from error
 
     def _for_target(self, schema: Schema, *, registers: bool) -> Schema | None:
-        """The schema with the target's versions in its references; None if the target lacks one of them."""
+        """Return the schema with its references rewritten to the target registry's versions, or None if one is missing
+        there.
+        """
         references = []
         for reference in schema.references:
             place = schema.target(reference)

@@ -125,9 +125,9 @@ class CopyRun:
         return self._copy(copy_plan, run_journal or self._open_journal(), state, schemas)
 
     def _continued(self, earlier: CopyState | None) -> CopyState:
-        """Return the state with which this run begins.
+        """Return the initial state of this copy, resuming from the journaled state `earlier` if there is one.
 
-        Raises Failure if either side lost records since the earlier run.
+        Raises Failure if the source or the target has lost records since the earlier run.
         """
         request = self._request
         source = self._source
@@ -334,8 +334,10 @@ class CopyRun:
         return Report(render.text(result), data, render.failures(result), exit_code=exit_code, advice=advice)
 
     def _check_after_stop(self, state: CopyState) -> tuple[list[OffsetRange] | None, Failure | None]:
-        """Return the copied ranges that the target has deleted (None if unknown), and the failure if it has lost
-        copies.
+        """Check after an interrupted copy that the target still has the copied records.
+
+        Returns the offset ranges that the target has deleted (None if unknown), and a Failure if it was truncated or
+        replaced.
 
         This needs new connections: the existing connections may have been left in the middle of a request.
         """

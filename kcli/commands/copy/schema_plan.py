@@ -105,9 +105,9 @@ class SchemaPlan:
         self.translate = transfer.translate
 
     def _plan_check(self, registry: SchemaSource, target: SchemaSource) -> None:
-        """Check that schema ids mean the same at the target.
+        """Check that the schema ids of sampled records refer to the same schemas in the target registry.
 
-        In a shared registry, only a topic's context can change that.
+        If source and target share a registry, the schemas can differ only if the topics use different schema contexts.
         """
         names = self._request.names
         is_shared = registry is target or (
@@ -144,8 +144,9 @@ class SchemaPlan:
         return list({use: None for topic, record in records for use, _ in schemas.named_by(topic, record)})
 
     def _records(self, ranges: Sequence[OffsetRange], limit: int) -> Iterator[tuple[str, Record]]:
-        """Yield selected records that may refer to schemas, from the first `limit` bytes (at most one second of the
-        rate).
+        """Yield (topic, record) for records that pass the filter and may have a schema id.
+
+        Reads about `limit` bytes, or one second's worth of the rate limit if that is less.
         """
         remaining = min(limit, self._request.rate or limit)
         reader = self._source.read(self._source.existing_parts(ranges), rate=self._request.rate)

@@ -93,7 +93,7 @@ def create(admin: Admin, cluster: RangeSource, topics: Sequence[NewTopic]) -> No
 
 @contextmanager
 def at_target(cluster: NamedCluster) -> Iterator[None]:
-    """Let the failures of this block refer to the target."""
+    """Attribute failures raised inside the `with` block to the target cluster in their messages."""
     with cluster.named_in_failures():
         try:
             yield
@@ -170,7 +170,7 @@ def last_records(target: RangeSource, topic: str) -> list[Record]:
 
 
 def has_record(source: RangeSource, ranges: Sequence[OffsetRange], record: Record) -> bool:
-    """Return whether `ranges` contain an equal record with the same timestamp, near the first record of that time."""
+    """Return whether `ranges` contain a record equal to `record`, searching only the offsets near its timestamp."""
     if record.timestamp < 0:
         return False
     starts = _first_offsets_since(source, ranges, record.timestamp)

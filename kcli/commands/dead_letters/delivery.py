@@ -79,7 +79,10 @@ class Delivery:
                 result.leave(outgoing.position, self._closed_origins[origin])
 
     def _write(self, origin: str, records: list[Outgoing], result: ReplayResult) -> list[Outgoing]:
-        """Write each partition up to its first rejected record. Returns the records that are still to be sent."""
+        """Produce dead-letter records to the topic `origin`, stopping each partition at its first rejected record.
+
+        Returns the records that still have to be sent.
+        """
         queues = defaultdict[TopicPartition, list[Outgoing]](list)
         for outgoing in records:
             queues[outgoing.target].append(outgoing)

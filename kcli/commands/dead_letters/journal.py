@@ -52,7 +52,7 @@ class ReplayJournal:
         return offset in self._replayed[partition]
 
     def end_write(self, arrived: Iterable[Position]) -> None:
-        """End the pending write: mark the `arrived` dead-letter records, and no others, as replayed."""
+        """Mark the dead-letter records at the `arrived` positions as replayed, and clear the pending write."""
         offsets = defaultdict[int, list[int]](list)
         for partition, offset in arrived:
             offsets[partition].append(offset)

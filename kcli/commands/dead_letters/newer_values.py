@@ -16,9 +16,9 @@ from kcli_protocol.records.batch import Record
 
 
 class NewerValues:
-    """Finds newer values for the keys of dead-letter records. Methods raise Failure.
+    """Detects whether replaying a dead-letter record would overwrite a newer value in its compacted source topic.
 
-    An origin topic is read when first needed, and incrementally after that.
+    Each source topic is read when first needed, and incrementally after that. Methods raise Failure.
 
     all_records  returns all dead-letter records bound for compacted origins, with the records to send; only the keys
                  are kept in memory

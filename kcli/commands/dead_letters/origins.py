@@ -37,9 +37,10 @@ class OriginConfig(NamedTuple):
 
 
 class Origins:
-    """Cached information about the origin topics of dead-letter records.
+    """Cached metadata and configs of the topics that dead-letter records originally came from.
 
-    `problems` says why nothing can be sent to a topic; `unreadable` has the topics without Read permission.
+    `problems` maps a topic to the reason why it cannot be produced to; `unreadable` lists the topics that the user may
+    not read.
     """
 
     def __init__(self, cluster: RangeSource, admin: Admin, notice: Callable[[str], None]) -> None:
@@ -79,7 +80,10 @@ class Origins:
         return self._configs[topic]
 
     def with_originals(self, dead_letters: Sequence[DeadLetter]) -> Iterator[tuple[DeadLetter, Record | None]]:
-        """Yield each dead-letter record with its original, or None if that is unneeded or missing. Raises Failure."""
+        """Yield each dead-letter record with the record that failed, fetched from the source topic.
+
+        The second item is None if the dead-letter record is a full copy, or the failed record is gone. Raises Failure.
+        """
         originals = self._originals([*filter(plan.needs_original, dead_letters)])
         if originals is None:
             yield from self.with_originals(dead_letters[: len(dead_letters) // 2])

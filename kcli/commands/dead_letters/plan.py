@@ -119,7 +119,9 @@ class OffsetSet:
 
 
 def needs_original(dead_letter: DeadLetter) -> bool:
-    """Return whether a dead-letter record may lack the value or the headers of its original."""
+    """Return whether the failed record must be fetched from its source topic, because the dead-letter copy may lack its
+    value or headers.
+    """
     return dead_letter.record.value is None or (
         dead_letter.cause.format is not None and not dead_letter.cause.format.keeps_headers
     )

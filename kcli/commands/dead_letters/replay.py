@@ -101,9 +101,10 @@ class Replay:
         return result
 
     def _load_journal(self) -> bool:
-        """Load the journal and check which records of an interrupted write arrived.
+        """Load the log of replayed records; if the last replay was interrupted, check which of its records were
+        produced.
 
-        Returns whether a write was pending.
+        Returns whether the last replay was interrupted while producing.
         """
         self._journal.load()
         pending = self._journal.pending

@@ -57,9 +57,9 @@ class TokensRequest(NamedTuple):
 
 
 def check_options(given_options: GivenOptions) -> None:
-    """Apply the usage rules of Kafka's tool, in order.
+    """Validate the options in the same order as kafka-delegation-tokens.sh.
 
-    --bootstrap-server needs credentials; a context may have some.
+    --bootstrap-server requires --command-config or --command-property; a kcli context may supply its own credentials.
     """
     if given_options.has("bootstrap-server") and not given_options.has("command-property"):
         given_options.need("command-config")

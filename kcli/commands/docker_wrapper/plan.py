@@ -42,9 +42,10 @@ TRUST = (
 
 
 def server_properties(variables: Mapping[str, str], mounted: str, default: str) -> str:
-    """Return a node's server.properties: the mounted file plus the variables, or the default if both are empty.
+    """Return a container's server.properties: the mounted file plus the configs from KAFKA_* environment variables.
 
-    The variable of the schema registry, which apache/kafka does not have, adds to the default.
+    If there are neither, `default` is used. The variable that enables the schema registry (unknown to the apache/kafka
+    image) is appended to `default` instead of replacing it.
     """
     lines = {name: f"\n{_config(name)}={value}" for name, value in sorted(variables.items()) if _is_config(name)}
     is_configured = mounted.strip() or lines.keys() - {REGISTRY}
@@ -74,7 +75,10 @@ def shell_commands(variables: Mapping[str, str], read: Callable[[str], str | Non
 
 
 def _commands(variables: Mapping[str, str], read: Callable[[str], str | None]) -> Iterator[str]:
-    """Check the container's variables, and yield the shell commands that they call for. Raises Failure."""
+    """Validate the container's environment, and yield shell commands that export derived variables and print notices.
+
+    Raises Failure.
+    """
     roles = variables.get("KAFKA_PROCESS_ROLES")
     advertised = variables.get("KAFKA_ADVERTISED_LISTENERS", "")
     _reject_bitnami(variables)

@@ -170,7 +170,7 @@ def _report(action: str, change: Change[str, int], errors: Errors[str], *, dry_r
 
 
 def _needed_release(levels: Mapping[str, int], features: Sequence[Feature]) -> str | None:
-    """The advice for a level that the nodes are too old to support."""
+    """Return a hint with the Kafka release required for feature levels that the nodes do not support, or None."""
     from kcli.server_files.features import first_release
 
     highest = {feature.name: feature.highest for feature in features}

@@ -19,9 +19,9 @@ TOOLS = {SHARE_TYPE: SHARE_TOOL, STREAMS_TYPE: STREAMS_TOOL}
 
 
 def tool_for(connection: Connection, groups: Sequence[str]) -> str:
-    """Return the tool for the groups' type.
+    """Return the name of the kcli command that manages groups of this type, such as consumer or share groups.
 
-    Raises Failure if a group does not exist, or the groups need different tools.
+    Raises Failure if a group does not exist, or the groups need different commands.
     """
     with options.open_admin(connection) as admin:
         types = overview.types_of_groups(admin.list_groups({}), groups)
@@ -38,7 +38,7 @@ def tool_for(connection: Connection, groups: Sequence[str]) -> str:
 
 
 def run_tool(tool: str, words: Sequence[str]) -> Report:
-    """Run a tool on the cluster of this call, and return its report."""
+    """Run the kcli command `tool` with the arguments `words` against the current cluster, and return its report."""
     command = _import_tool(tool)
     command.name = tool
     return options.run_for_report(command, tool, words)

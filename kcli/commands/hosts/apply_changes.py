@@ -132,7 +132,8 @@ def plan_changes(
 def _check_features(
     sessions: Sessions, states: Mapping[str, HostState], changes: Mapping[str, HostChange], copied: Collection[str]
 ) -> None:
-    """Check that the program of the nodes supports the features of the cluster, or they would not start.
+    """Check that the server version to be deployed supports the cluster's metadata.version; otherwise nodes would not
+    start.
 
     Raises Failure.
 
@@ -257,7 +258,7 @@ def _prepare(sessions: Sessions, host: Host, changes: PlannedChanges, archives: 
 
 
 def _restart(sessions: Sessions, hosts: Sequence[Host], states: Mapping[str, HostState], timeout_s: int) -> list[Host]:
-    """Restart the hosts whose absence leaves a controller majority, and return the hosts that were not restarted."""
+    """Restart each host that the controller quorum can lose without losing its majority; return the skipped hosts."""
     quorum = describe_quorum(sessions.cluster.nodes)
     restartable = [host for host in hosts if quorum is not None and voters.has_majority_without(quorum, host)]
     restart_hosts(sessions, restartable, states, timeout_s)

@@ -86,7 +86,7 @@ class HostsCluster(NamedTuple):
         return tuple(host for host in self.hosts if host.is_voter)
 
     def path(self, *names: str) -> str:
-        """A path on each host."""
+        """Return the path of `names` below the cluster's installation directory, which is the same on every host."""
         return "/".join((self.directory.rstrip("/"), *names))
 
 
@@ -109,7 +109,10 @@ class DataDirectory(NamedTuple):
 
 
 class NodeProcess(NamedTuple):
-    """The process of a node. See `kcli.commands.hosts.plan.host_files.start_digest` for its digest."""
+    """A running broker or controller process.
+
+    `start_digest` is a hash of the version and configs it was started with.
+    """
 
     pid: int
     uptime_ms: int

@@ -78,9 +78,10 @@ def remove(name: str, accept_data_loss: bool, dry_run: bool, yes: bool, timeout_
 
 
 def _lost_topics(cluster: HostsCluster, host: Host, *, is_lost: bool, accept_data_loss: bool) -> Sequence[Topic]:
-    """Return the topics, reduced to the partitions whose records are lost with the host.
+    """Return the topics that lose data if the host is removed, each with only its affected partitions.
 
-    Raises Failure if the host holds other partitions, or no broker is available to check.
+    Raises Failure if the host has replicas that must be moved first, if the data loss was not accepted, or if no other
+    broker responds.
     """
     topics = describe_topics(cluster.nodes)
     if topics is None:
@@ -105,9 +106,9 @@ def _lost_topics(cluster: HostsCluster, host: Host, *, is_lost: bool, accept_dat
 
 
 def _lift_cordons(cluster: HostsCluster, host: Host) -> None:
-    """Uncordon the host's brokers.
+    """Undo the cordon (no new replicas) that `kcli hosts drain` set on the host's brokers.
 
-    Configs are kept by broker id, so a drain's cordon would also apply to a later host.
+    Dynamic configs are stored by broker id, so the cordon would otherwise apply to a later broker with the same id.
     """
     with admin_client.connect(connection(cluster)) as admin:
         cordons.restore_cordons(admin, cordons.restorations(admin, dict.fromkeys(host.brokers, ())))

@@ -75,7 +75,7 @@ def planned(changes: Mapping[str, HostChange], votes: VoterChanges) -> str:
 
 
 def left_out(silent: Sequence[str]) -> str:
-    """The hosts that are left out of a change."""
+    """Format a line for each host that is skipped because it does not respond."""
     return "".join(f"{name} does not answer, and is left out\n" for name in silent)
 
 
@@ -240,7 +240,7 @@ def _row_data(row: HostNodeRow) -> dict[str, Any]:
 
 
 def results(by_host: Mapping[str, str]) -> str:
-    """A line for each host."""
+    """Format each host's name and result message as aligned lines."""
     width = max(map(len, by_host), default=0)
     lines = (line for name, result in by_host.items() for line in labelled_lines(f"{name:{width}}  ", result))
     return "".join(f"{line}\n" for line in lines)

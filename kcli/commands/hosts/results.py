@@ -10,7 +10,7 @@ from kcli.report import Report
 
 
 def report_results(results: Mapping[str, Any], success: str) -> Report:
-    """A line for each host: `success`, or why it failed there if its result is a Failure."""
+    """Build a report with a line per host: the `success` message, or the error if the host's result is a Failure."""
     _, failures = parallel.split_failures(results)
     return Report(
         render.results({name: success for name in results if name not in failures}),

@@ -22,7 +22,7 @@ STATUS_COMMAND = "kcli hosts status"
 def serve(
     sessions: Sessions, hosts: Sequence[Host], steps: Sequence[str], states: Mapping[str, HostState]
 ) -> dict[str, Any]:
-    """Stop the nodes of hosts, start them, or both. Returns for each host None, or the Failure."""
+    """Run `steps` ("stop", "start" or both) for the Kafka nodes on each host; return None or a Failure per host."""
 
     def serve_host(host: Host) -> None:
         unit = host_files.UNIT if states[host.name].uses_systemd else None

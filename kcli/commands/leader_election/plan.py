@@ -72,6 +72,6 @@ def unknown_partitions(
 
 
 def batches(changes: Sequence[LeaderChange], size: int) -> Iterator[tuple[TopicPartition, ...]]:
-    """The partitions whose leaders change, at most `size` at a time."""
+    """Yield the partitions of `changes` in tuples of at most `size`."""
     for start in range(0, len(changes), size):
         yield tuple(TopicPartition(change.topic, change.partition) for change in changes[start : start + size])

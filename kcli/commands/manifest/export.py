@@ -134,7 +134,7 @@ def _read(admin: Admin, scope: Scope) -> tuple[State, list[str]]:
 def _matched_only_as_expression(patterns: Sequence[str], topics: Sequence[str]) -> list[str]:
     """Return the topics that `patterns` match as regular expressions but not as manifest wildcards.
 
-    For example, `kcli topics` selects orders for orders.*, and a manifest does not.
+    For example, the regular expression `orders.*` matches the topic `orders`, but the same wildcard does not.
     """
     matched = set[str]()
     for pattern in filter(re.compile(r"[^\w.-]").search, patterns):

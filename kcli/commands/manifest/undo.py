@@ -88,10 +88,10 @@ def undo(
 
 
 def _still_moving(admin: Admin, run: Run) -> list[str]:
-    """Return the topics whose replicas the run is still reassigning.
+    """Return the topics for which a reassignment started by this `manifest apply` run is still in progress.
 
-    These topics look unchanged, so an undo would skip them. Reassignments of an interrupted undo are taken over
-    instead.
+    These topics look unchanged, so an undo would skip them. Reassignments started by an interrupted undo are not
+    included: the next undo takes them over.
     """
     numbers = {name: run.record[Resource(TOPICS, name)][REPLICAS][1] for name in moved_topics(run.record)}
     moves = moves_in_progress(admin).values() if numbers else ()

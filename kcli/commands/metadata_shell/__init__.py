@@ -81,7 +81,7 @@ def command(snapshot: str | None, directory: str | None, words: Sequence[str]) -
 
 
 def _print_source(path: str) -> None:
-    """Print which cluster's log is read by default: other commands may use another cluster."""
+    """Report that the local cluster's metadata log is being read, and whether other commands use another cluster."""
     from kcli.cluster import default_cluster
 
     print_message(f"This is the metadata log of the local cluster, in {path}.")

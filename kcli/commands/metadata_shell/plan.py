@@ -40,7 +40,7 @@ def find(root: MetadataDirectory, working: Path, typed: str) -> list[Place]:
 
 
 def resolved(working: Path, typed: str) -> Path:
-    """The parts of a path from the root, without `.` and `..`."""
+    """Resolve the path `typed` against the working directory, and return its components without `.` and `..`."""
     path: list[str] = [] if typed.startswith("/") else list(working)
     for part in typed.split("/"):
         if part == "..":

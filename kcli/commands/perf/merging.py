@@ -42,7 +42,10 @@ ADDED_OPTIONS = ("num_records", "throughput", "producers", "warmup_records")
 
 
 class _SingleRun(NamedTuple):
-    """One machine's run, held in the file `source` either alone or merged. `file` is its original result file."""
+    """The totals of one machine's benchmark run.
+
+    `source` is the file that the run was read from, which may be a merged result; `file` is its original result file.
+    """
 
     source: str
     file: str
@@ -153,7 +156,10 @@ def _single_runs(runs: Sequence[NamedResult]) -> list[_SingleRun]:
 
 
 def _started_ms(name: str, result: Result) -> int:
-    """Return a run's start time, estimated for results of earlier releases, which have only the second of their end."""
+    """Return a benchmark run's start time in ms.
+
+    Results of older releases lack it, so it is estimated from their end.
+    """
     if "started_ms" in result:
         return int(result["started_ms"])
     try:

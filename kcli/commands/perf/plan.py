@@ -76,8 +76,9 @@ def compare_searches(first: Mapping[str, Any], second: Mapping[str, Any]) -> Com
 
 
 def _margin(search: Mapping[str, Any]) -> float | None:
-    """Return how far the lowest missed rate is above a search's result, as a fraction; None without a result or a
-    miss.
+    """Return the uncertainty of a `kcli perf max` result: the relative gap up to the next rate that missed the limit.
+
+    Return None if the search found no rate, or no higher rate missed the limit.
     """
     rate = search["records_per_second"]
     if not rate or search["limited_by"] in (Cause.NONE, None):
@@ -89,7 +90,7 @@ def _margin(search: Mapping[str, Any]) -> float | None:
 def _latency_rows(
     first: Mapping[str, Any], second: Mapping[str, Any], measures: Mapping[str, str]
 ) -> list[ComparedMeasure]:
-    """The rows for the latencies that both results have. `measures` has the name of each field."""
+    """Compare the latencies that both benchmark results contain. `measures` maps each result field to its label."""
     return [
         _latency(f"{measure} {name}, ms", first[field].get(key), second[field].get(key))
         for field, measure in measures.items()

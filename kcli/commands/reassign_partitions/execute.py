@@ -143,7 +143,7 @@ def _continued(earlier: RecordedReassignment, entry: RecordedReassignment) -> Re
 def _check_fit(
     plan: ReassignmentPlan, cluster: Cluster, replicas: Mapping[TopicPartition, Replicas], moves: Iterable[Reassignment]
 ) -> None:
-    """Check that the plan is for this cluster, and that the cluster has not changed since. Raises Failure."""
+    """Raise Failure if the plan is for another cluster, or if its partitions have changed since it was made."""
     checks.check_cluster(plan, cluster.id)
     without_moves = {move.key: replicas_if_cancelled(move) for move in moves}
     changed = checks.changed_partitions(plan, {**replicas, **without_moves})

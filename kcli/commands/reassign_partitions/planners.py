@@ -176,8 +176,9 @@ class BalanceRequest(NamedTuple):
             )
 
     def must_lead(self, layout: ReplicaLayout) -> Iterator[TopicPartition]:
-        """Yield the partitions whose preferred replica must be elected for --leaders-only, since reordering alone moves
-        no leader.
+        """Yield the partitions that need a preferred leader election for --leaders-only.
+
+        Reordering a replica list does not by itself change the leader.
         """
         topics = self.scope.topics(layout) if self.leaders_only else set()
         leaders = layout.brokers.keys() - layout.policy.demoted

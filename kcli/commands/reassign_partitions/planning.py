@@ -92,7 +92,7 @@ OPTIONS = (
 
 
 class PlanOptions(NamedTuple):
-    """What a plan is made from, and whether it is written to a file, carried out, or only shown."""
+    """The options of a reassignment planner: its input, and whether the plan is saved, executed or only shown."""
 
     dry_run: bool
     plan_file: str | None
@@ -160,7 +160,9 @@ class Planner(NamedTuple):
 
 
 class PlanInput(NamedTuple):
-    """A cluster or a snapshot, with min.insync.replicas of its topics."""
+    """The input of a reassignment planner: the layout of a cluster or snapshot, and each topic's
+    min.insync.replicas.
+    """
 
     cluster: ClusterLayout
     min_isr: Mapping[str, int]
@@ -258,7 +260,7 @@ def read_cluster(admin: Admin | None, plan_options: PlanOptions, *, allows_moves
 
 
 def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOptions) -> Report:
-    """Make a plan, show its effects, and do what the options say."""
+    """Compute a reassignment plan and show its effects; then save or execute it if the options request that."""
     current, min_isr = read_cluster(admin, plan_options, allows_moves=planner.only_reorders)
     layout = planner.restrict(snapshots.with_added_brokers(current.layout, plan_options.add_brokers))
     if rules_file := plan_options.rules_file:

@@ -73,9 +73,9 @@ def throttle(admin: Admin, rate: str, dry_run: bool) -> Report:
 def _record_throttle(
     entries: Iterable[RecordedReassignment], values: ThrottleConfigs, configs: ThrottleConfigs, bytes_per_s: int
 ) -> None:
-    """Record the new throttle in the journal entries, before it is set, since a run reapplies its recorded rate.
+    """Save a new throttle rate in the journal entries of running reassignments, before it is set on the brokers.
 
-    The entries then own the new throttle, and restore the previous throttle at the end.
+    Otherwise a running reassignment would reapply its old rate. Each entry restores the original throttle when it ends.
     """
     for entry in entries:
         guard.approve_change()

@@ -7,7 +7,7 @@ from kcli.client.model.replicas import BatchComparison, BatchDifference, Largest
 
 
 def compare(partition: TopicPartition, pieces: Sequence[ReplicaBatches]) -> BatchComparison:
-    """Compare replicas' batches, fetched from the same offset, as far as all have them below their high watermarks."""
+    """Compare the batches that a partition's replicas returned for the same offset, up to the lowest high watermark."""
     committed_batches = [
         [batch for batch in piece.batches if batch.last_offset < piece.high_watermark] for piece in pieces
     ]

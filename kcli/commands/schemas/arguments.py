@@ -39,7 +39,10 @@ def registry(body: Callable[..., object]) -> options.Body:
 
 
 def registry_or_directory(body: Callable[..., object]) -> options.Body:
-    """Like `registry`, for subcommands that also work with a clone's schema directory; the body gets a Readable."""
+    """Decorate a subcommand that reads schemas from either a schema registry or a clone's schema directory.
+
+    `body` receives the source as a Readable.
+    """
     return _with_registry(body, readable_registry)
 
 

@@ -37,7 +37,7 @@ class SubjectRow(NamedTuple):
 
 
 class Side(NamedTuple):
-    """One of two schemas that are compared. A file has no version."""
+    """One side of a schema diff. `version` is None if the schema comes from a file."""
 
     name: str
     version: int | None

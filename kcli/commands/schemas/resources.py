@@ -60,9 +60,9 @@ class _OfRegistry(Resources[str, Value]):
 
 
 class Registration(_OfRegistry[bool]):
-    """Registers a schema under a subject.
+    """The registration of a schema under a subject, as a resource to change.
 
-    The value is whether the subject has the schema; if so, `schema_id` is set.
+    Its value is True if the subject already has the schema, in which case `schema_id` is set.
     """
 
     def __init__(self, registry: RegistryClient, schema: Schema, *, normalize: bool) -> None:
@@ -83,9 +83,10 @@ class Registration(_OfRegistry[bool]):
         return True
 
     def is_visible(self, key: str, requested: bool) -> bool:
-        """Return whether a lookup must confirm the registration: only if no response has supplied the schema id.
+        """Return whether the registration can be expected to show up in a lookup: only while the schema id is unknown.
 
-        A registry may add to a schema, and then not find it in the form in which it was sent.
+        Once the registry has returned an id, no lookup is made: a registry may modify a schema, and then not find it in
+        the form in which it was sent.
         """
         return self.schema_id is None
 
@@ -117,7 +118,10 @@ class Compatibility(_OfRegistry[str | None]):
 
 
 class Versions(NamedTuple):
-    """The version numbers of a subject. `ids` has the schema id of each version shown in the confirmation prompt."""
+    """The version numbers of a subject: `active` excludes soft-deleted versions, and `existing` includes them.
+
+    `ids` has the schema id of each version shown in the confirmation prompt.
+    """
 
     active: frozenset[int]
     existing: frozenset[int]

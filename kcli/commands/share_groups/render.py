@@ -100,7 +100,7 @@ def undeletable(name: str, state: str | None) -> str:
 
 
 def deleted(done: Sequence[str], failed: Mapping[str, str], kind: str = "share") -> str:
-    """The result of deleting groups."""
+    """Format Kafka's message that lists the groups that were deleted, and the reason for each failed deletion."""
     names = ", ".join(f"'{name}'" for name in done)
     if not failed:
         return f"Deletion of requested {kind} groups ({names}) was successful.\n"

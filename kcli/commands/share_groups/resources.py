@@ -50,7 +50,7 @@ class StartOffsets(GroupOffsets[int | None]):
 class _Deletion(ClusterResources[str, Starts]):
     """Base class for deleting share groups or their offsets.
 
-    A key's value is the start offsets that are deleted with it.
+    Each group or topic to delete maps to the start offsets that the deletion removes.
     """
 
     journal = JOURNAL

@@ -59,8 +59,8 @@ class Contents(NamedTuple):
 class Typing(NamedTuple):
     """The requirements that a SQL statement places on column types.
 
-    is_plain          times are strings and maps are objects, as in JSON, because the statement fails otherwise
-    has_only_doubles  decimals are DOUBLE: a result of the statement has too many digits for DECIMAL
+    is_plain          type times as strings and maps as structs, as in JSON; a fallback if the statement fails otherwise
+    has_only_doubles  type decimals as DOUBLE, because a result of the statement has too many digits for DECIMAL
     """
 
     usage: FieldUsage
@@ -80,7 +80,10 @@ class TypeChooser:
         self.warnings: list[str] = []
 
     def of_documents(self, declared: Declared, fields: Collection[str] | None) -> str:
-        """The column type for the `fields` that the statement uses, or for all if that is None. Raises Failure."""
+        """Return the column type for keys or values that are JSON objects or arrays. Raises Failure.
+
+        `fields` are the top-level fields that the statement uses; None means all fields.
+        """
         # Finding the structure of some fields is several times as fast as finding that of all.
         observed: Structure = {name: self._values.structure((name,)) for name in fields or ()}
         assert isinstance(observed, dict)
@@ -255,8 +258,9 @@ class TypeChooser:
         return precise_type if has_nanoseconds and self._values.misfits(path, precise_type) == misfits else sql_type
 
     def _mixed(self, path: Path, numbers: Sequence[str | Decimal], observed: str) -> str:
-        """Return the SQL type for a field with mixed types: one that keeps all values, unless numbers would compare as
-        strings.
+        """Return the SQL type for a field whose values have mixed types.
+
+        The type keeps all values, unless the statement compares the field and at least half of its values are numbers.
 
         numbers  the numeric types that the field's schemas declare
         raises   Failure: the statement compares the field, and it is unclear whether as numbers or as strings

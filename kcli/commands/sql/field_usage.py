@@ -27,7 +27,7 @@ Names = tuple[str, ...]
 
 
 class FieldUsage(NamedTuple):
-    """What a statement does with fields.
+    """How a SQL statement uses the fields of record keys and values.
 
     words     all identifiers and literals of the statement, in lowercase
     compared  the fields that it sorts, compares or calculates with
@@ -95,7 +95,7 @@ def _used_as_text(node: exp.Expr) -> Iterable[exp.Expr]:
 
 
 def _is_time(text: str) -> bool:
-    """Return whether a literal is a timestamp with a space before the hour, unlike the T in a field's string."""
+    """Return whether a SQL literal starts like `2024-01-31 12`: a timestamp with a space instead of ISO 8601's T."""
     return re.match(r"\d{4}-\d\d-\d\d \d", text) is not None
 
 
@@ -105,7 +105,7 @@ def _compared_with_text(node: exp.Expr, matches: Callable[[str], object]) -> Ite
 
 
 def _references(expressions: Iterable[exp.Expr], aliases: Mapping[str, list[exp.Expr]]) -> frozenset[Names]:
-    """Return the fields whose values these expressions pass on, directly or through aliases."""
+    """Return the field paths that these SQL expressions refer to, directly or through column aliases."""
     references: set[Names] = set()
     pending = [names for expression in expressions for names in _names(expression)]
     while pending:

@@ -72,7 +72,9 @@ def _sort_keys(ordered: exp.Ordered) -> list[exp.Expr]:
 
 
 def _values_of(operand: exp.Expr) -> str | None:
-    """A query whose column `item` has the operand's values in the rows that its SELECT reads."""
+    """Return SQL that selects `operand` as column `item` from the rows that its enclosing SELECT reads; None if it has
+    no SELECT.
+    """
     select = operand.find_ancestor(exp.Select)
     if select is None:
         return None

@@ -82,7 +82,7 @@ def parse(statement: str) -> exp.Expr | None:
 
 
 def _everything_named(words: list[str], topics: Collection[str]) -> Needs:
-    """Return the needs of a statement that sqlglot cannot parse, treating every word as a possible table."""
+    """Return the topics and columns to read for a statement that sqlglot cannot parse. Any word may be a table name."""
     lower_words = [word.lower() for word in words]
     named_topics = filter(None, (_find_topic(word, topics) for word in words))
     return Needs(
@@ -133,7 +133,9 @@ def _check_usage(tree: exp.Expr, table: exp.Table, topic: str) -> None:
 
 
 def _selection(table: exp.Table, evaluate: Evaluate) -> Condition:
-    """The records that the WHERE clause next to this table can select."""
+    """Return the record filter that the enclosing SELECT's WHERE clause implies for a topic; EVERY_RECORD if none is
+    safe.
+    """
     select = table.parent
     while isinstance(select, exp.From | exp.Join | exp.Table):
         select = select.parent
@@ -146,8 +148,9 @@ def _selection(table: exp.Table, evaluate: Evaluate) -> Condition:
 
 
 def _is_special_join(join: exp.Join) -> bool:
-    """Return whether a join prevents filtering by WHERE: rejected records affect other rows, or columns are
-    ambiguous.
+    """Return whether a join makes it unsafe to apply the WHERE clause while reading a topic.
+
+    In such a join, the skipped records would affect other rows, or column names are ambiguous.
     """
     return bool(join.method or join.args.get("using")) or join.kind in ("SEMI", "ANTI")  # method: ASOF, NATURAL ...
 

@@ -34,7 +34,10 @@ def select(table: str, columns: Columns) -> str:
 
 
 def _steps_of_part(part: str, fields: Collection[str] | None) -> list[str]:
-    """Return the chained SELECT lists that store a key or value. Data with zero bytes (numbers, Avro) is binary."""
+    """Return the SELECT lists, applied in order, that split the key or value column into a text and a binary column.
+
+    Data that contains NUL bytes (numbers, Avro) counts as binary.
+    """
     as_text = [
         f"*, decode({part}, 'replace') AS decoded",
         f"*, CASE WHEN encode(decoded) = {part} AND NOT contains(decoded, chr(0)) THEN decoded END AS text",
@@ -48,7 +51,11 @@ def _steps_of_part(part: str, fields: Collection[str] | None) -> list[str]:
 
 
 def _steps_of_fields(fields: Collection[str]) -> list[str]:
-    """Return SELECT lists that add `is_document` and reduce `text` to these fields, parsing each object only once."""
+    """Return SELECT lists that strip the JSON objects in column `text` down to `fields`, and add the column
+    `is_document`.
+
+    Each object is parsed only once.
+    """
     members = {name: f"members[{number}]::VARCHAR" for number, name in enumerate(fields, start=1)}
     has_all = " AND ".join(f"{member} <> 'null'" for member in members.values())
     pairs = ", ',', ".join(f"{literal(orjson.dumps(name).decode())}, ':', {member}" for name, member in members.items())

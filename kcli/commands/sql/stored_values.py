@@ -23,7 +23,7 @@ Structure = str | list["Structure"] | dict[str, "Structure"]
 
 
 class Every(enum.Enum):
-    """A step from an array to its items, or from a map to its values."""
+    """A wildcard in a JSON path: every item of an array, or every value of a map."""
 
     ITEM = "$[*]"
     ENTRY = "$.*"
@@ -60,9 +60,9 @@ class StoredValues:
         self._results: dict[str, tuple[Any, ...]] = {}
 
     def structure(self, path: Path) -> Structure:
-        """Return the JSON structure at a path.
+        """Return the combined JSON structure (field names and types) of the values at `path`.
 
-        json_group_structure needs memory per row, so it gets one example of each.
+        DuckDB's json_group_structure needs memory per row, so it is given only one value per distinct structure.
         """
         by_structure = f"SELECT any_value(item) AS item FROM ({self._items(path)}) GROUP BY json_structure(item)"
         examples = self._scalar_examples(path) or by_structure
@@ -71,7 +71,11 @@ class StoredValues:
         return structure
 
     def _scalar_examples(self, path: Path) -> str | None:
-        """A quicker query for one value of each type of a field; None if the field has objects or arrays."""
+        """Return SQL that selects one example per JSON type of a top-level field; None unless all its values are
+        scalars.
+
+        This is faster than grouping the values by structure.
+        """
         if len(path) != 1 or not isinstance(field := path[0], str):
             return None
         by_type = f"""
@@ -103,7 +107,10 @@ class StoredValues:
         return int(self._query(f"SELECT count(text) - count(TRY_CAST(text AS {sql_type})) FROM ({texts})")[0])
 
     def has_huge_integers(self) -> bool:
-        """Whether a number anywhere in the records may be too large for BIGINT. It is quicker than `misfits`."""
+        """Return whether any record may contain a number too large for BIGINT.
+
+        This regex scan is faster than `misfits`.
+        """
         matches = f"regexp_matches({self.document}, {literal(HUGE_NUMBER)})"
         return bool(self._query(f"SELECT bool_or({matches}) FROM {self._table}")[0])
 
@@ -128,7 +135,7 @@ class StoredValues:
 
 
 def json_pointer(field: str) -> str:
-    """Source: RFC 6901."""
+    """Return the JSON Pointer to a top-level field, as a SQL literal. Source: RFC 6901."""
     return literal("/" + field.replace("~", "~0").replace("/", "~1"))
 
 

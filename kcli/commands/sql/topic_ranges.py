@@ -57,14 +57,17 @@ def _within(log: OffsetRange, window: Window) -> OffsetRange:
 
 
 def _from(offset_range: OffsetRange, offset: int) -> OffsetRange:
-    """The part of a range from `offset` on, which is -1 if no record is new enough."""
+    """Return the part of the range that starts at `offset`; empty if `offset` is -1 (no record is recent enough)."""
     return offset_range._replace(start=offset_range.end if offset < 0 else max(offset_range.start, offset))
 
 
 def _ends_by_time(
     source: RangeSource, admin: Admin, ranges: Sequence[OffsetRange], windows: Mapping[TopicPartition, Window]
 ) -> dict[TopicPartition, int]:
-    """The offsets after which ranges seem to have only records that are too new."""
+    """Return, by partition, the offset at which reading can stop because later records exceed the query's time range.
+
+    The later records are only sampled. A partition is omitted if a sample is not past the time range.
+    """
     last_times = {part.key: last for part in ranges if (last := windows[part.key].timestamp.last) < LARGEST}
     ends = source.offsets({partition: max(last + LATE_MS, 0) for partition, last in last_times.items()})
     rests = [rest for part in ranges if (rest := _from(part, ends.get(part.key, -1))).length > 0]

@@ -123,7 +123,7 @@ class TopicReading:
             table.drop()
 
     def _publish(self) -> list[str]:
-        """Give the tables the types with which the statement works; returns warnings for the user."""
+        """Create each topic's view, with column types that suit the statement. Return warnings for the user."""
         declared = {topic: self._declared(topic) for topic in self._tables}
         typing = Typing(self._needs.usage, has_only_doubles=self._has_only_doubles)
         return publish_for(self._database, self._statement, self._tables, declared, typing)
@@ -159,7 +159,10 @@ class TopicReading:
                 raise
 
     def _count_rows(self) -> int | None:
-        """The size of the result with the records so far; None if it fails, perhaps for a field of later records."""
+        """Run the statement on the records loaded so far, and return its row count.
+
+        Return None if the statement fails, perhaps because it uses a field that only later records have.
+        """
         try:
             return len(self._database.sql(self._statement))
         except duckdb.Error:
@@ -200,9 +203,10 @@ class TopicReading:
                 storing.result()
 
     def _load_until_limit(self, chunks: Iterator[Chunk], size: Estimate) -> None:
-        """Load chunks until the LIMIT is met, checking whenever the records double.
+        """Load records until the statement returns enough rows for its LIMIT, retrying whenever the record count has
+        doubled.
 
-        Prompts if one chunk is not enough.
+        If the first chunk is not enough, the user may be prompted to confirm the size of the read.
         """
         next_try = 0
         for chunk in chunks:

@@ -24,7 +24,7 @@ from kcli.text.units import count_of
 
 
 class TypedColumn(NamedTuple):
-    """The expression of a key or value in the view, and what the user has to know about it."""
+    """The SQL expression for the key or value column of a topic's view, with warnings about the column's type."""
 
     expression: str
     warnings: Sequence[str] = ()
@@ -131,9 +131,9 @@ def publish_for(
     declared: Mapping[str, Mapping[str, Declared]],
     typing: Typing,
 ) -> list[str]:
-    """Give the tables the types with which a statement works; returns warnings for the user. Raises Failure.
+    """Create each topic's view, with column types that suit `statement`. Return warnings for the user. Raises Failure.
 
-    declared  by topic, for keys and for values
+    declared  the types that the schemas declare, by topic and then by "key" or "value"
     """
 
     def publish(typing: Typing) -> list[str]:

@@ -19,7 +19,10 @@ Offsets = dict[TopicPartition, int]
 def new_offsets(
     admin: Admin, group: str, partitions: Collection[TopicPartition], scenario: resets.ScenarioOptions
 ) -> Offsets:
-    """The offsets that the options select. Raises Failure."""
+    """Return the offsets to reset to, according to --to-latest, --to-datetime, --shift-by and the like.
+
+    Raises Failure.
+    """
     scenario = scenario.resolve_latest()
     if scenario.to_latest:
         return list_offsets(admin, partitions, LATEST)

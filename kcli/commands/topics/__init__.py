@@ -94,7 +94,7 @@ class TopicsRequest(NamedTuple):
     yes: bool
 
     def conditions(self) -> list[str]:
-        """The conditions of the partitions to describe; empty if all partitions are described."""
+        """Return the partition filters that are set, such as --under-replicated-partitions; empty if there are none."""
         flags = {
             plan.UNDER_REPLICATED: self.under_replicated_partitions,
             plan.UNDER_MIN_ISR: self.under_min_isr_partitions,
@@ -107,7 +107,9 @@ class TopicsRequest(NamedTuple):
         return self.topics_with_overrides or not {plan.UNDER_MIN_ISR, plan.AT_MIN_ISR}.isdisjoint(self.conditions())
 
     def hides_internal(self) -> bool:
-        """Whether internal topics are summarized in one line: in kcli's own view, unless they were requested."""
+        """Return whether to summarize internal topics in one line, as kcli's terminal view does unless they are
+        requested.
+        """
         is_requested = self.internal or self.topic is not None or self.topic_id is not None
         return options.shows_terminal_view() and not is_requested
 
@@ -145,7 +147,7 @@ def check_options(parsed: GivenOptions) -> None:
 
 
 def _check_action(parsed: GivenOptions, *names: str) -> None:
-    """Raise UsageError for the first of these options that was given with an action that does not take it."""
+    """Raise UsageError if an option in `names` is combined with an action, such as --list, that does not accept it."""
     for name in names:
         parsed.forbid(name, *(action for action in ACTIONS if name not in OPTIONS_BY_ACTION[action]))
 
@@ -466,7 +468,9 @@ def _topic_configs(
 def _describe_details(
     admin: Admin, topics: Sequence[Topic], configs: Mapping[str, Sequence[ConfigEntry]]
 ) -> tuple[tuple[TopicDescription, ...], str | None]:
-    """The topics with configs and reassignments; and why the reassignments are unknown, or None."""
+    """Return the topic descriptions with configs and reassignments, and the error from listing reassignments, or
+    None.
+    """
     if not topics:
         return (), None
     from kcli.commands.topics.reassignments import query_reassignments  # imported late: listing names does not need it

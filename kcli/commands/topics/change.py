@@ -72,15 +72,18 @@ def delete(admin: Admin, chosen: ChosenTopics) -> Errors[str]:
 
 
 def _is_attended(chosen: ChosenTopics) -> bool:
-    """Whether to prompt. A script on a terminal is prompted only for a regular expression or for internal topics."""
+    """Return whether a user can be asked to confirm the topic change.
+
+    A script on a terminal is prompted only if it selects topics by regular expression or changes internal topics.
+    """
     return prompts.can_prompt() if chosen.by_expression or chosen.internal_warnings else prompts.is_typed()
 
 
 def _prompt(chosen: ChosenTopics, effects: Sequence[str], action: str, declined: str) -> Prompt | NoPrompt:
     """Return the prompt for a topic change, or the reason why it needs none.
 
-    Internal topics need confirmation even from a script. On a terminal, so does an expression, which may match more
-    than was meant.
+    Changing internal topics needs confirmation even in a script. On a terminal, selecting topics by regular expression
+    does too, because it may match more topics than intended.
     """
     if warnings := chosen.internal_warnings:
         question = f"{action} {'it' if len(chosen.topics) == 1 else 'them'}?"

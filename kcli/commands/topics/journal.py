@@ -105,7 +105,10 @@ def _new_topic(topic: RecordedTopic) -> NewTopic:
 
 
 def _differences(deleted: Mapping[str, RecordedTopic], current: Mapping[str, RecordedTopic | None]) -> list[str]:
-    """Return a line for each deleted topic whose name is now taken. In `current`, None is a topic not yet reported."""
+    """Return a message for each deleted topic whose name another topic now uses.
+
+    A value of None in `current` means that the topic exists, but the broker does not report it yet.
+    """
     lines = []
     for name, layout in current.items():
         original = deleted[name]
@@ -118,7 +121,7 @@ def _differences(deleted: Mapping[str, RecordedTopic], current: Mapping[str, Rec
 
 
 def _has_layout(current: RecordedTopic | None, deleted: RecordedTopic) -> bool:
-    """Whether a topic has the deleted topic's ID, or its layout and so could have been created by an undo."""
+    """Return whether `current` is the deleted topic (same ID), or equals it except for the ID, as after an undo."""
     return current is not None and (
         current["id"] == deleted["id"] != ZERO_ID or {**current, "id": deleted["id"]} == deleted
     )

@@ -51,9 +51,9 @@ def description_text(
     only_configs: bool,
     hides_internal: bool,
 ) -> str:
-    """A section for each topic; or one table, if `conditions` have selected the partitions.
+    """Format the output of `kcli topics describe`: a section per topic, or one partition table if filters are set.
 
-    `has_topics` says whether there were any topics to select from.
+    `conditions` are the partition filters, and `has_topics` is whether any topic existed before filtering.
     """
     selected = sorted(selected, key=lambda selection: selection[0].topic.name)
     hidden = [selection for selection in selected if hides_internal and views.is_internal_topic(selection[0].topic)]
@@ -76,7 +76,10 @@ def description_text(
 
 
 def _with_reassignments(admin: Admin, topics: Sequence[Topic]) -> Sequence[TopicDescription]:
-    """Describe topics with their reassignments, which are queried only if a replica is out of sync, as new ones are."""
+    """Return the topics' descriptions, including ongoing reassignments.
+
+    Reassignments are queried only if some replica is out of sync, as a replica that is being added would be.
+    """
     is_in_sync = all(
         len(partition.isr) == len(partition.replicas) for topic in topics for partition in topic.partitions
     )

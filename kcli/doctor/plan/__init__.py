@@ -53,7 +53,10 @@ OPTIONAL_PARTS = (
 
 
 class Check(NamedTuple):
-    """One check of the doctor. Without the parts of a snapshot that it `needs`, it finds nothing."""
+    """A `kcli doctor` check: its description, the parts of the cluster snapshot that it needs, and its function.
+
+    The check reports nothing if those parts are missing.
+    """
 
     about: str
     needs: tuple[str, ...]
@@ -158,7 +161,7 @@ def run_checks(snapshot: Snapshot, checks: Collection[str], named: Collection[st
 
 
 def checks_affected(snapshot: Snapshot, checks: Collection[str]) -> dict[str, tuple[str, ...]]:
-    """For each part of the snapshot that could not be read, the checks that need it."""
+    """Map each part of the cluster snapshot that could not be read to the checks that depend on that part."""
     return {part: checks_needing((part,), checks) for part in snapshot.unknown}
 
 

@@ -20,10 +20,10 @@ TOLERANCE = 1.1  # by default a batch may be 12 bytes larger than a fetch
 
 
 class ConfigRule(NamedTuple):
-    """A dangerous config.
+    """A doctor rule that detects a dangerous topic or broker config.
 
-    is_broken  takes the name of a topic or broker and its configs
-    message    refers to the topics or brokers as {them}
+    is_broken  takes the name and configs of a topic or broker, and returns whether they violate the rule
+    message    the finding's text, in which {them} is replaced by the affected topics or brokers
     change     the option and the value of `kcli configs --alter` that correct the config of a topic
     """
 

@@ -6,9 +6,9 @@ from kcli.doctor.model import WARNING, Fact, Finding, Snapshot
 
 
 def faults(snapshot: Snapshot) -> Iterator[Finding]:
-    """Report active fault rules.
+    """Report the active fault injection rules of a local cluster.
 
-    The clear command is advice text, as it selects the cluster by directory, not address.
+    The command that clears a rule is part of the advice text, because it selects the cluster by directory, not address.
     """
     for fault in snapshot.faults:
         facts: dict[str, Fact] = {"fault": fault.id, "rule": fault.description, "command": fault.clear_command}

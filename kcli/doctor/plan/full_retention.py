@@ -84,7 +84,9 @@ def _full_sizes(snapshot: Snapshot, sizes: Sizes, rates: Sizes) -> dict[TopicPar
 
 
 def _shortage(layout: ReplicaLayout, space: Mapping[int, int], sizes: Sizes) -> Finding | None:
-    """Return a finding if brokers run out of space, either as they are or after the loss of a broker or rack."""
+    """Return a finding if a broker's disks are too small for `sizes`, with all brokers or after losing a broker or
+    rack.
+    """
     needs = Counter[int]()
     topic_sizes = Counter[str]()
     for partition, replicas in layout.partitions.items():
@@ -122,8 +124,9 @@ def _need_facts(broker: int, needs: Mapping[int, int], space: Mapping[int, int])
 def _needs_after_losses(
     layout: ReplicaLayout, space: Mapping[int, int], sizes: Sizes
 ) -> Iterator[tuple[str, dict[str, Fact], dict[int, int]]]:
-    """Yield, for the loss of each broker and then each rack: a phrase, its facts, and the other brokers' fair
-    shares.
+    """Yield the bytes that each broker would need after the loss of each broker, and then of each rack.
+
+    Each item is (message template for what is lost, the template's values, bytes by broker).
     """
     size_by_factor = defaultdict[int, float](float)
     for partition, replicas in layout.partitions.items():

@@ -28,7 +28,7 @@ CONTENTS = {
 
 
 class LeaderlessPartition(NamedTuple):
-    """Why partitions have no leader.
+    """The cause of a partition having no leader: the brokers that it is waiting for.
 
     brokers     the brokers that have all records if `in_sync`, else all brokers with a replica
     has_others  whether a live broker has another replica, which may lack records

@@ -187,7 +187,9 @@ def versions(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _newness(apis: tuple[tuple[int, tuple[int, int]], ...]) -> tuple[int, int]:
-    """Newer software supports more APIs, and newer versions of them."""
+    """Return a sort key that ranks a broker's release by its number of APIs, then by the sum of their highest
+    versions.
+    """
     return len(apis), sum(newest for _, (_, newest) in apis)
 
 

@@ -115,7 +115,11 @@ def _peak_of(load: str) -> Callable[[Skew], float]:
 
 
 def _uneven_counts(brokers: Iterable[int], spread: float, holders: Iterable[int]) -> dict[str, Fact]:
-    """The brokers that hold more than the mean, as facts; empty if the counts are even enough."""
+    """Return the brokers with an above-average count, and the highest and lowest count; empty if the counts are
+    balanced.
+
+    `holders` has one broker id for each replica or leader.
+    """
     held = Counter(holders)
     counts = {broker: held[broker] for broker in sorted(brokers)}
     most = max(counts.values(), default=0)

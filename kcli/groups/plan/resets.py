@@ -96,7 +96,10 @@ def shift_offsets(
 
 
 def offsets_at_time(positions: Mapping[TopicPartition, LogPosition], ends: Plan) -> tuple[Plan, list[TopicPartition]]:
-    """Return the offsets found for a timestamp, and the partitions with no such offset, which get their end offset."""
+    """Return the offsets for a reset to a timestamp, and the partitions that have no record at or after that time.
+
+    These partitions are reset to their end offset.
+    """
     without = [partition for partition, position in positions.items() if position.offset < 0 and partition in ends]
     plan = {partition: position.offset for partition, position in positions.items() if position.offset >= 0}
     return plan | {partition: ends[partition] for partition in without}, without

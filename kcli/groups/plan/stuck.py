@@ -58,7 +58,7 @@ class RecordOutline(NamedTuple):
 
 
 class GroupOffsets(NamedTuple):
-    """The committed offsets of a group now, and `watched_ms` earlier if they are known."""
+    """A group's current committed offsets and, if known, its `earlier` offsets from `watched_ms` ago."""
 
     group: str
     members: int
@@ -70,7 +70,7 @@ class GroupOffsets(NamedTuple):
 class Standstill(NamedTuple):
     """A partition with unread records in which a group's committed offset has not been seen to advance.
 
-    watched_ms  for how long the offset has been seen to stay the same
+    watched_ms  how long the committed offset has been observed without a change
     ahead       the number of other partitions in which the group has advanced, keeps up, or is far less behind
     standing    the number of other partitions in which the group is similarly stalled
     """
@@ -90,20 +90,24 @@ class Standstill(NamedTuple):
 
     @property
     def is_proven(self) -> bool:
-        """Whether the stall is confirmed: the group has no members, or was watched long enough to see a commit."""
+        """Return whether the group is confirmed to be stalled: it has no members, or committed nothing for STILL_MS."""
         return not self.members or self.watched_ms >= STILL_MS
 
     @property
     def is_singled_out(self) -> bool:
-        """Whether this partition lags more than others of the group, or is its only stalled partition.
+        """Return whether the group does better in some other partition, or is stalled in no other partition.
 
-        A group that is merely catching up is equally far behind in all partitions.
+        This distinguishes a stuck partition from a group that is catching up, and is equally far behind everywhere.
         """
         return self.ahead > 0 or not self.standing
 
     @property
     def stands_out(self) -> bool:
-        """Whether the group has advanced in most other partitions, or has only this partition and a confirmed stall."""
+        """Return whether the stall is specific to this partition.
+
+        It is if the group makes progress in most other partitions, or if an active group is confirmed to be stalled in
+        its only partition.
+        """
         is_only_one = not self.ahead and not self.standing
         return self.ahead > self.standing or (is_only_one and self.members > 0 and self.is_proven)
 
@@ -139,7 +143,7 @@ class Difference(NamedTuple):
 class StuckPartition(NamedTuple):
     """A partition in which a group has stalled, with the likely cause.
 
-    record      the first unusual record, or else the first unread record; None: see `problem`
+    record      the first record that differs from its neighbors, else the first unread record; None if unreadable
     skipped     the number of records from the group's offset up to and including `record`
     is_blocked  whether an open transaction begins at the group's offset
     """
@@ -177,8 +181,9 @@ def standstills(
 ) -> list[Standstill]:
     """Return the partitions in which a group may be stuck, the largest lag first.
 
-    While producers write, every partition has a few unread records. So partitions are compared by the age of these
-    records: the group is ahead where they are recent, or at least two steps of AGES_MS younger.
+    While producers write, every partition has a few unread records, so partitions are compared by the age of their
+    oldest unread record. A partition counts as healthier than another if that record is recent, or younger by at least
+    two of the thresholds in AGES_MS.
 
     old_ends  for each of AGES_MS, the offset before which a partition's records are at least that old
     """
@@ -255,7 +260,9 @@ def differences(records: Sequence[RecordOutline], index: int) -> Iterator[Differ
 
 
 def _difference_kind(form: Form, usual: Form, known: Mapping[Form, int]) -> str | None:
-    """Return the kind of difference that may break a consumer of the `usual` format, or None if it is harmless."""
+    """Classify how a record's format `form` differs from the `usual` format of its neighbors; None if it is
+    harmless.
+    """
     if form == NULL:
         return MISSING
     if isinstance(form, SchemaId):

@@ -53,7 +53,9 @@ class LogPiece:
         self._records_from = [*accumulate((batch.size for batch in reversed(batches)), initial=0)][::-1]
 
     def unread(self, offset: int) -> tuple[int, int | None]:
-        """The number of records from an offset on, and the timestamp of the first one, or None if there is none."""
+        """Return the number of records at or after `offset`, and the first record's timestamp (None without
+        records).
+        """
         index = bisect_right(self._ends, offset)
         count, first_ms = self._batches[index].rest(offset)
         if count:
@@ -75,7 +77,7 @@ class KnownLog(NamedTuple):
     newest_ms: int = 0
 
     def piece(self, offset: int) -> LogPiece | None:
-        """The piece that contains an offset."""
+        """Return the fetched run of batches that contains `offset`, or None if that offset was not fetched."""
         index = bisect_right(self.pieces, offset, key=lambda piece: piece.start) - 1
         return self.pieces[index] if index >= 0 and offset < self.pieces[index].end else None
 

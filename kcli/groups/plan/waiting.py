@@ -14,7 +14,7 @@ from kcli.text.units import count_of
 
 
 class GroupState(NamedTuple):
-    """The state of a consumer, share or streams group, reduced to what a wait needs.
+    """The state of a consumer, share or streams group, as needed to wait until it is stable or has caught up.
 
     client_ids          the client id of each member
     topics              the topics that members are known to read
@@ -106,11 +106,12 @@ class LogEntry(NamedTuple):
 
 
 def obstacle_in_log(entries: Iterable[LogEntry], entries_after_end: Iterable[LogEntry]) -> str | None:
-    """Return why the rest of a log counts as unconsumed, or None.
+    """Return why a group has not finished a partition (unread records, or an open transaction), or None if it has.
 
-    Markers, aborted records and gaps need no offset commit, and often get none.
+    `entries` are the batches after its committed offset. Transaction markers, aborted records and offset gaps are
+    ignored, since consumers often do not commit past them.
 
-    entries_after_end  were written after the wait began; they are read only to learn how transactions have ended
+    entries_after_end  batches written after the wait began, read only to learn whether transactions committed
     """
     undecided: set[int] = set()
     for is_awaited, part in (True, entries), (False, entries_after_end):

@@ -35,7 +35,9 @@ class Window(NamedTuple):
 
 
 def footer(lines: Sequence[str], window: Window) -> tuple[tuple[str, ...], Window]:
-    """The lines below a table that fit into the window, and the space that is left for the table."""
+    """Truncate a table's footer `lines` to their share of the terminal; return them and the space left for the
+    table.
+    """
     assert window.lines is not None
     heights = [-(-len(line) // window.columns) for line in lines]
     max_height = window.lines // FOOTER_SHARE

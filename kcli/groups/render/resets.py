@@ -69,7 +69,9 @@ def no_record_warnings(partitions: Iterable[TopicPartition]) -> str:
 
 
 def skipped_record_notes(skipped: Mapping[str, Mapping[TopicPartition, int]]) -> tuple[str, ...]:
-    """Explain for each group that it skips to the end of partitions, which Kafka's tool only reports as empty."""
+    """Return a note for each group whose reset to a timestamp skips unread records, because no record is that
+    recent.
+    """
     return tuple(
         f"{group}: no record has that timestamp or a later one, so {sum(counts.values())} unread record(s) are "
         f"skipped: {few_of([str(partition) for partition in counts])}"
@@ -122,7 +124,7 @@ def _effect(reset: OffsetReset) -> str:
 
 
 def undo_preview(current: Offsets, restored: Offsets) -> list[str]:
-    """What an undo does, with a line for each partition."""
+    """Format the offset changes that undoing a reset would make, one line for each partition."""
     return [
         f"{group}  {partition}: {_offset(current[group][partition])} -> {_offset(offset)}"
         for group, offsets in restored.items()

@@ -16,7 +16,7 @@ MAX_TOPIC_LENGTH = 249
 
 
 def message(stuck: StuckPartition, group: str, partition: str, lag: str) -> str:
-    """Describe where a group is stuck and why, with these already formatted group, partition and lag."""
+    """Describe where a group is stuck and why. `group`, `partition` and `lag` are already formatted for display."""
     place = stuck.place
     if not place.members:
         verb = "has no members, and has stopped"

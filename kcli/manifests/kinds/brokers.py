@@ -47,8 +47,9 @@ class Brokers(ConfigsKind):
         return self.read_configs(admin, query, self.select(query, all_names))
 
     def removal(self, name: str, desired: Values | None, current: Values) -> Edit:
-        """Return the configs to prune, except the cluster-wide min.insync.replicas, which controllers set and never
-        remove (KIP-966).
+        """Return the broker configs that --prune removes.
+
+        The cluster-wide min.insync.replicas is kept: controllers set it and never remove it (KIP-966).
         """
         protected_configs = {MIN_ISR: ""} if name == ALL_BROKERS else {}
         return super().removal(name, {**protected_configs, **(desired or {})}, current)

@@ -19,9 +19,9 @@ Credentials = Mapping[tuple[str, str], NewScram]
 
 
 class Query(NamedTuple):
-    """Which resources of one kind are to be read from a cluster.
+    """Selects the resources of one kind, such as topics, to read from a cluster for comparison with a manifest.
 
-    names    the resources that are needed even if they lie outside the scope
+    names    the resources to read even if the manifest's `manages` patterns do not match them
     omitted  receives a line for each thing in the cluster that a manifest cannot express
     """
 
@@ -44,12 +44,13 @@ class Batch(NamedTuple):
 
 
 class Kind(ABC):
-    """A kind of resource: how it is named, read from a file and from a cluster, compared, and changed.
+    """A kind of manifest resource, such as topics or ACLs: how it is named, parsed, read from a cluster, compared and
+    changed.
 
     section            the top-level name in a manifest
     noun               what messages call one resource
     scope_keys         the lists of `manages` that can cover its resources
-    activities         its steps, each with the progress message that announces it
+    activities         the progress message for each step that changes such resources
     validated_steps    the steps that Kafka's protocol can validate without carrying them out
     fields_are_added   whether a plan shows a new field as added, and not as a changed default
     """
@@ -107,13 +108,18 @@ class Kind(ABC):
         return f"{self.noun} {printable(self.key_of(name))}"
 
     def count(self, resources: Collection[Collection[str]]) -> tuple[int, str]:
-        """Return the count and the noun for a summary of resources, each given by its field names."""
+        """Return the number and the noun with which a summary counts these resources.
+
+        Each resource is given as its field names.
+        """
         return len(resources), self.noun
 
     # What a manifest manages
 
     def owner(self, name: str) -> tuple[str, str]:
-        """Return the list in `manages` that governs a resource, and the resource's name in that list."""
+        """Return which pattern list in the manifest's `manages` section applies to a resource, and the name to match
+        against it.
+        """
         return self.section, name
 
     def is_internal(self, name: str) -> bool:
@@ -121,7 +127,7 @@ class Kind(ABC):
         return False
 
     def is_managed(self, scope: Scope | None, name: str) -> bool:
-        """Return whether the manifest's `manages` scope covers a resource."""
+        """Return whether a resource matches the patterns in the manifest's `manages` section."""
         if scope is None or self.is_internal(name):
             return False
         scope_key, owner = self.owner(name)
@@ -181,7 +187,7 @@ class Kind(ABC):
         return dict.fromkeys(field for field in current if field not in (desired or {}))
 
     def steps(self, current: Values, edit: Edit) -> Mapping[Step, Edit]:
-        """Split an edit into the parts that each step makes."""
+        """Group the field changes of one resource by the execution step that applies them."""
         steps = dict[Step, dict[str, str | None]]()
         for field, value in edit.items():
             steps.setdefault(self.step(field, current.get(field), value), {})[field] = value

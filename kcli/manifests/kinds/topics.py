@@ -75,7 +75,9 @@ class Topics(ConfigsKind):
         return None
 
     def read_section(self, reader: NodeReader, document: Mapping[str, Node], scope: Scope | None) -> State:
-        """Read the topics of a manifest, after `defaults` and `require`, which apply to every topic."""
+        """Parse the topics of a manifest, first parsing the `defaults` and `require` sections, which apply to every
+        topic.
+        """
         if "defaults" in document:
             reader.defaults = super().read_file(reader, document["defaults"], ("defaults",))
         self._read_rules(reader, document.get("require"))

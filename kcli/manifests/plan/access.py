@@ -65,7 +65,10 @@ class AclIndex:
 
 
 class AccessChange:
-    """The ACLs before and after a plan. A user who loses the last password counts as one without ACLs."""
+    """The ACLs before and after a manifest plan.
+
+    A user whose last SCRAM credential is deleted is treated as having no ACLs.
+    """
 
     def __init__(self, state: State, changes: Sequence[Change]) -> None:
         before = {*acl_sentences.all_acls(state)}
@@ -119,7 +122,9 @@ def _users_without_passwords(state: State, changes: Sequence[Change]) -> list[st
 
 
 def warnings(access: AccessChange, uses: Collection[Use], *, may_allow_without_acl: bool) -> Iterator[str]:
-    """Yield a warning for each client and principal that loses access."""
+    """Yield a warning for each active client, and each principal that it may use, that the ACL changes would lock
+    out.
+    """
     lost = dict[tuple[str, str, str], list[str]]()
     for use in uses:
         for principal in access.principals_losing_access(use):
@@ -148,8 +153,9 @@ def own_losses(principal: str | None, changes: Iterable[Change]) -> Iterator[str
 
 
 def unseen_losses(state: State, changes: Sequence[Change]) -> Iterator[str]:
-    """Yield warnings about clients that brokers do not list: super users, who have no ACLs, and the brokers
-    themselves.
+    """Yield warnings about lockouts that cannot be traced to active clients.
+
+    These affect users who lose their SCRAM credentials, including super users, and brokers that lose CLUSTER_ACTION.
     """
     if users := _users_without_passwords(state, changes):
         yield printable(f"SCRAM authentication will fail for: {few_of(users)}. Brokers do not report who is connected.")

@@ -92,9 +92,10 @@ def _prepare(node: Node, path: Path, environment: Mapping[str, str], problems: l
 
 
 def _merge(earlier: Node, later: Node, path: Path, replaced: list[Problem] | None) -> Node:
-    """Merge a later layer into an earlier one.
+    """Merge a YAML node of a later manifest file into the node of an earlier file. Later values win.
 
-    `replaced` gets a warning for each list of ACLs that loses sentences; if it is None, lists add up.
+    If `replaced` is None, lists are concatenated. Otherwise they are replaced, and it collects warnings about lost
+    ACLs.
     """
     if isinstance(earlier.value, Mapping) and isinstance(later.value, Mapping):
         children = dict(earlier.value)

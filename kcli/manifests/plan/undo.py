@@ -33,10 +33,10 @@ Record = Mapping[Resource, Fields]
 
 
 def with_changes(record: Record, changes: Iterable[Change]) -> Record:
-    """Return the record of a run with `changes` added.
+    """Add `changes` to `record`, which holds the old and new value of each field that a manifest run has changed.
 
-    A run that was killed may have recorded changes that it never sent; then the value that is seen later counts. But a
-    topic whose replicas are only partly added keeps its earlier replication factor.
+    The old value in `changes` replaces the recorded one if a killed run never sent the recorded change. A topic whose
+    replicas are only partly added keeps its recorded replication factor.
     """
     result = dict(record)
     for change in changes:
@@ -71,7 +71,10 @@ def moved_topics(record: Record) -> list[str]:
 
 
 def unreported_values(record: Record, state: State) -> Edits:
-    """The values that a run has set by idempotent requests, where a broker still reports the previous ones."""
+    """Return the values that a manifest run has set but a broker does not report yet.
+
+    Only idempotent changes are considered.
+    """
     unreported = dict[Resource, dict[str, str | None]]()
     for resource, fields in record.items():
         current = state.get(resource, {})

@@ -105,8 +105,9 @@ def text(fields: Fields, name: str, missing: str | None = None) -> str:
 
 
 def exact_name(fields: Fields, name: str, missing: str) -> str:
-    """Return a required field that holds an existing name, without stripping whitespace, which may be part of the
-    name.
+    """Return a required form field unstripped, since a resource name may begin or end with whitespace.
+
+    Raises UsageError with the message `missing` if the field is empty.
     """
     if not fields.get(name):
         raise UsageError(missing)
@@ -137,8 +138,9 @@ def topic_name(fields: Fields, name: str = "topic") -> str:
 
 
 def point_in_time(fields: Fields, name: str, missing: str | None = None) -> str:
-    """Return a field with a time in the form that kcli's options accept, rejecting a number that would mean a time in
-    1970.
+    """Return a form field that holds a time, as a value for kcli's time options.
+
+    Raises UsageError for an implausible timestamp, such as a number that would mean 1970.
     """
     value = text(fields, name, missing)
     if warning := timestamps.doubtful_text(value):

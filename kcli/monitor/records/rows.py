@@ -18,7 +18,7 @@ CUT_CHARACTERS, CUT_HEADERS = 2_000, 20
 
 
 class RecordRows:
-    """Makes the page's rows of records. With `whole`, even large records are complete."""
+    """Converts Kafka records to JSON rows for the monitor's web page. Large records are truncated unless `whole`."""
 
     def __init__(self, topic: str, decoder: RecordDecoder, cluster_options: Sequence[str], *, whole: bool) -> None:
         self._topic, self._cluster_options, self._whole = topic, cluster_options, whole
@@ -63,7 +63,10 @@ def _dead_letter_origin(record: Record) -> Row | None:
 
 
 def _content(data: bytes | None, decoded: DecodedPart | None) -> Row:
-    """Return a key, value or header as text. `as` says how the text encodes the bytes, as in the form for sending."""
+    """Return a record key, value or header value as {"as": encoding, "text": ...}.
+
+    The encoding is "null", "schema", "text" or "base64".
+    """
     if data is None:
         return {"as": "null", "text": None}
     if decoded is not None:

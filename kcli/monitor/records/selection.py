@@ -66,7 +66,7 @@ def record_command(topic: str, partition: int, offset: int) -> Words:
 
 
 def selection_of(fields: Fields) -> Selection:
-    """The selection of the page's form. From an offset, records are read forwards. Raises UsageError."""
+    """Parse the record search form into a Selection. A start offset implies oldest first. Raises UsageError."""
     partition = number(fields, "partition")
     offset = number(fields, "offset")
     if "-" in partition + offset:

@@ -44,7 +44,9 @@ def example(source: SchemaSource, version: SchemaVersion) -> str | None:
 
 
 def check_record(outgoing: OutgoingRecord, line: str, topic: Topic | None, connection: Connection) -> Iterator[str]:
-    """Encode a line as the producer will, and yield what the user should know. Raises Failure: it cannot be sent.
+    """Validate a record before it is produced, and yield notices about its topic and schemas.
+
+    `line` is the record as JSON input for the console producer. Raises Failure if the record cannot be sent.
 
     topic  None if the topic does not exist
     """

@@ -65,7 +65,7 @@ class RecordFeed:
 
     @property
     def problem(self) -> str:
-        """Why the search failed, or what it has skipped."""
+        """Return the record search's error or its notice about skipped data; empty if there is neither."""
         return printable(self._current.problem) if self._current else ""
 
     def start(self, cluster: MonitoredCluster, selection: Selection, leaderless: Collection[int]) -> None:

@@ -17,7 +17,7 @@ TOPIC_NUMBERS_COLUMNS = 52  # the name has the rest of the line
 def overview(
     state: ClusterState, doctor_result: DoctorResult | None, cluster_options: Sequence[str], window: Window
 ) -> list[str]:
-    """The headline, the first finding and the rates; brokers and groups share the lines that are left."""
+    """Return the overview screen: health summary, worst finding and traffic, then as many brokers and groups as fit."""
     problems = health_summary.problems(doctor_result.findings) if doctor_result else []
     has_own_headline = not problems or health_summary.outage(state.poll)
     headline = [health_summary.summary(state, doctor_result and doctor_result.findings)] if has_own_headline else []

@@ -27,7 +27,7 @@ class _AssignmentListener(ConsumerRebalanceListener):  # type: ignore[misc]
             self._stats.on_assigned()
 
     def on_partitions_revoked(self, revoked: set[object]) -> None:
-        """The consumer itself commits the offsets of revoked partitions."""
+        """Do nothing: kafka-python commits the offsets of revoked partitions itself."""
 
 
 def run_consumer(

@@ -40,9 +40,9 @@ class ReplicaSizes(NamedTuple):
 
 
 class Traffic(NamedTuple):
-    """The traffic measured during one step of the automatic throttle.
+    """The traffic measured in one interval of --throttle auto, from which the next rate is computed.
 
-    writes   the bytes per second that writes take from the busiest throttle
+    writes   the bytes per second of throttled bandwidth that produce traffic uses on the busiest broker
     copied   the bytes per second that the busiest broker has sent to new replicas, or received for them
     lagging  whether other replicas have fallen behind
     """
@@ -53,7 +53,7 @@ class Traffic(NamedTuple):
 
 
 class AutoThrottle(NamedTuple):
-    """The state of a throttle that adjusts itself step by step.
+    """The state of --throttle auto, which raises or lowers the replication throttle at each interval.
 
     rate  the throttle, in bytes per second
     rise  the factor of the next rise
@@ -66,7 +66,7 @@ class AutoThrottle(NamedTuple):
 
     @staticmethod
     def above(writes: int) -> "AutoThrottle":
-        """Return the initial throttle. `writes` is the bytes per second that writes take from the busiest throttle."""
+        """Return an initial throttle safely above `writes`, the bytes per second that produce traffic uses of it."""
         return AutoThrottle(int(writes / MAX_WRITE_SHARE) + FIRST_SPARE_RATE)
 
     def after(self, traffic: Traffic) -> "AutoThrottle":

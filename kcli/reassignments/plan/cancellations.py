@@ -42,7 +42,10 @@ class Cancellations(NamedTuple):
 def decide_cancellations(
     moving: Collection[TargetReplicas], turning: Collection[TargetReplicas], view: RoundView, waits: Waits
 ) -> Cancellations:
-    """Decide which moves to cancel. `turning` are the targets whose current move elsewhere the user wants canceled."""
+    """Decide which of the reassignments in progress to cancel.
+
+    `turning` are the partitions that are moving to other replicas than planned, and that the user wants redirected.
+    """
     goal = view.goal
     overflows = view.in_flight.overflowing({target.key for target in moving}, goal.max_disk)
     overflows = {partition: disk for partition, disk in overflows.items() if partition not in view.state.cancelling}

@@ -56,7 +56,9 @@ class Copy(NamedTuple):
 
     @property
     def links(self) -> dict[Link, int]:
-        """How many times each byte of the partition passes a link on its way to the new replicas."""
+        """Return how many times the partition's data is transferred, by (broker, "sends", "receives" or
+        "relocates").
+        """
         links: dict[Link, int] = {(broker, "receives"): 1 for broker in self.destinations}
         if links and self.leader is not None:
             links[self.leader, "sends"] = len(self.destinations)
@@ -64,7 +66,9 @@ class Copy(NamedTuple):
 
     @property
     def writes(self) -> dict[Link, int]:
-        """The bytes per second that writes take from the throttle of each link, on Apache Kafka."""
+        """Return the throttled bandwidth that produce traffic uses on Apache Kafka, in bytes/s by (broker,
+        direction).
+        """
         return {
             link: self.write_rate * (times + self.followers if link[1] == "sends" else times)
             for link, times in self.links.items()
@@ -92,9 +96,9 @@ def busiest_writes(copies: Iterable[Copy]) -> int:
 
 
 class BrokerSlots:
-    """Tracks the copies that run together, and whether their brokers have room for another.
+    """Limits the replica copies that run at once, by each broker's number of moves and its throttled bandwidth.
 
-    A copy that has to wait for its share of a throttle reserves that link, so that later copies cannot starve it.
+    A copy that has to wait for bandwidth reserves it, so that later copies cannot starve it.
     """
 
     def __init__(self, moves_per_broker: int, throttle: int | None) -> None:

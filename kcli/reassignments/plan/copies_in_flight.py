@@ -30,7 +30,10 @@ class CopiesInFlight(NamedTuple):
         }
 
     def overflowing(self, own: Collection[TopicPartition], max_disk: float) -> dict[TopicPartition, FullDisk]:
-        """Return the moves among `own` to cancel so that the rest fit on disk, those with the most bytes left first."""
+        """Return the moves to cancel so that no log directory exceeds `max_disk`, each with its full directory.
+
+        Only partitions in `own` are chosen, starting with those that have the most bytes left to copy.
+        """
         moves = {}
         for directory in self.lacking.keys() & self.spaces.keys():
             space = self.spaces[directory]

@@ -58,9 +58,7 @@ def remaining_leaderships(before: ReplicaLayout, after: ReplicaLayout, demoted: 
 
 
 def with_original_orders(demotions: Iterable[RecordedReassignment]) -> list[RecordedReassignment]:
-    """Return the demotion entries with each previous replica order traced back through earlier demotions to the
-    original.
-    """
+    """Return the journal entries of demotions, with `former` set to the replica order before the earliest demotion."""
     originals = dict[tuple[TopicPartition, Replicas], Replicas]()
     entries = []
     for entry in demotions:
@@ -77,9 +75,10 @@ def with_original_orders(demotions: Iterable[RecordedReassignment]) -> list[Reco
 
 
 def restore_orders(layout: ReplicaLayout, demotions: Mapping[int, Sequence[RecordedReassignment]]) -> Moves:
-    """Give each broker the position that it had before its demotions, among the replicas that a partition has now.
+    """Return the replica reorderings that put demoted brokers back in their original positions.
 
-    Raises Failure: a broker that is nowhere the preferred leader has no demotion to end, or a partition is moving.
+    Raises Failure if a broker has no recorded demotion and is not the preferred leader of any partition, or if an
+    affected partition is being reassigned.
     """
     positions = defaultdict[TopicPartition, dict[int, int]](dict)
     for broker, entries in demotions.items():

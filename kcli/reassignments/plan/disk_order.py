@@ -87,7 +87,9 @@ def order_by_disks(
     *,
     name_all: bool = False,
 ) -> DiskOrder:
-    """Order the moves from `replicas` to `targets`, and specify log directories where the broker's choice is unsafe.
+    """Order the moves from `replicas` to `targets` so that no log directory ever exceeds `max_disk`.
+
+    A new replica gets an explicit log directory if the broker might choose one that is too full.
 
     A partition of unknown size, and a directory of unknown capacity, never block a move.
 
@@ -257,7 +259,7 @@ def overfilled_at_once(
 def startable_moves(
     order: Iterable[DiskUse], spaces: Mapping[Directory, DiskSpace], max_disk: float
 ) -> list[TargetReplicas]:
-    """Return the moves of a safe order that may start now, together, without taking room that an earlier move needs."""
+    """Return the moves in `order` that can start now, without using disk space that an earlier move needs."""
     room = {directory: space.room(max_disk) for directory, space in spaces.items()}
     startable = []
     for use in order:
@@ -280,7 +282,10 @@ def _tight_directories(uses: Iterable[DiskUse], room: Mapping[Directory, int]) -
 
 
 def _harmless_moves(uses: Sequence[DiskUse], room: dict[Directory, int]) -> tuple[list[DiskUse], list[DiskUse]]:
-    """Schedule the moves into directories that are not tight, updating `room`. Return these moves, and the rest."""
+    """Schedule the moves whose destination log directories are not short of space, and update the free space in `room`.
+
+    Return the scheduled moves and the remaining moves.
+    """
     order = list[DiskUse]()
     waiting = [*uses]
     while True:
@@ -295,7 +300,7 @@ def _harmless_moves(uses: Sequence[DiskUse], room: dict[Directory, int]) -> tupl
 
 
 def _best_attempt(uses: Sequence[DiskUse], room: dict[Directory, int]) -> list[DiskUse]:
-    """Schedule as many moves between tight directories as possible, updating `room`, and return them in order."""
+    """Try several orders of the moves, and return the longest sequence that fits on the disks. Updates `room`."""
     best = list[DiskUse]()
     for attempt in _attempts(uses, room):
         best = max(best, _fitting_moves(attempt, dict(room)), key=len)

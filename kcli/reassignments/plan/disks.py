@@ -144,8 +144,9 @@ def balance_directories(
 
 
 def _best_step(disks: _Disks, topics: Collection[str] | None, max_bytes: float, tolerance: float) -> DiskMove | None:
-    """Return the move that best relieves the fullest directory, leaving both directories less full than that one
-    was.
+    """Return the replica move that best relieves an overloaded log directory, or None.
+
+    After the move, both source and destination must be less full than the source was before.
     """
     for source in disks.overloaded(tolerance):
         best_peak = disks.fill(source, -NEGLIGIBLE_BYTES)

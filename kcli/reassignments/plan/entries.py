@@ -36,7 +36,7 @@ def rollback_plan(entry: RecordedReassignment) -> ReassignmentPlan:
 
 
 def undone_by(rollback: RecordedReassignment) -> RecordedReassignment:
-    """Reconstruct from a rollback the entry that it undoes, for when that entry has been deleted."""
+    """Rebuild a deleted journal entry from the entry of its rollback, by swapping the old and new assignments."""
     return rollback._replace(id=rollback.undoes or "", plan=rollback.former, former=rollback.plan, claims={})
 
 
@@ -66,7 +66,9 @@ def resumed_entry(entries: Entries, plan: ReassignmentPlan, undoes: str | None) 
 
 
 def with_entry(plan: ReassignmentPlan, entry: RecordedReassignment) -> ReassignmentPlan:
-    """Return the plan completed with what the journal entry of its first attempt has recorded."""
+    """Return the plan, supplemented with the assignments, topic IDs and disk limit in its first attempt's journal
+    entry.
+    """
     recorded = plan_of(entry)
     return plan._replace(
         targets=_merged(plan.targets, recorded.targets),
@@ -96,7 +98,7 @@ def is_purpose_recorded(entries: Entries, plan: ReassignmentPlan) -> bool:
 def continuation(
     earlier: RecordedReassignment, entry: RecordedReassignment, *, is_same_plan: bool
 ) -> RecordedReassignment:
-    """Return the entry `earlier`, reopened for the new attempt `entry`. The original state that it recorded is kept."""
+    """Merge the journal entry of a new attempt into `earlier`, which is reopened and keeps its original assignments."""
     return earlier._replace(
         outcome=None,
         plan=earlier.plan if is_same_plan else _merged(earlier.plan, entry.plan),
@@ -118,10 +120,10 @@ def _merged(targets: Sequence[TargetReplicas], preferred: Sequence[TargetReplica
 
 
 def cordons_to_restore(entries: Entries, undone: RecordedReassignment) -> Cordons:
-    """Return the cordons that a rollback restores.
+    """Return the cordoned log directories, by broker, that rolling back the journal entry `undone` restores.
 
-    These are the cordons from before the undone entry, and from before other entries on the brokers that get replicas
-    back.
+    These are the values from before that entry. For a broker that gets replicas back, the values from before other
+    entries are used as well.
     """
     planned = {target.key: target.replicas for target in undone.plan}
     receivers = {
@@ -139,7 +141,9 @@ def cordons_to_restore(entries: Entries, undone: RecordedReassignment) -> Cordon
 
 
 def previous_orders(entries: Entries, present: Mapping[TopicPartition, Replicas]) -> dict[TopicPartition, Replicas]:
-    """Return `present`, with replicas in their original order for the partitions that an unfinished entry is moving."""
+    """Return the replica lists in `present`, in the original order for partitions whose journaled reassignment is
+    unfinished.
+    """
     last = {
         target.key: (entry, target.replicas)
         for entry in reversed(entries)
@@ -173,5 +177,7 @@ def orders_if_cancelled(entries: Entries) -> dict[tuple[TopicPartition, str | No
 
 
 def unreleased_claims(entries: Entries) -> Claims:
-    """For each throttle, the last claim that an entry still holds."""
+    """Return, for each throttle config that a journal entry has not yet restored, the newest record of its previous
+    value.
+    """
     return {key: claim for entry in reversed(entries) for key, claim in entry.claims.items()}

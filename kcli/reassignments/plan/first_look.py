@@ -22,9 +22,7 @@ from kcli.reassignments.plan.stages import is_moving_to, missing_reason
 
 
 def can_resume(plan: ReassignmentPlan, entry: RecordedReassignment, cluster: Observation) -> bool:
-    """Whether an entry's record of the original replicas is still valid, which it is not if others have moved them
-    since.
-    """
+    """Whether the plan can resume this journal entry: not if other clients have reassigned its partitions since."""
     recorded = entries.plan_of(entry)
     replicas = _present_replicas(recorded, cluster)
     if not {target.key for target in _existing_targets(plan, cluster)} <= {target.key for target in entry.plan}:
@@ -46,12 +44,11 @@ def _present_replicas(plan: ReassignmentPlan, cluster: Observation) -> dict[Topi
 
 
 def goal_of(plan: ReassignmentPlan, cluster: Observation, *, force: bool, is_begun: bool) -> Goal:
-    """Return the goal of a run. Raises Failure if others have changed the plan's partitions, or are moving them
-    elsewhere.
+    """Return the Goal for executing a plan. Raises Failure if another client has reassigned, or is reassigning, its
+    partitions.
 
-    force     take those partitions over
-    is_begun  the plan resumes or undoes an entry. Then such partitions fail individually, unless no others are left to
-              move
+    force     reassign the conflicting partitions anyway
+    is_begun  the plan resumes or undoes a journal entry; a conflict fails only its partition, if others remain to move
     """
     replicas = _present_replicas(plan, cluster)
     targets = _existing_targets(plan, cluster)
@@ -92,8 +89,9 @@ def goal_of(plan: ReassignmentPlan, cluster: Observation, *, force: bool, is_beg
 
 
 def overwritten_changes(plan: ReassignmentPlan, goal: Goal, cluster: Observation) -> list[TopicPartition]:
-    """Return the partitions that have changed since planning, but move anyway: those only reordered, or with
-    --force.
+    """Return the partitions whose replicas have changed since the plan was made, and which the plan overwrites anyway.
+
+    This happens with --force, or if only the replica order changed.
     """
     return [
         target.key
@@ -135,7 +133,7 @@ def check_brokers(plan: ReassignmentPlan, goal: Goal, cluster: Observation, regi
 
 
 def safe_targets(plan: ReassignmentPlan, goal: Goal, cluster: Observation) -> tuple[TargetReplicas, ...]:
-    """Return the targets in an order that keeps disks below the limit.
+    """Return the plan's target assignments in an order that keeps every disk below its usage limit.
 
     Raises Failure if there is no such order, unless some targets are already moving.
     """
@@ -169,9 +167,9 @@ def with_cordons(cluster: Observation, cordons: Cordons) -> Observation:
 
 
 def unmeasured_brokers(copies: Iterable[Copy], cluster: Observation, *, is_limit_given: bool) -> list[int]:
-    """Return the receiving brokers whose disk space is unknown.
+    """Return the brokers that receive new replicas but whose free disk space is unknown.
 
-    Brokers before Kafka 3.3 count only with a user's limit.
+    Brokers before Kafka 3.3, which report no disk space, are included only if the user set a disk limit.
     """
     measured = {broker for broker, _ in disk_order.disk_spaces(cluster.log_dirs)}
     receivers = {broker for copy in copies for broker in copy.receivers} - measured

@@ -72,7 +72,10 @@ def preview(
 
 
 def _copy(layout: ReplicaLayout, partition: TopicPartition, target: Replicas) -> Copy:
-    """Describe the copying that a move needs. The layout has no leaders, so the first in-sync replica stands in."""
+    """Return the source, destinations, size and write rate of the replication needed to move a partition to `target`.
+
+    The layout has no leader information, so the first in-sync replica is assumed to be the leader.
+    """
     replicas = layout.partitions[partition]
     in_sync = [broker for broker in replicas if broker in layout.isr.get(partition, replicas)]
     leader = in_sync[0] if in_sync else None

@@ -22,7 +22,7 @@ MIN_WINDOW_MS = 10_000
 
 
 class Reading(NamedTuple):
-    """The total bytes that new replicas need at one moment, and how many of these bytes they still lack."""
+    """A sample of reassignment progress: the total bytes to replicate, and the bytes still missing, at `time_ms`."""
 
     time_ms: int
     total: int

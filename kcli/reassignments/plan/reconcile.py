@@ -171,9 +171,9 @@ def _throttle_use(copies: Iterable[Copy], cluster: Observation) -> ThrottleUse:
 
 
 def _elections(done: Iterable[TargetReplicas], view: RoundView) -> tuple[TopicPartition, ...]:
-    """Return the finished partitions that need a preferred leader election.
+    """Return the reassigned partitions that need a preferred leader election.
 
-    Their preferred replica is in sync, and either it is new or a demoted broker is the leader.
+    The preferred replica must be in sync, and either the reassignment changed it or a demoted broker is the leader.
     """
     goal = view.goal
     partitions = set()

@@ -104,9 +104,9 @@ def _within_rules(
 
 
 def _usable(layout: ReplicaLayout, partition: TopicPartition, placement: Placement) -> frozenset[int]:
-    """Return the brokers that may hold a partition.
+    """Return the brokers of `placement` that may host the partition, excluding cordoned and drained brokers.
 
-    A cordoned broker keeps its replica if nothing changes, or if the Kafka release allows that.
+    A cordoned broker may keep its replica if the assignment does not change, or if the Kafka release allows that.
     """
     if not (layout.cordoned or layout.policy.drained):
         return placement.brokers
@@ -250,7 +250,10 @@ def _topic_matcher(text: str, topics: Collection[str]) -> Callable[[str], object
 
 
 def _allowed_brokers(layout: ReplicaLayout, rule: PlacementRule) -> frozenset[int]:
-    """The rack of a broker that is down is unknown, so its replicas do not count as misplaced."""
+    """Return the brokers on which a placement rule allows replicas.
+
+    A broker that is down passes the rule's rack filter, because its rack is unknown.
+    """
     in_racks = {broker.id for broker in layout.brokers.values() if rule.racks is None or broker.rack in rule.racks}
     brokers = layout.dead_brokers | in_racks
     return brokers if rule.brokers is None else brokers.intersection(rule.brokers)

@@ -13,7 +13,10 @@ from kcli.reassignments.plan.waits import Wait
 
 
 class RoundView:
-    """A read-only view of the goal, the run state and the cluster in one round. `now_ms` is from a monotonic clock.
+    """The read-only inputs of one iteration of the reassignment loop: the goal, the run's state and the observed
+    cluster.
+
+    `now_ms` is from a monotonic clock.
 
     places   the log directory and the size of each replica
     futures  the same for future replicas, which brokers copy between their own log directories
@@ -78,7 +81,9 @@ class RoundView:
         return [broker for broker in needed if broker in described.offline or broker not in controller.alive]
 
     def broker_wait(self, brokers: Iterable[int]) -> Wait | None:
-        """Return the Wait for the lowest ID among these unavailable brokers; None if there are none."""
+        """Return a Wait that says why the lowest-numbered of these brokers is unavailable; None if `brokers` is
+        empty.
+        """
         broker = min(brokers, default=None)
         if broker is None:
             return None

@@ -14,12 +14,13 @@ from kcli.reassignments.plan.waits import Wait
 
 
 class Goal(NamedTuple):
-    """What a run is to achieve. The targets are in `RunState`, since their order may change.
+    """The fixed parameters of a reassignment run. The target assignments are in `RunState`, since their order may
+    change.
 
-    origins         the replicas that the moves begin with. A partition that others have moved from there is left alone
-    former          the replicas before the first attempt; the preferred leaders that differ from them are elected
-    topic_ids       of the topics that the plan was made for
-    to_cancel       the moves to other places that are cancelled first, with their destinations
+    origins         each partition's replicas at the start; a partition that another client moves is left alone
+    former          the replicas before the first attempt; a preferred leader that has changed since is elected
+    topic_ids       the IDs that the topics had when the plan was made
+    to_cancel       the conflicting reassignments to cancel first, with their target replicas
     may_copy        False: the targets only undo moves in progress
     alive_at_start  a move that has not begun waits only for these brokers
     demoted         the brokers that were demoted after the run had begun; they become the last replica of each target
@@ -50,7 +51,9 @@ class Submission(NamedTuple):
 
 
 class Contradiction(NamedTuple):
-    """For how long, and in how many rounds, the metadata of a partition has contradicted the controller's moves."""
+    """Since when, and for how many polls, a partition's metadata has disagreed with the controller's reassignment
+    list.
+    """
 
     since_ms: int
     rounds: int = 0
@@ -76,16 +79,19 @@ class ClusterHealth(NamedTuple):
     confirmed: frozenset[TopicPartition] = frozenset()
 
     def after_survey(self, under_replicated: frozenset[TopicPartition]) -> "ClusterHealth":
-        """Return the health after a new survey. An ignored partition counts once it has recovered and lags again."""
+        """Return the health updated with the partitions that are under-replicated now.
+
+        A partition that was under-replicated before the run stops being ignored once it has recovered.
+        """
         ignored = self.ignored & under_replicated
         suspected = under_replicated - ignored
         return ClusterHealth(ignored, suspected, suspected & self.suspected)
 
 
 class RunState(NamedTuple):
-    """The state of a reassignment run between two rounds. A new process can resume without any of it.
+    """The state that the reassignment loop keeps between iterations. A new process can resume without it.
 
-    targets          in a safe order
+    targets          the target assignments, in an order that overfills no disk
     sizes            bytes of each partition, as far as they are known
     placed           the partitions that were seen at their targets; their log directories are not read again
     failed           why each of these partitions is not moved any further
@@ -147,11 +153,11 @@ class Actions(NamedTuple):
 
 
 class Decision(NamedTuple):
-    """The result of a round.
+    """The result of one iteration of the reassignment loop: the new state, the requests to send, and the progress.
 
-    moving        the copies of the run's moves in progress
+    moving        the replication work of the run's reassignments in progress
     left_running  the moves in progress that the run has given up, but must not cancel
-    waiting       the copies that have not begun, including those that begin in this round
+    waiting       the replication work that has not begun, or that begins in this iteration
     skipped       the partitions that are left out, and why
     waits         the waits that have lasted long enough to be reported
     overflows     the moves whose disk is filling up, unless they are being cancelled already

@@ -36,9 +36,9 @@ class Stage(Enum):
 
 
 class Status(NamedTuple):
-    """The stage of a partition, and why it has failed or is skipped.
+    """The progress of one partition of a reassignment plan (done, moving, pending, failed, skipped), with the reason.
 
-    contradiction  set while the stage rests on metadata that may be stale
+    contradiction  set while the stage is based on metadata that may be stale
     """
 
     stage: Stage
@@ -118,15 +118,15 @@ def _moving_elsewhere(partition: TopicPartition, view: RoundView) -> Status:
 
 
 def _may_be_relocating(target: TargetReplicas, view: RoundView) -> bool:
-    """Whether a broker that was requested to move its replica to another log directory has not responded in this
-    round.
-    """
+    """Whether a requested log directory move may be in progress on a broker that did not respond to this poll."""
     is_requested = target.key in view.state.submitted
     return is_requested and any(view.cluster.log_dirs.get(broker) is None for broker in view.misplaced(target))
 
 
 def _status_at_rest(target: TargetReplicas, view: RoundView) -> Status:
-    """The status of a partition that is neither moving nor at its target."""
+    """Return the status (pending, failed or skipped) of a partition that is not being reassigned and is not at its
+    target.
+    """
     partition = target.key
     goal = view.goal
     replicas = view.cluster.partitions[partition].replicas

@@ -101,7 +101,10 @@ def _disk_uses(
 
 
 def _wait_for_room(uses: Sequence[DiskUse], view: RoundView, waits: Waits) -> Starts:
-    """Wait while brokers delete the replicas that have left. At the timeout, continue with the moves that fit."""
+    """Wait for the disk space that brokers free by deleting moved replicas.
+
+    At the timeout, fail the moves that do not fit.
+    """
     if not uses:
         return Starts()
     max_disk = view.goal.max_disk
@@ -120,7 +123,7 @@ def _wait_for_room(uses: Sequence[DiskUse], view: RoundView, waits: Waits) -> St
 
 
 def _spare_replicas(target: TargetReplicas, view: RoundView) -> int:
-    """A sort key: first the partitions below min.insync.replicas, then the partitions at that minimum."""
+    """Return the ISR size minus min.insync.replicas, capped at 1, as a sort key that puts partitions at risk first."""
     if target.topic not in view.goal.min_isr:
         return 1
     return min(1, len(view.cluster.partitions[target.key].isr) - view.goal.min_isr[target.topic])

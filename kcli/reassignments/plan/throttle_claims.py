@@ -30,7 +30,9 @@ ConfigChanges = dict[ConfigKey, ConfigChange]
 
 
 class ThrottleUse(NamedTuple):
-    """The throttles that some moves need: their routes, and the brokers that copy between their own log directories."""
+    """The data transfers to throttle: replication between brokers, and the brokers that move replicas between log
+    directories.
+    """
 
     routes: Mapping[TopicPartition, ReplicationRoute] = {}
     relocating: frozenset[int] = frozenset()
@@ -46,14 +48,14 @@ class ThrottleUse(NamedTuple):
 
 
 class Throttle(NamedTuple):
-    """The throttle of a run.
+    """The replication throttle state of a reassignment run. A claim records a changed config's value to restore.
 
     rate        bytes per second; None: the run changes no throttle
     auto        the state of --throttle auto
     inherited   the claims that other entries of this journal have not released
-    use         what the moves of the last round needed
-    listed      the partitions whose replicas that round found in their lists
-    was_lifted  whether that round found the throttle cleared or raised by another client
+    use         the data transfers that had to be throttled in the previous iteration
+    listed      the partitions that the previous iteration found in the throttled replicas lists
+    was_lifted  whether the previous iteration found the throttle cleared or raised by another client
     """
 
     rate: int | None = None
@@ -102,9 +104,9 @@ def claim_throttles(
     others: OtherThrottles,
     idle: Collection[TopicPartition],
 ) -> tuple[Throttle, tuple[ConfigChanges, ConfigChanges]]:
-    """Throttle the moves in `use`, and unthrottle the plan's `idle` partitions.
+    """Compute the config changes that throttle the transfers in `use` and unthrottle the plan's `idle` partitions.
 
-    Returns the new throttle, and the config changes for two requests: first the removals, then the rest.
+    Return the updated Throttle, and the changes for two requests: first the removals, then the rest.
     """
     use = use if throttle.rate is not None else ThrottleUse()
     claims = dict(throttle.claims)
@@ -172,13 +174,15 @@ def lower_rates(throttle: Throttle, configs: ThrottleConfigs) -> dict[int, int]:
 def _own_replicas(
     key: ConfigKey, claim: ThrottleClaim, listed: set[str], partitions: Collection[TopicPartition]
 ) -> set[str]:
-    """Return the items of a throttled replicas list that were added for these partitions."""
+    """Return the `partition:broker` items that the run added to a throttled replicas config for these partitions."""
     added = listed - throttles.parse_list(claim.former) - {ALL_REPLICAS}
     return {item for item in added if (key.name, int(item.partition(":")[0])) in partitions}
 
 
 class Release(NamedTuple):
-    """The config changes that release claims, and the claims that remain as their config is unknown or still needed."""
+    """The config changes that restore throttle configs, and the throttles left because they are unreadable or still
+    needed.
+    """
 
     changes: ConfigChanges
     remaining: Claims
@@ -253,7 +257,10 @@ def _config_change(key: ConfigKey, value: str | None) -> ConfigChange:
 def claims_of_listed_moves(
     moves: Iterable[Reassignment], configs: ThrottleConfigs, relocating: Collection[int] = ()
 ) -> Claims:
-    """Return claims on the throttles that another tool, which records no previous values, has set for these moves."""
+    """Return claims that let kcli clear the throttles that another tool has set for these reassignments.
+
+    The previous values are unknown, so releasing such a claim deletes the config.
+    """
     routes = throttles.listed_routes(throttles.replication_routes(moves, (), {}), configs)
     values = {configs.get(key) for key in ThrottleUse(routes).rate_keys} - {None}
     # Such a tool sets its rate on all brokers of its plan at once.
@@ -272,7 +279,7 @@ def lowest_rate(claims: Claims) -> int | None:
 
 
 def places(keys: Collection[ConfigKey]) -> LeftoverThrottles:
-    """The brokers and topics of these configs."""
+    """Return the ids of the brokers and the names of the topics that these config keys belong to."""
     brokers = {int(key.name) for key in keys if key.kind == "broker"}
     return LeftoverThrottles(tuple(sorted(brokers)), tuple(sorted({key.name for key in keys if key.kind == "topic"})))
 

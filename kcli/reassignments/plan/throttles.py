@@ -91,7 +91,10 @@ def list_text(items: Iterable[str]) -> str | None:
 
 
 def listed_routes(routes: Routes, configs: ThrottleConfigs, *, wildcard: bool = False) -> Routes:
-    """The routes with a new replica that its topic lists as throttled; with `wildcard`, also those that `*` covers."""
+    """Return the replication routes with a destination in follower.replication.throttled.replicas.
+
+    With `wildcard`, also return the routes of topics with a throttled replicas list of `*`.
+    """
     lists = {
         topic: [parse_list(configs.get(ConfigKey("topic", topic, config))) for config in TOPIC_CONFIGS]
         for topic in {topic for topic, _ in routes}

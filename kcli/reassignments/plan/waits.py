@@ -23,9 +23,10 @@ class Wait(NamedTuple):
 
 
 class Waits:
-    """The waits of one round. All partitions that wait for the same thing share one clock.
+    """Tracks how long partitions have waited for a broker or for disk space. Partitions with the same Wait share a
+    timer.
 
-    since_ms    when each wait began. A wait that no partition has in this round is forgotten
+    since_ms    when each wait began; a wait is forgotten unless it is added again in each iteration
     reportable  the partitions of each wait that has lasted long enough to be reported
     expired     the wait of each partition that has reached its limit
     """

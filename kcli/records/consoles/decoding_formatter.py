@@ -96,9 +96,9 @@ class DecodingFormatter(Formatter):
     def _count_plain(
         self, topic: str, partition: int, part: str, count: int, records: Callable[[], Sequence[Record]]
     ) -> None:
-        """Count records whose key or value has no schema ID.
+        """Count `count` records whose key or value (`part`) has no schema ID.
 
-        `records` returns these `count` records, and maybe some in which that part is null.
+        The callable `records` returns these records, possibly along with records in which that part is null.
         """
         if count and part == VALUE and self._first_plain_value is None:
             self._first_plain_value = next(record.value for record in records() if record.value is not None)

@@ -28,14 +28,19 @@ class FormatOptions(NamedTuple):
     value_type: str | None
 
     def of(self, part: str) -> tuple[str | None, str | None, str | None]:
-        """The format, the schema and the Protobuf message of KEY or VALUE."""
+        """Return the (format, schema, Protobuf message type) options for keys if `part` is KEY, otherwise for
+        values.
+        """
         if part == KEY:
             return self.key_format, self.key_schema, self.key_type
         return self.value_format, self.value_schema, self.value_type
 
 
 def declare(*, automatic: str, value_schema: str, key_schema: str) -> Decorator:
-    """The options of `FormatOptions`. `automatic` says what happens without a format; the others are help texts."""
+    """Return a decorator that adds the format, schema and type options for keys and values to a command.
+
+    The arguments are help texts; `automatic` describes the default format.
+    """
     names = click.Choice(formats.NAMES)
     others = ", ".join(formats.NAMES[1:])
     return together(

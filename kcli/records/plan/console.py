@@ -22,7 +22,7 @@ FLAGS = ("parse.", "print.", "ignore.error")
 
 
 class PrintedPart(NamedTuple):
-    """What a line of the consumer's JSON output says about a key or value, besides its decoded form.
+    """The raw bytes and schema details of a key or value, as read from a line of the consumer's JSON output.
 
     data       its bytes; None: it is null, or the line lacks them
     has_frame  whether these bytes, or the record's headers, carry a schema id

@@ -37,7 +37,7 @@ CheckSchemas = Callable[[ParsedRecord, Mapping[str, Any], int], Iterable[str]]
 
 
 class InvalidLine(Failure):
-    """A line of the input is not a record. `problem` is the message without its subject."""
+    """An input line is not a valid record. `problem` is the error message without its "Line N" prefix."""
 
     def __init__(self, number: int, problem: str, advice: str = SKIP_ADVICE) -> None:
         super().__init__(f"Line {number} {problem}", advice)

@@ -32,7 +32,7 @@ class DecodedPart(Protocol):
 
 
 class Decoder(Protocol):
-    """What a filter needs of `kcli.records.serialization.decoder.RecordDecoder`."""
+    """Decodes record keys and values so that a filter can search them; implemented by RecordDecoder."""
 
     def key(
         self, data: bytes | None, headers: Sequence[tuple[str, bytes | None]], topic: str, *, is_shown: bool

@@ -12,8 +12,9 @@ GROWTH = 4  # the factor by which each earlier window is larger, in offsets
 
 
 class _Window:
-    """A window of offsets, from `start` up to `end`, whose batches are being counted, plus the later batches already
-    counted.
+    """The offset range [start, end) being fetched while counting backward to find a partition's last N records.
+
+    `later_batches` has the first offset and record count of each batch already counted after `end`.
 
     first  the first offset of the partition
     """
@@ -50,9 +51,10 @@ class LastRecords:
         return end
 
     def take(self, chunk: FetchedChunk) -> bool:
-        """Count a fetched chunk's batches, or trim the surplus records from the first chunk to print.
+        """Process fetched batches, and return whether they should be printed.
 
-        Return whether to print it.
+        Batches fetched only to count records are not printed. Of the first printed batch, records before the last N are
+        skipped.
         """
         partition = chunk.key
         window = self._windows.get(partition)

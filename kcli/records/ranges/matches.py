@@ -84,9 +84,10 @@ class MatchSearch:
 
 
 class _Piece:
-    """The matches read from one offset range.
+    """The records that match a search in one offset range of a partition.
 
-    Only the first `needed` in search direction are kept; the rest counts as unread.
+    Only the first `needed` matches in search direction are kept; the offsets beyond the last kept match count as
+    unread.
     """
 
     def __init__(self, offsets: OffsetRange, needed: int, *, backwards: bool) -> None:
@@ -112,7 +113,9 @@ class _Piece:
         merge.add(covered, matches, reached_ms, self.size)
 
     def _covered(self) -> tuple[OffsetRange, int | None]:
-        """Return the part of the range whose matches were all kept, and the timestamp that the search reached in it."""
+        """Return the offsets searched up to the last kept match (all, if under the limit), and the last timestamp
+        searched.
+        """
         if len(self.matches) < self._needed:
             return self.offsets, self._reached_ms
         last = self.matches[0 if self._backwards else -1].record

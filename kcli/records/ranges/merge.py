@@ -23,10 +23,10 @@ class Match(NamedTuple, Generic[Item]):
 
 
 class _Partition(Generic[Item]):
-    """How far a partition has been searched.
+    """The progress of a record search in one partition.
 
-    unread      the offsets that no piece has covered
-    reached_ms  the timestamp that the search reached in the last piece
+    unread      the offset range that has not been searched yet
+    reached_ms  the timestamp of the last record searched
     """
 
     def __init__(self, unread: OffsetRange, step: int) -> None:
@@ -62,7 +62,9 @@ class Merge(Generic[Item]):
         ]
 
     def add(self, piece: OffsetRange, matches: Iterable[Match[Item]], reached_ms: int | None, size: int) -> None:
-        """Add the matches from an offset range that was read: a requested piece, or its first part in search direction.
+        """Add the matching records found in the offset range `piece`, and mark that range as searched.
+
+        `piece` is a range from `next_pieces`, or its first part in search direction.
 
         matches     in offset order
         reached_ms  the timestamp that the search reached; None if the piece has no records
@@ -118,7 +120,10 @@ class Merge(Generic[Item]):
         return min(candidates, key=lambda partition: self._rank(partition.matches[0].time_ms), default=None)
 
     def _blocking(self, time_ms: int | None) -> list[_Partition[Item]]:
-        """The partitions whose unread records may come before this time; for None, all that have unread records."""
+        """Return the partitions that must be read further before a match at `time_ms` can be returned in time order.
+
+        With None, return every partition that has unread offsets and no buffered match.
+        """
         return [
             partition
             for partition in self._partitions.values()

@@ -78,7 +78,7 @@ def parse_bounds(
 
 
 def check_last(count: int | None) -> None:
-    """Raise ConfigurationError unless the value of --last is a number of records."""
+    """Raise ConfigurationError if the value of --last is negative."""
     if count is not None and count < 0:
         raise ConfigurationError(f"--last {count} is not a number of records", "Write it as --last 100.")
 

@@ -93,7 +93,7 @@ class RangeReader:
             self._fetcher.drop([partition])
 
     def stop(self) -> None:
-        """End the reading. Other threads and signal handlers may call this."""
+        """Stop reading records. Safe to call from other threads and from signal handlers."""
         self._is_stopped = True
         self._network.wake()
 

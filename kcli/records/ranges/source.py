@@ -195,7 +195,9 @@ class RangeSource:
         return {partition: lookup.found[partition].offset for partition in times}
 
     def open_transactions(self, partitions: Sequence[TopicPartition]) -> list[str]:
-        """Lines for the user about records that cannot be read yet, since their transactions are open."""
+        """Return warnings about partitions in which an open transaction hides records from this read_committed
+        reader.
+        """
         if not self._configs.committed:
             return []
         ends = self.offsets(dict.fromkeys(partitions, LATEST), committed=False)

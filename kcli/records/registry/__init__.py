@@ -73,7 +73,7 @@ class Schema(NamedTuple):
 
     @property
     def content(self) -> "Schema":
-        """The schema without its registry-assigned GUID and context, for comparison across registries."""
+        """Return a copy without the registry-assigned GUID and context, to compare schemas across registries."""
         return self._replace(guid=None, context=DEFAULT_CONTEXT)
 
     def target(self, reference: Reference) -> tuple[str, int]:

@@ -65,7 +65,9 @@ class SchemaDirectory:
         return self._schema(guid, subject, sorted(context for context, name in self.schemas if name == guid))
 
     def _schema(self, schema_id: SchemaId, subject: str, other_contexts: list[str]) -> Schema:
-        """Return the schema with this id from a context in which `subject` has it, or else from `other_contexts`."""
+        """Look up a schema id, first in the registry contexts where `subject` uses that id, then in
+        `other_contexts`.
+        """
         contexts = sorted(
             context_of(name)
             for (name, _), entry in self.versions.items()
@@ -133,9 +135,9 @@ class SchemaDirectory:
 
 
 class DirectoryWithRegistry(SchemaDirectory):
-    """A clone's schema directory, combined with the clone's registry for schemas that were registered later.
+    """The schemas of a cloned cluster: those saved in a directory when it was cloned, then those in its own registry.
 
-    The directory takes precedence for the ids in cloned records, whatever the registry has.
+    The directory takes precedence, because the cloned records contain the source cluster's schema ids.
     """
 
     def __init__(self, path: str, registry: SchemaSource) -> None:

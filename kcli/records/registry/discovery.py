@@ -147,9 +147,9 @@ def _local_registry(connection: Connection, brokers: Sequence[_LocalBroker]) -> 
 
 
 def _directory_of_clone(brokers: Sequence[_LocalBroker]) -> str | None:
-    """Return a clone's schema directory, next to its node directories (DIR/node-0/data), or None.
+    """Return the directory of schemas saved when this local cluster was cloned from another cluster, or None.
 
-    Its schemas have the ids that the cloned records contain.
+    It is next to the node directories (DIR/node-0/data), and has the schema ids that the cloned records contain.
     """
     for broker in brokers:
         data = broker.configs.get(LOG_DIRS, "").partition(",")[0]

@@ -15,8 +15,10 @@ NAME_LENGTH = 24  # hexadecimal digits
 
 
 class RunJournal:
-    """The progress file of a resumable run, shared by runs with the same `subject`
-    (schemas/journal-TOOL.schema.json).
+    """The file in which a command saves its progress, so that it can resume after an interruption.
+
+    Runs with the same `tool` and `subject` (what is being written) share a file. Format:
+    schemas/journal-TOOL.schema.json.
     """
 
     def __init__(self, tool: str, subject: Mapping[str, object]) -> None:

@@ -26,7 +26,7 @@ class WriteStart(NamedTuple):
 
 
 class Arrived:
-    """The part of a write that has arrived in a partition.
+    """The records of an interrupted idempotent write that were found when reading the target partition back.
 
     batches      the write's batches, each with the index of its first record in the write
     count        how many records have arrived, even if compaction has since removed some
@@ -43,7 +43,7 @@ class Arrived:
         self.is_known = True
 
     def add(self, batch: FetchedBatch) -> None:
-        """Count the next batch of the partition."""
+        """Account for the next batch read back from the partition, noting whether another producer wrote it."""
         head = batch.head
         (producer_id, epoch, sequence) = self.next_number
         if head.producer_id != producer_id:
@@ -109,10 +109,10 @@ class TargetWriter:
         return rejections
 
     def continue_write(self, tp: TopicPartition, arrived: Arrived) -> None:
-        """Continue the interrupted write's producer id and sequence numbers for the next batches.
+        """Resume producing to `tp` with the producer id, epoch and next sequence number of an interrupted write.
 
-        Up to five of its batches may still be in flight, or in the leader's log and not yet visible. If the same
-        batches are written next, the broker recognizes them as duplicates.
+        Up to five batches of that write may still be in flight, or in the leader's log and not yet visible. If the same
+        batches are sent again, the broker recognizes them as duplicates.
         """
         self._producer.continue_at(tp, arrived.next_number)
 

@@ -32,7 +32,7 @@ class Notation(enum.Enum):
 
 
 class Undecodable(Exception):
-    """Bytes that are not in the expected format. The message says why, and is worded to follow a colon."""
+    """Raised if a key or value cannot be decoded. The message is a phrase that gives the reason."""
 
 
 class InvalidValue(Exception):
@@ -47,7 +47,7 @@ class InvalidValue(Exception):
         self.path = tuple(path)
 
     def inside(self, step: str | int) -> "InvalidValue":
-        """The same error, as seen from the object or array that contains the value."""
+        """Return a copy of this error with the field name or array index `step` prepended to its path."""
         return type(self)(self.problem, (step, *self.path))
 
     def describe(self, root: str) -> str:
@@ -57,7 +57,7 @@ class InvalidValue(Exception):
 
 
 def ignore_remark(text: str) -> None:
-    """Discard a remark; the `Remark` for callers that need only the value."""
+    """Ignore a decoding warning. This is the callback for callers that need only the decoded value."""
 
 
 class Codec(Protocol):

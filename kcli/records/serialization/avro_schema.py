@@ -20,7 +20,7 @@ def _exactly(python_type: type, expected: str, value: JsonValue) -> JsonValue:
 
 
 def _latin_bytes(value: JsonValue) -> bytes:
-    """Convert a string to bytes as in Avro's JSON encoding, with one character per byte."""
+    """Convert a string of characters up to U+00FF to bytes, as in Avro's JSON encoding. Raises InvalidValue."""
     if not isinstance(value, str) or max(value, default="") > "\xff":
         reject(r"bytes as characters from \u0000 to \u00ff", value)
     return value.encode("latin-1")

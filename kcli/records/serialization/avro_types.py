@@ -17,9 +17,9 @@ BareSchema = str | list[Any] | dict[str, Any]
 
 
 class Choice(NamedTuple):
-    """The union branch, by index, that a JSON value belongs to.
+    """The Avro union branch (by index) selected for a JSON value, and the value converted for fastavro.
 
-    `is_by_name` says whether the value names the branch.
+    `is_by_name` is true if the JSON specified the branch explicitly, as in {"long": 5}.
     """
 
     branch: int

@@ -73,7 +73,7 @@ class Union(AvroType):
         return choice.datum if self._only else {f"b{choice.branch}": choice.datum}
 
     def _needs_name(self, index: int, content: JsonValue, choices: Choices) -> bool:
-        """Whether a value of this branch would be rejected without its name, or be read as something else."""
+        """Return whether a union value must be printed as {"type": value} to be parsed back into branch `index`."""
         key = (index, type(content))
         if key not in self._has_rivals:
             self._has_rivals[key] = any(
@@ -88,7 +88,9 @@ class Union(AvroType):
         return choice.branch != index or choice.is_by_name
 
     def _is_rival(self, other_index: int, index: int, json_type: type) -> bool:
-        """Return whether, judging by the schema alone, another branch might accept a printed value of this branch."""
+        """Return whether union branch `other_index` might also accept the JSON of branch `index`, judging by types
+        only.
+        """
         branch = self._branches[index]
         other = self._branches[other_index]
         if isinstance(branch, Record):
@@ -159,7 +161,10 @@ class Union(AvroType):
     def _fitting_branches(
         self, indexes: Sequence[int], value: JsonValue, choices: Choices, errors: list[InvalidValue]
     ) -> list[Choice]:
-        """The first branch that accepts the value; if that is a named type, all named types that accept it."""
+        """Return the first Avro union branch that accepts the value; if it is a named type, all named types that do.
+
+        The errors of branches that reject the value are appended to `errors`.
+        """
         fitting: list[Choice] = []
         for index in indexes:
             branch = self._branches[index]

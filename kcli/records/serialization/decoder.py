@@ -88,7 +88,9 @@ class RecordDecoder:
         return self._formats[part].name != formats.BYTES
 
     def has_named_format(self, part: str) -> bool:
-        """Whether all keys, or all values, are expected to be decodable."""
+        """Return whether the user specified a format for `part` (key or value), so that every record should be
+        decodable.
+        """
         return self._readers[part] is not None or self._formats[part].name not in (formats.AUTOMATIC, formats.BYTES)
 
     def may_decode_batch(self, records: bytes) -> bool:

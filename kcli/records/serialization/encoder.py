@@ -34,7 +34,7 @@ class UnknownSchema(ConfigurationError):
 
 
 class FoundSchema(NamedTuple):
-    """A schema with its id, and its version in its subject unless it was named by its id."""
+    """A schema fetched from the registry. `version` is its version in its subject; None if it was looked up by id."""
 
     id: int
     schema: Schema
@@ -60,7 +60,9 @@ class Encoder(NamedTuple):
     for_message: "Callable[[str], Encoder] | None" = None
 
     def with_header(self, guid: str) -> "Encoder":
-        """The same encoder, for records that name their schema in a header."""
+        """Return a copy of this encoder that puts the schema's GUID in a record header, instead of an id in a
+        prefix.
+        """
         for_message = self.for_message
         return self._replace(
             prefix=b"",
@@ -77,10 +79,10 @@ class Encoder(NamedTuple):
         return self.encode(self._parse(text))
 
     def encode_printed(self, text: bytes, original: bytes, remark: Remark) -> bytes:
-        """Encode what the consumer has printed, and the user may have changed. Raises InvalidValue.
+        """Encode JSON that the console consumer printed and the user may have edited. Raises InvalidValue.
 
-        JSON does not show all of a payload, such as the order of a Protobuf map or the bytes of an invalid string. So
-        if the original payload decodes to the same value with this schema, it is kept: a key stays the same key.
+        If `original` decodes to the same value with this schema, its bytes are reused, so that an unedited key stays
+        identical. JSON loses details such as the order of a Protobuf map or the bytes of an invalid string.
         """
         value = self._parse(text)
         payload = self.codec.encode(value)

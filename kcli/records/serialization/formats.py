@@ -39,13 +39,15 @@ class Format(NamedTuple):
 
     @property
     def uses_registry(self) -> bool:
-        """Whether each record names its schema in the registry."""
+        """Return whether records are decoded by looking up their embedded schema id in the schema registry."""
         return self.schema_file is None and self.subject is None and self.name in (AUTOMATIC, "avro", "protobuf")
 
 
 @contextmanager
 def using_schema(name: str) -> Iterator[None]:
-    """Turn InvalidSchema into a message for the user about the file or the subject with this name."""
+    """Convert InvalidSchema raised in this block to a ConfigurationError that mentions the schema file or subject
+    `name`.
+    """
     try:
         yield
     except InvalidSchema as error:

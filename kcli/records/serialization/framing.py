@@ -57,7 +57,7 @@ def prefix_frame(data: bytes) -> Frame | None:
 
 
 def may_have_prefix(contents: Iterable[bytes | None]) -> bool:
-    """Return whether any of these keys or values may begin with a schema id, whose zero byte would sort first."""
+    """Return whether any of these keys or values starts with the zero magic byte that precedes a schema id."""
     return min(filter(None, contents), default=b"").startswith(ID_MAGIC)
 
 

@@ -33,7 +33,10 @@ class _Number(Decimal):
 
 @functools.cache
 def as_in_java(draft: Any) -> Any:
-    """The validator class of a draft, with these keywords. Its validators raise re.error for an unusable pattern."""
+    """Extend a jsonschema validator class to check limits, multipleOf, patterns and formats as Java clients do.
+
+    Its validators raise re.error for an invalid pattern.
+    """
     keywords: dict[str, Keyword] = {
         **{name: functools.partial(_limit, draft.VALIDATORS[name]) for name in _LIMITS if name in draft.VALIDATORS},
         "multipleOf": _multiple_of,
@@ -48,7 +51,9 @@ def as_in_java(draft: Any) -> Any:
     evolve = validator_class.evolve
 
     def evolve_with_keywords(validator: Any, **changes: Any) -> Any:
-        """Keep these keywords in a subschema with `$schema`, where the library would revert to its stock validator."""
+        """Keep the Java-compatible checks in a subschema with `$schema`, where jsonschema would use its stock
+        validator.
+        """
         evolved = evolve(validator, **changes)
         if type(evolved) is validator_class:
             return evolved
@@ -100,7 +105,9 @@ def _pattern_properties(
 def _additional_properties(
     check: Keyword, validator: Any, subschema: Any, instance: Any, schema: Any
 ) -> Iterable[ValidationError] | None:
-    """Check `additionalProperties`, passing names that match `patternProperties` to the library as declared."""
+    """Validate `additionalProperties`, treating names that match a `patternProperties` Java regex as declared
+    properties.
+    """
     if isinstance(instance, dict) and "patternProperties" in schema:
         patterns = list(map(_compiled, schema["patternProperties"]))
         matching = (name for name in instance if any(pattern.search(name) for pattern in patterns))

@@ -33,9 +33,9 @@ Read = Callable[[bytes, Headers, Remark], tuple[JsonValue, SchemaFacts]]
 def reader(
     chosen: Format, part: str, notation: Notation, find_source: Callable[[], SchemaSource | None]
 ) -> Read | None:
-    """Return the reader for KEY or VALUE; None if the records' schema IDs decide, or nothing is decoded.
+    """Return a function that decodes keys or values (`part`) in the format that the user specified.
 
-    Raises Failure.
+    Returns None if each record's schema id determines the format, or if nothing is decoded. Raises Failure.
     """
     if chosen.subject is not None:
         return _subject_reader(chosen.subject, chosen.message_type, part, notation, find_source())

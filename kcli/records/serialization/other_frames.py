@@ -14,7 +14,9 @@ MAX_DECOMPRESSED_BYTES = 64 << 20
 
 
 class OtherFrame(NamedTuple):
-    """A frame that begins with the bytes `start`, and whose whole prefix has `size` bytes."""
+    """The wire format of a non-Confluent serializer: a prefix of `size` bytes that begins with the magic bytes
+    `start`.
+    """
 
     name: str
     start: bytes

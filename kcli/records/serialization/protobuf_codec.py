@@ -116,7 +116,10 @@ class ProtobufSchema:
 
 
 def _file_with_messages(compiled: CompiledProto) -> FileDescriptorProto:
-    """Return the file that defines the messages, following a sole public import as Confluent's serializers do."""
+    """Return the compiled .proto file or, if it has no messages and one public import, the imported file.
+
+    Confluent's serializers do the same.
+    """
     file, imports = compiled.file, {file.name: file for file in compiled.imports}
     while not file.message_type and len(file.public_dependency) == 1:
         file = imports[file.dependency[file.public_dependency[0]]]

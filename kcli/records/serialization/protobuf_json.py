@@ -333,7 +333,10 @@ def _fill_field(message: Message, name: str, content: JsonValue) -> None:
 
 
 def _exact_scalars(field: FieldDescriptor, content: JsonValue) -> JsonValue:
-    """The content of a field in a form that json_format neither changes nor wrongly rejects. Raises InvalidValue."""
+    """Normalize a field's JSON value so that protobuf's json_format parses it without rounding or wrongly rejecting it.
+
+    Raises InvalidValue.
+    """
     if field.type not in _DELICATE_TYPES and type(content) in (str, int, float):
         return content
     if isinstance(content, dict):

@@ -27,7 +27,7 @@ Key = TypeVar("Key")
 
 
 class Reading(NamedTuple):
-    """A codec, and a description of its schema: the type, the id or guid, and for Protobuf the message type."""
+    """The codec that decodes records of one schema, and that schema's type, id or GUID, and Protobuf message type."""
 
     codec: Codec
     schema: SchemaFacts

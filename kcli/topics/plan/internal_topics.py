@@ -35,9 +35,9 @@ def warnings(names: Iterable[str]) -> list[str]:
 
 
 def ends_compaction(new_configs: Mapping[str, object]) -> bool:
-    """Return whether these config changes let brokers delete a compacted topic's current state.
+    """Return whether `new_configs` removes cleanup.policy (the value None) or sets it to include delete.
 
-    None deletes a config.
+    Either lets retention delete the latest values of a compacted topic.
     """
     policy = new_configs.get(POLICY, "compact")
     return policy is None or "delete" in str(policy)

@@ -35,7 +35,7 @@ NAME = re.compile(r"[A-Za-z0-9_-]+(?:\.[A-Za-z0-9_-]+)*")  # looks like a name, 
 
 
 def single_name(expression: str | None) -> str | None:
-    """Return the only topic name that a regular expression can match, or None if it can match others."""
+    """Return `expression` if it is a literal topic name, or None if it is a regex that may match several names."""
     name = None if expression is None else _normalized(expression)
     return name if name and re.fullmatch(r"[A-Za-z0-9_-]+", name) else None
 
@@ -59,10 +59,10 @@ def listed_names(expression: str) -> tuple[str, ...]:
 
 
 class TopicChoice(NamedTuple):
-    """The topics that a change applies to, and the matching topics that it skips.
+    """The topics that a name or regex selects for a change, and the matching topics that are skipped.
 
     names     the topics to change
-    matched   whether some of them only match a regular expression, instead of being listed by name
+    matched   whether any topic in `names` was selected by a regex rather than by its literal name
     spared    topics that match only because a dot in a name matches any character
     internal  internal topics that match a regular expression; they are changed only if listed by name
     """

@@ -157,7 +157,10 @@ def deleted(topics: Iterable[Topic], *, dry_run: bool) -> str:
 
 
 def uncontrolled(reason: str, silent: Sequence[int]) -> list[str]:
-    """Return lines about what is unknown while no controller responds. `silent` has the brokers that do not respond."""
+    """Return warnings that the output may be outdated because no controller responds.
+
+    `silent` lists unresponsive brokers.
+    """
     lines = [f"Reassignments are unknown, and the leaders may be out of date: {reason}"]
     return [*lines, f"No response from broker{('s' if silent[1:] else '')} {_ids(silent)}."] if silent else lines
 

@@ -83,7 +83,7 @@ class Header(NamedTuple):
 
     @property
     def has_append_time(self) -> bool:
-        """Whether all records have the broker's time, which is in `max_timestamp`."""
+        """Return whether the batch uses LogAppendTime, so that `max_timestamp` is the timestamp of all its records."""
         return bool(self.attributes & APPEND_TIME)
 
     @property
@@ -122,9 +122,9 @@ class Record(NamedTuple):
 
 
 class RecordsRejected(Rejected):
-    """Individual records are rejected.
+    """The error for a produced batch that contains invalid records.
 
-    `record_errors` has the index in the batch and a message for each, for Produce from version 8 on.
+    `record_errors` has (index in the batch, message) for each invalid record, as Produce v8 and later report them.
     """
 
     def __init__(self, code: ErrorCode, message: str, record_errors: tuple[tuple[int, str], ...]) -> None:

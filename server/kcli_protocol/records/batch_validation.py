@@ -85,7 +85,7 @@ class Rule(Enum):
     )
 
     def violation(self, **facts: object) -> Rejected:
-        """The exception for a violation, whose message is made from `facts`."""
+        """Return the exception for a batch that violates this rule, with `facts` filled into the message template."""
         code, text = self.value
         return Rejected(code, text.format(**facts))
 

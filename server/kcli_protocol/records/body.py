@@ -196,7 +196,7 @@ def record_content(key: bytes | None, value: bytes | None, encoded_headers: byte
 
 
 def header_list(headers: Sequence[tuple[str, bytes | None]]) -> bytes:
-    """The encoded headers of a record, with their number."""
+    """Encode a record's headers, preceded by their count."""
     if not headers:
         return NO_HEADERS
     parts = [NUMBERS[len(headers)]]

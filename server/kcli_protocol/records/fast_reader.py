@@ -97,10 +97,10 @@ def _decompressed(batches: Sequence[Buffer]) -> Iterator[bytes]:
 
 
 def summarize(data: Buffer, summary: Callable[[Iterable[FastRecord]], T]) -> T:
-    """Apply `summary` to the records of an uncompressed batch, which includes its header. Raises Rejected.
+    """Call `summary` with an iterator over the records of an uncompressed batch (with header). Raises Rejected.
 
-    Each record is created when `summary` takes it, which is faster than a list of them. If the compiled reader cannot
-    decode a record, `summary` is called again with all records.
+    Records are decoded lazily, which is faster than building a list. If the compiled reader fails on a record,
+    `summary` is called again with the records from the slower Python decoder.
     """
     batch, errors = batch_reader()
     try:

@@ -18,7 +18,7 @@ from kcli_protocol.records.build import assemble
 
 
 def filter_records(head: Header, body: bytes, stays: bytes | bytearray, horizon_ms: int | None) -> bytes:
-    """The batch without the records for which `stays` is 0. At least one record must stay.
+    """Rebuild a record batch for compaction, keeping only the records whose flag in `stays` is nonzero (at least one).
 
     body        the valid, uncompressed records
     horizon_ms  the new delete horizon, or None if the batch already has one or needs none
@@ -38,7 +38,9 @@ def filter_records(head: Header, body: bytes, stays: bytes | bytearray, horizon_
 
 
 def _remaining_bytes(body: bytes, stays: Iterable[int]) -> tuple[list[bytes], Collection[int]]:
-    """Return the bytes of the remaining records, adjacent ones in one piece, and their zigzag timestamp deltas."""
+    """Return the byte ranges of the records flagged in `stays`, and the set of their zigzag-encoded timestamp
+    deltas.
+    """
     parts, begin, at, places = [], 0, 0, _places()
     deltas, last = set[int](), -1
     for stay in stays:
@@ -60,7 +62,10 @@ def _remaining_bytes(body: bytes, stays: Iterable[int]) -> tuple[list[bytes], Co
 
 
 def _shift_timestamps(body: bytes, stays: Iterable[int], shift: int) -> tuple[list[bytes], Collection[int]]:
-    """Return the remaining records re-encoded for a base timestamp `shift` ms earlier, and their old zigzag deltas."""
+    """Re-encode the records flagged in `stays` for a base timestamp that is `shift` ms earlier.
+
+    Return their bytes, and their original zigzag-encoded timestamp deltas.
+    """
     parts: list[bytes] = []
     known: dict[int, bytes] = {}  # by old delta: the bytes before the offset delta
     end, high, tail, places = 0, 0, b"", _places()
@@ -87,7 +92,7 @@ def _shift_timestamps(body: bytes, stays: Iterable[int], shift: int) -> tuple[li
 
 @cache
 def _places() -> Sequence[Sequence[tuple[int, int] | None]]:
-    """A table of the size of a record and the position of its timestamp, indexed by the record's first two bytes.
+    """Build a lookup table from a record's first two bytes to its size and the position of its timestamp delta.
 
     An entry is None if the record's length takes more than two bytes.
     """

@@ -82,7 +82,9 @@ def _check_in_detail(data: bytes, head: Header, keyed: bool, times: TimeRange) -
 
 
 def append_time_rejection(head: Header) -> RecordsRejected:
-    """The error for a batch that is marked LogAppendTime, in a topic where only the broker may mark batches so."""
+    """Return the error for a batch whose producer set the timestamp type to LogAppendTime, which only the broker may
+    do.
+    """
     errors = _RecordErrors()
     errors.has_invalid_timestamp = True
     for index in range(min(head.count, MAX_ERRORS)):

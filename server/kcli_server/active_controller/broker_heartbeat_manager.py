@@ -225,7 +225,9 @@ class BrokerHeartbeatManager:
         return response
 
     async def _prepare(self, pieces: list[Callable[[Image], ControllerResult[None]]]) -> None:
-        """Run preparatory steps that do most of the work of a decision about thousands of partitions."""
+        """Apply the partition changes of a large broker state change ahead of it in batches, to keep the event loop
+        responsive.
+        """
         if pieces:
             await self._controller.decide_in_turns(pieces)
 
@@ -268,8 +270,8 @@ class BrokerHeartbeatManager:
         return response
 
     def _shutdown_steps(self, broker_id: NodeId) -> Iterator[Callable[[Image], ControllerResult[Any]]]:
-        """Yield the steps that move the remaining leaderships off a broker in controlled shutdown, using the current
-        image.
+        """Yield controller operations that move the remaining partition leaderships off a broker in controlled
+        shutdown.
         """
         yield from brokers.prepare_fencing(self._controller.image, self._config.static, broker_id)
 
@@ -285,8 +287,8 @@ class BrokerHeartbeatManager:
         return state
 
     def _others_caught_up(self, broker_id: NodeId) -> bool:
-        """Return whether all other active brokers have replayed that a stopping broker no longer leads any
-        partition.
+        """Return whether all other active brokers have replayed the metadata log up to where a stopping broker lost its
+        leaderships.
         """
         leaving = self._brokers.get(broker_id)
         others = [

@@ -40,7 +40,7 @@ RECORDS_PER_TURN = 500  # records encoded per event loop iteration
 
 
 class ActiveController:
-    """One node's controller, which runs decisions and appends their records.
+    """The KRaft controller of this node: it turns requests into metadata records, and appends them to the metadata log.
 
     It is `active` while it leads the quorum.
     """
@@ -132,11 +132,12 @@ class ActiveController:
             self._noop_timer = None
 
     async def decide(self, decide: Callable[[Image], ControllerResult[R]]) -> R:
-        """Run a decision, append its records, return its response once they are committed.
+        """Call `decide` on the latest metadata image, append the records that it returns, and return its response after
+        the commit.
 
         Even a rejection or a response without records waits until the metadata that it read is committed.
-        Raises Rejected: what the decision rejects; NOT_CONTROLLER if this node does not lead, or stops leading before
-        the records are committed (only the next leader knows whether they were).
+        Raises Rejected if `decide` does, or with NOT_CONTROLLER if this node is not the leader, or loses leadership
+        before the commit (only the next leader knows whether the records were committed).
         """
         try:
             async with self._lock:
@@ -180,7 +181,8 @@ class ActiveController:
         key: Callable[[Any], Hashable],
         max_entries: int = ENTRIES_PER_PIECE,
     ) -> R:
-        """Process a request whose entries succeed or fail independently, in batches, using `decide_in_turns`.
+        """Process a large request in batches of entries, and merge the responses. The entries must be independent of
+        each other.
 
         request_field, response_field  the names of the request's array and of the response's array
         key                            returns an entry's subject; entries with the same subject stay in one batch
@@ -212,7 +214,10 @@ class ActiveController:
             await result_of(self._last)
 
     async def _append(self, records: Sequence[Record]) -> None:
-        """Append `records` to the tail. If the image cannot replay them, they never reach the log."""
+        """Replay `records` on the uncommitted metadata image, then append them to the log.
+
+        If the replay fails, nothing is appended.
+        """
         tail = self.image
         delta = Delta(tail)
         values = list[bytes]()
@@ -238,7 +243,9 @@ class ActiveController:
         self._noop_timer = asyncio.get_running_loop().call_later(self._max_idle_ms / 1000, self._append_noop)
 
     def _append_noop(self) -> None:
-        """Keep the metadata log moving (KIP-835): it shows observers that they are up to date."""
+        """Append a NoOpRecord if the metadata log has been idle, so that observers can tell that they are up to date
+        (KIP-835).
+        """
         try:
             if self._clock.now_ms() - self._last_append_ms >= self._max_idle_ms and not self._lock.locked():
                 self._append_encoded(Delta(self.image), [encode(NoOpRecord(), self.image.metadata_version)])

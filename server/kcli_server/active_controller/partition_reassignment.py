@@ -52,7 +52,10 @@ async def reassign_partitions(
 def _pieces(
     request: AlterPartitionReassignmentsRequest,
 ) -> Iterator[tuple[list[int], AlterPartitionReassignmentsRequest]]:
-    """Split the request into batches, each with the request indexes of its topics. A large topic spans batches."""
+    """Split a reassignment request into smaller requests of limited partition count. A large topic spans several.
+
+    Each is yielded with the indexes that its topics have in the original request.
+    """
     indexes: list[int] = []
     topics: list[ReassignableTopic] = []
     room = PARTITIONS_PER_PIECE

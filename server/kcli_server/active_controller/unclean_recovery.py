@@ -74,7 +74,7 @@ class UncleanRecovery:
         self._peers.clear()
 
     def published(self, delta: Delta, image: Image) -> None:
-        """Update the set of lost partitions after a committed metadata change."""
+        """Update the set of partitions that need unclean recovery, after a committed metadata change."""
         if not self._controller.active:
             return
         for topic_id, indexes in delta.partitions_changed.items():
@@ -151,8 +151,9 @@ class UncleanRecovery:
             yield partial(unclean_recovery.elect_chosen_leaders, static=static, choices=piece)
 
     async def _due_partitions(self, image: Image, now_ms: int) -> dict[PartitionKey, tuple[Partition, bool]]:
-        """Return the lost partitions whose logs to compare now, each with whether the wait for missing replicas timed
-        out.
+        """Return the partitions whose replica logs should now be compared for unclean recovery.
+
+        Each comes with whether the wait for its missing replicas has timed out.
         """
         timeout_ms = self._config.number("unclean.recovery.timeout.ms")
         due: dict[PartitionKey, tuple[Partition, bool]] = {}

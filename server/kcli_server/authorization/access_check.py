@@ -46,9 +46,9 @@ def rejection_message(code: ErrorCode, api_key: int) -> str | None:
 
 @value_class
 class AccessCheck:
-    """The sender of a request, the request's API, and the metadata at this moment.
+    """Checks the ACLs for one request, given its principal, host and API, and the current metadata image.
 
-    silent  log nothing: only to find out whether a request passes without a change
+    silent  whether to skip audit logging, for a trial check of whether the whole request is allowed
     """
 
     authorizer: StandardAuthorizer

@@ -11,10 +11,10 @@ from kcli_server.authorization.access_check import AccessCheck, rejection_messag
 
 
 class FilteredRequest(NamedTuple):
-    """A request without the parts that its client has no permissions for.
+    """A request with its unauthorized entries removed, and the functions that add their errors to the response.
 
-    request            for the handler; None: nothing is left of it
-    complete_response  turns the handler's response into that for the client
+    request            the request to pass to the handler; None if no entry is authorized
+    complete_response  turns the handler's response into the response for the client
     complete_portion   does the same for one portion of a response that is sent in portions; `complete_response`,
                        called with a response without entries, then adds the rest. None: portions are not supported
     """
@@ -58,8 +58,8 @@ def remove_rejected_entries(access: AccessCheck, request: Any, field: str, check
 
 
 def append_entries(array: str, entries: Iterable[Any], *, first: bool = False) -> Callable[[Any], Any]:
-    """Return a function that adds entries to a response's array: after the handler's entries, or before with
-    `first`.
+    """Return a function that appends `entries` to the array field `array` of a response, or prepends them if `first` is
+    set.
     """
 
     def complete(response: Any) -> Any:

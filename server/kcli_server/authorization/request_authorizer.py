@@ -50,7 +50,10 @@ class RequestAuthorizer:
             return False
 
     def can_read_topic(self, principal: str, host: str, api_key: int, version: int, api: str, topic: str) -> bool:
-        """Return whether the client may read a topic that is in its session, but not in the request."""
+        """Return whether the client has READ on a topic.
+
+        For topics of a fetch or share session that the request does not list.
+        """
         return self._access_check(principal, host, api_key, version, api).authorize(
             Operation.READ, Resource.TOPIC, topic
         )

@@ -153,7 +153,7 @@ def _visible_topics(access: AccessCheck, response: Any) -> list[Any]:
 
 
 def create_topics(access: AccessCheck, request: Any) -> FilteredRequest:
-    """If a client may create a topic but not see its configs, the topic is created, and the configs are left out."""
+    """Authorize CreateTopics. The response omits the configs of topics on which the client lacks DESCRIBE_CONFIGS."""
 
     def hide_configs(topic: Any) -> Any:
         if topic.error_code or access.allows(Operation.DESCRIBE_CONFIGS, Resource.TOPIC, topic.name):

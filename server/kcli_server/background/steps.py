@@ -14,7 +14,7 @@ T_co = TypeVar("T_co", covariant=True)
 
 
 class Pending:
-    """A job in a thread or a process that a generator waits for."""
+    """The completion state of a job running in a thread or process. A step generator yields it to wait for the job."""
 
     def __init__(self) -> None:
         self.finished = False
@@ -53,7 +53,7 @@ def wait_for_thread(workers: Workers, job: ThreadJob) -> Iterator[Step]:
 
 
 class _Notifying:
-    """A job that calls `finished` at its end."""
+    """Wraps a thread job so that the callback `finished` is called after the job's own `finish`."""
 
     def __init__(self, job: ThreadJob, finished: Callable[[], None]) -> None:
         self.run, self._finish, self._finished = job.run, job.finish, finished

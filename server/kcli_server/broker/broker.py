@@ -57,9 +57,10 @@ from kcli_server.request_context import ClientConnection
 
 
 class Broker:
-    """One node's broker. On a controller-only node, it has no replicas and no log directories.
+    """The broker state that request handlers work with. On a controller-only node, it has no replicas or log
+    directories.
 
-    controller          the controller on this node, which knows the active one; `members` tracks the brokers for it
+    controller          this node's controller, which knows the active controller; `members` tracks broker heartbeats
     controller_channel  sends requests to the active controller, on whichever node it is
     loop_turns          spreads long work over turns of the event loop
     request_turns       does the same for short requests, of which there may be hundreds at a time
@@ -249,7 +250,10 @@ class Broker:
             self.publish(some_topics(self.image, names), self.image)
 
     def publish(self, delta: Delta, image: Image) -> None:
-        """Apply the new metadata: `image`, which differs from the previous one by `delta`."""
+        """Apply a metadata update to the replicas, coordinators and quotas.
+
+        `delta` is the change that led to `image`.
+        """
         before = self.metadata.image
         self.metadata.image = image
         if self.replica_manager.metadata_changed(before, delta, image):

@@ -47,7 +47,10 @@ class BrokerTopicMetrics:
         self.failed_share_fetches = self.failed_share_acknowledgements = 0
 
     def count_rejected(self, code: ErrorCode) -> None:
-        """Count a rejected batch. As in Apache Kafka, errors that happen in every cluster are not failures."""
+        """Count a rejected batch as a produce request.
+
+        As in Apache Kafka, routine errors do not count as failed requests.
+        """
         self.produces += 1
         self.failed_produces += code not in NORMAL_ERRORS
 

@@ -52,7 +52,7 @@ class _RemoveClient:
 
 class ClientTelemetry:
     def __init__(self, clock: Clock, max_bytes: int) -> None:
-        """`max_bytes` is the limit for one push, telemetry.max.bytes."""
+        """Create an empty store of client metrics. `max_bytes` is the size limit of one push (telemetry.max.bytes)."""
         self.max_bytes = max_bytes
         self._clock = clock
         self._subscriptions = ClientMetricsSubscriptions()

@@ -25,8 +25,9 @@ class HandleFetchResponses(Protocol):
         catching_up: Collection[TopicIdPartition],
         on_response: Callable[[], None],
     ) -> RepeatedRequest | None:
-        """Return a handler for the leader's responses to a repeated Fetch request, or None to leave them to the
-        fetcher.
+        """Return a fast-path handler for the responses to a follower's repeated, identical Fetch request.
+
+        Return None to let the replica fetcher handle them normally.
 
         partitions   the partitions that are in sync and not throttled
         catching_up  partitions that are not in sync; while there are any, the fetcher makes the requests itself
@@ -48,6 +49,6 @@ def _leave_to_fetcher(
 
 @value_class
 class FastPathHooks:
-    """The functions of the fast paths that are switched on."""
+    """The optimized functions that enabled fast paths install in place of the broker's normal code."""
 
     handle_responses: HandleFetchResponses = _leave_to_fetcher

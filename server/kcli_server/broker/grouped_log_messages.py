@@ -11,7 +11,7 @@ DELAY_MS = 500
 
 class GroupedLogMessages:
     def __init__(self, log: Callable[[Collection[str], str], None]) -> None:
-        """`log` is called with the names that share a reason, and that reason."""
+        """Create an empty collection. `log` is later called once per reason, with the affected names and the reason."""
         self._log = log
         self._names: dict[str, dict[str, None]] = {}  # by reason
         self._timer: asyncio.TimerHandle | None = None
@@ -22,7 +22,7 @@ class GroupedLogMessages:
             self._timer = asyncio.get_running_loop().call_later(DELAY_MS / 1000, self.flush)
 
     def flush(self) -> None:
-        """Log everything now."""
+        """Log the collected messages now, one for each reason."""
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None

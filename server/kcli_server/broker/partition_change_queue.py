@@ -28,7 +28,11 @@ TURN_MS = 20
 def changed_partitions(
     before: Image, delta: Delta, image: Image, node: NodeId
 ) -> Iterator[tuple[TopicId, int, bool, bool]]:
-    """(topic id, partition, whether the replica on `node` is new, whether it is urgent) for each changed partition."""
+    """Yield (topic id, partition index, is_new, is_urgent) for each partition that the metadata delta changes.
+
+    is_new means that `node` had no replica before. A change is urgent if `node` is or was the leader, or has no replica
+    now.
+    """
     for topic_id, indexes in delta.partitions_changed.items():
         topic_before = before.topic_of(topic_id)
         topic = image.topic_of(topic_id)

@@ -150,7 +150,9 @@ class ReplicaManager:
 
     @property
     def applied_offset(self) -> int:
-        """The last metadata offset of which this node has applied all urgent changes, such as new leaderships."""
+        """Return the metadata offset up to which this node has applied all urgent changes, such as leadership
+        changes.
+        """
         return self._applied_offset if self._changes.has_urgent else self._metadata.image.offset
 
     def disconnected_leaders(self) -> frozenset[NodeId]:

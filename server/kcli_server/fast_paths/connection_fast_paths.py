@@ -27,9 +27,9 @@ class ConnectionFastPaths:
         self._longest_run = 0  # how many Produce requests are served together; 0 until a pattern is known
 
     def serve(self, received: memoryview, start: int, end: int) -> ServedFrames | None:
-        """Serve some or all of the complete size-prefixed frames in received[start:end].
+        """Serve the leading requests in received[start:end] if they repeat an earlier Produce or Fetch request.
 
-        Returns None if none was served.
+        Returns None if the first request needs the normal path.
         """
         match = self._produce_patterns.run(received, start, end, self._longest_run) if self._longest_run else None
         if match is None:

@@ -44,7 +44,11 @@ class FetchRequestPattern(Generic[T]):
         return (correlation_id, epoch, offset, stop) if (api, head, middle, tail) == self._known else None
 
     def learn(self, version: int, frame: memoryview, position: int, request: FetchRequest) -> bool:
-        """Remember a request, which was decoded from `frame[position:]`; return whether it repeats the last one."""
+        """Remember the byte layout of a Fetch request, and return whether it repeats the previous Fetch on this
+        connection.
+
+        `request` was decoded from `frame[position:]`.
+        """
         if (
             version < FIRST_VERSION
             or request.session_epoch == 0

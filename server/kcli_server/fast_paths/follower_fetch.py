@@ -199,9 +199,9 @@ class FollowerFetch:
 
 
 class WaitingResponse(asyncio.Future[Bytes], AfterWrite[Settled]):
-    """The waiting response to a follower that has all records.
+    """A future for the Fetch response to a follower that has caught up and is waiting for new records.
 
-    It calls its callback at once, while a normal Future would wait for the event loop's next turn.
+    Unlike a normal Future, it runs its callback immediately instead of in the next event loop iteration.
     """
 
     correlation_id: int

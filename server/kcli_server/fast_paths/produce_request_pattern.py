@@ -50,9 +50,10 @@ class ProduceRequestPatterns(Generic[T]):
         self._head = _head_up_to(BEGIN)
 
     def run(self, received: memoryview, start: int, end: int, longest: int) -> tuple[KnownRequest[T], T, Run] | None:
-        """Match up to `longest` complete frames in received[start:end] that repeat one known Produce request.
+        """Match up to `longest` consecutive Produce requests in received[start:end] against the remembered patterns.
 
-        Returns the known request, its handler, and the frames; or None if the normal path must examine the first frame.
+        Returns the pattern that they share, its handler, and the requests' positions; or None if the first request does
+        not match.
         """
         unpack = self._head.unpack_from
         head_size = self._head.size
@@ -117,7 +118,10 @@ class ProduceRequestPatterns(Generic[T]):
 
 
 def _head_up_to(end: int) -> Struct:
-    """The parts of a frame: size, API key and version, correlation id, bytes up to `end`, length of the records."""
+    """Return a Struct that splits a Produce frame's first bytes for pattern matching.
+
+    The parts are the size, API key and version, correlation id, the bytes up to `end`, and the length of the records.
+    """
     return Struct(f">i4si{end - BEGIN}s{_LONGEST_LENGTH}s")
 
 

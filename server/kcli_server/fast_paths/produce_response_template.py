@@ -37,7 +37,7 @@ class ProduceResponseTemplate:
         self._pack = Struct(f">4si{len(self._head)}sqqq{len(self._tail)}s").pack
 
     def done(self, run: Run, batches: list[Appended]) -> bytes:
-        """Return the response frames for the first requests of `run`, whose `batches` were appended to the log."""
+        """Encode a successful Produce response for each appended batch, paired in order with the requests in `run`."""
         pack = self._pack
         size = self._size
         head = self._head

@@ -71,9 +71,10 @@ class RepeatedProduce:
         return self._partition.leader is None
 
     def stage(self, received: memoryview, run: Run) -> "ProducedRun | None":
-        """Stage the batches of a run of requests, stopping at the first batch that needs the normal path.
+        """Buffer the batches of consecutive Produce requests for appending to the log.
 
-        Return None if no batch was staged.
+        Stops at the first batch that needs the normal path, such as a transactional batch. Returns None if no batch was
+        buffered.
         """
         partition = self._partition
         log = self._partition.log
@@ -120,7 +121,9 @@ class RepeatedProduce:
         return produced.response
 
     def replicated(self, produced: "ProducedRun") -> Bytes:
-        """Return the responses to waiting requests, once their batches are committed or can no longer be committed."""
+        """Encode the responses to Produce requests that waited for replication, once it has succeeded, failed or timed
+        out.
+        """
         waiting = self._waiting
         partition = self._partition
         while waiting and (waiting[0] is produced or waiting[0].has_response):
@@ -165,7 +168,7 @@ class RepeatedProduce:
 
 
 class ProducedRun(AfterWrite[Settled]):
-    """Requests that were staged together, and their responses."""
+    """Consecutive Produce requests whose batches are appended to the log together, and their pending responses."""
 
     __slots__ = (
         "batches",
@@ -188,7 +191,7 @@ class ProducedRun(AfterWrite[Settled]):
         leader_epoch: LeaderEpoch,
         began_ms: int,
     ) -> None:
-        """Only the first `len(batches)` requests in `run` were staged."""
+        """Track the first `len(batches)` requests in `run`; the batches of the remaining requests were not appended."""
         self.handler = handler
         self.run = run
         self.leader_epoch = leader_epoch

@@ -10,7 +10,10 @@ NO_TOKEN = 0
 
 
 class DecisionBuilder:
-    """Collects the records and effects of a decision. `token` identifies its request, for a deferred response."""
+    """Collects the records to append, timers and responses that result from one group coordinator operation.
+
+    `token` identifies the request being handled, so that its response can be sent later.
+    """
 
     def __init__(self, now: Now, token: int = NO_TOKEN) -> None:
         self.now = now

@@ -34,7 +34,9 @@ class Group(Protocol):
 
     @property
     def is_replaceable(self) -> bool:
-        """Whether the group exists only for its offsets, so it may expire with them or yield its id to another type."""
+        """Return whether the group only stores offsets, so that it can expire with them or be replaced by another group
+        type.
+        """
         ...
 
     def check_commit(

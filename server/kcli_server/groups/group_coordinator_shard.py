@@ -90,7 +90,7 @@ class GroupCoordinatorShard:
     """The groups and offsets of one partition of __consumer_offsets.
 
     groups   the groups by their ids
-    is_live  whether the log has been replayed; from then on, classic groups are ahead of their records
+    is_live  whether log replay has finished; after that, classic groups change in memory before their records commit
     """
 
     def __init__(
@@ -239,7 +239,10 @@ class GroupCoordinatorShard:
         decision.set_timer(EXPIRE_OFFSETS, delay_ms)
 
     def on_topics_deleted(self, topics: Mapping[str, UUID], now: Now) -> Decision[None]:
-        """Remove the offsets of these topics, given as ids by name; a new topic of the same name keeps its own."""
+        """Schedule the removal of committed offsets for deleted topics, given as a map from name to topic id.
+
+        Offsets of a new topic with the same name are kept.
+        """
         for name, topic_id in topics.items():
             self._deleted_topics.setdefault(name, set()).add(topic_id)
         self._deletion_sweep.restart()

@@ -27,7 +27,9 @@ GROUP_ID_START = 4
 
 @value_class
 class TakeoverKey:
-    """The key of a takeover record: the __consumer_offsets partition whose misplaced groups were copied."""
+    """The key of a record that marks a __consumer_offsets partition's misplaced groups as copied to their correct
+    partition.
+    """
 
     partition: int
 
@@ -48,7 +50,7 @@ TAKEOVER_KEY_PREFIX = TAKEOVER_RECORD.number.to_bytes(2)
 
 
 class MisplacedGroupKeys:
-    """The record keys of misplaced groups in partition `index` of __consumer_offsets."""
+    """Matches the record keys of groups that kcli 0.1 wrongly stored in partition `index` of __consumer_offsets."""
 
     def __init__(self, index: int, partition_count: int) -> None:
         self.index = index
@@ -65,9 +67,9 @@ class MisplacedGroupKeys:
         return is_misplaced
 
     def _is_misplaced(self, group_id: str) -> bool:
-        """Return whether only kcli 0.1's rule maps a group to this partition.
+        """Return whether kcli 0.1 hashed the group to this __consumer_offsets partition, but Kafka's hash does not.
 
-        A group that neither rule maps here is ignored: it dates from when the topic had another partition count.
+        A group that neither hash maps here is not misplaced: it dates from when the topic had another partition count.
         """
         previous_partition = previous_partition_for(group_id, self._partition_count)
         return previous_partition == self.index != partition_for(group_id, self._partition_count)
@@ -121,11 +123,13 @@ class MisplacedRecordScan:
                 self.latest_records[record.key] = record
 
     def records_missing_in(self, target: "MisplacedRecordScan") -> list[Record]:
-        """Return the records to copy to the log where the keys belong, in offset order. `target` has scanned that log.
+        """Return the records of misplaced groups that must be copied to their correct __consumer_offsets partition.
 
-        If both logs have a committed offset, the later commit wins: version 0.1 may have run once more. Any other
-        record of the target log is kept, and no tombstone is copied: Apache Kafka, which coordinates misplaced groups
-        where they are, ends their sessions and expires their offsets while the group continues where it belongs.
+        `target` is the scan of that partition, and the result is in offset order. If both partitions have a committed
+        offset, the later commit wins, since kcli 0.1 may have run again. Any other record in the target is kept.
+
+        Tombstones are never copied: Apache Kafka coordinates a misplaced group where it finds it, and so expires its
+        sessions and offsets there while the group is still active in the correct partition.
         """
 
         def is_missing(key: bytes, record: Record) -> bool:
@@ -138,7 +142,10 @@ class MisplacedRecordScan:
         return sorted(records, key=lambda record: record.offset)
 
     def takeover_record(self, partition: int) -> Entry:
-        """The record that says that this partition was taken over, up to the first record of an open transaction."""
+        """Return the record that marks how far the misplaced groups of a __consumer_offsets partition have been copied.
+
+        The offset stops at the first record of any open transaction, so that the next scan reads that record again.
+        """
         first_offsets = [records[0].offset for records in self._open_transactions.values()]
         next_offset = min(first_offsets, default=self.next_offset)
         return TAKEOVER_RECORDS.entry(TakeoverKey(partition), TakeoverValue(next_offset))

@@ -24,7 +24,7 @@ FIRST_EPOCH = 1
 
 
 class Topic(Protocol):
-    """What a group needs to know of a topic."""
+    """The topic metadata that the group coordinator uses: the topic id and the partitions."""
 
     @property
     def topic_id(self) -> UUID: ...
@@ -182,11 +182,11 @@ class ReconcilingGroup(ModernGroup[R]):
         transactional: bool,
         partitions: Iterable[tuple[str, int]] = (),
     ) -> None:
-        """Check that a member with this epoch may commit offsets.
+        """Check that a member may commit offsets with the member epoch `generation`.
 
-        Raises Rejected: UNKNOWN_MEMBER_ID, and `stale_epoch_error`.
+        Raises Rejected with UNKNOWN_MEMBER_ID, or with the error from `stale_epoch_error`.
 
-        A member may commit with an older epoch for partitions that it has had since then.
+        An older epoch is accepted for partitions that have been assigned to the member since that epoch.
         """
         if generation < 0 and (self.is_empty or (transactional and not member_id and instance_id is None)):
             return

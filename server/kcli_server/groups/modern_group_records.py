@@ -99,7 +99,9 @@ class Protocol:
 
 @value_class
 class ClassicMember:
-    """What a member that still uses the classic protocol sent in its JoinGroup."""
+    """The session timeout and protocols from the JoinGroup of a consumer group member that uses the classic
+    protocol.
+    """
 
     session_timeout_ms: int = 0
     supported_protocols: Sequence[Protocol] = ()

@@ -17,7 +17,7 @@ M = TypeVar("M", bound=Any)
 
 
 class ModernGroupUpdate(Generic[M]):
-    """One change of a group. Its attributes are those of the group, with the changes so far."""
+    """A working copy of a group's state while a request changes it; each change adds a __consumer_offsets record."""
 
     record_types: RecordTypes
 
@@ -46,7 +46,7 @@ class ModernGroupUpdate(Generic[M]):
         self.add_record(TargetEpochKey(self.group_id), TargetEpochValue(self.epoch, self.target_timestamp_ms))
 
     def record_empty_assignment(self) -> None:
-        """Record that a group without members has the assignment of its epoch: there is nothing to assign."""
+        """Write a record that advances the target assignment epoch to the group epoch, for a group without members."""
         self.target_epoch = self.epoch
         self.add_record(TargetEpochKey(self.group_id), TargetEpochValue(self.epoch))
 
@@ -60,7 +60,10 @@ class ModernGroupUpdate(Generic[M]):
         self.decision.cancel_timer((REBALANCE, self.group_id, member.member_id), if_recorded=True)
 
     def apply_step(self, member: M, step: ReconciliationStep[Any]) -> M:
-        """Reconcile the member, record its new state, and limit the time in which it must give up partitions."""
+        """Move a member one step toward its target assignment, write the new state, and return the updated member.
+
+        The rebalance timeout runs while the member has partitions to revoke.
+        """
         after = step.apply_to(member)
         if after != member:
             self.add_record(CurrentKey(self.group_id, member.member_id), after.to_current_value())

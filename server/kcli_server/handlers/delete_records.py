@@ -29,7 +29,9 @@ from kcli_server.request_context import RequestContext
 
 
 class Deleted(NamedTuple):
-    """A partition's DeleteRecords result, which is valid once the log start offset of all replicas reaches `offset`."""
+    """A partition's DeleteRecords result, to be sent once the log start offset of every replica has reached
+    `offset`.
+    """
 
     result: DeleteRecordsPartitionResult
     partition: Partition

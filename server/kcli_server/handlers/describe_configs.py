@@ -108,7 +108,11 @@ class _ConfigDescriber:
 
 
 def _check_broker(broker: Broker, name: str, but: str) -> None:
-    """Raise Rejected unless `name` is this broker's id. Only a broker itself knows its properties file."""
+    """Raise Rejected(INVALID_REQUEST) unless `name` is this broker's id: a broker cannot describe another's static
+    configs.
+
+    `but` is the middle of Kafka's error message.
+    """
     try:
         broker_id = int(name)
     except ValueError:

@@ -46,7 +46,7 @@ def handle(
 async def _described_later(
     broker: Broker, ctx: RequestContext, request: DescribeTopicPartitionsRequest, names: list[str]
 ) -> DescribeTopicPartitionsResponse:
-    """Sort many names in parts, and serve other requests in between."""
+    """Build the response for a request with many topic names, yielding to the event loop while sorting the names."""
     parts = []
     for start in range(0, len(names), SORTED_AT_ONCE):
         parts.append(sorted(names[start : start + SORTED_AT_ONCE]))

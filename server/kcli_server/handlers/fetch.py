@@ -101,7 +101,10 @@ def handle(broker: Broker, ctx: RequestContext, request: FetchRequest) -> FetchR
 
 
 def _consumer_conditions(broker: Broker, ctx: RequestContext, request: FetchRequest, any_replica: bool) -> object:
-    """Return everything that a consumer's fetch results depend on, besides its partitions and their offsets."""
+    """Return a value that changes whenever a consumer's ACLs, identity, isolation level or replica selection change.
+
+    Apart from partitions and offsets, its fetch results depend on nothing else.
+    """
     acls = None if broker.authorizer is None else broker.authorizer.authorizer()
     return acls, ctx.principal, ctx.client_host, request.isolation_level, request.rack_id, any_replica
 
@@ -154,7 +157,9 @@ class _Fetch:
         return result.must_respond or result.size >= min(self.request.min_bytes, self.limit)
 
     def start_waiting(self, result: FetchResult, wait_ms: int) -> DelayedFetch:
-        """Start to wait for the missing bytes, or until a throttle allows more."""
+        """Return a DelayedFetch that waits until min_bytes are available, or until the replication throttle allows more
+        data.
+        """
         if result.is_delayed:
             wait_ms = min(wait_ms, max(self.broker.throttles.leader.wait_ms(self.broker.clock.now_ms()), 1))
         missing = min(self.request.min_bytes, self.limit) - result.size

@@ -53,7 +53,10 @@ async def handle(broker: Broker, ctx: RequestContext, request: FindCoordinatorRe
 def _find(
     broker: Broker, ctx: RequestContext, kind: int, shards: CoordinatorRuntime[Any] | None, key: str, reason: str
 ) -> Coordinator:
-    """The coordinator of one key. `reason` says why the coordinator's topic does not exist, if it does not."""
+    """Return the FindCoordinator entry for one key.
+
+    `reason` is the error message to use if the coordinator's internal topic does not exist.
+    """
     if kind not in TOPICS:
         return Coordinator(
             key=key,

@@ -106,9 +106,10 @@ def _readable_end(partition: Partition, request: ListOffsetsRequest) -> int:
 
 
 def _special_position(partition: Partition, timestamp: int, end: int) -> Result | None:
-    """The result for a special position; None if a record has to be searched.
+    """Return the ListOffsets result for a special timestamp such as EARLIEST or LATEST; None if the log must be
+    searched.
 
-    Raises Rejected(OFFSET_NOT_AVAILABLE): a previous leader may have committed more records.
+    Raises Rejected(OFFSET_NOT_AVAILABLE) if a previous leader may have committed more records.
     """
     log = partition.log
     if timestamp in (EARLIEST, EARLIEST_LOCAL):
@@ -139,7 +140,10 @@ async def _by_time(broker: Broker, partition: Partition, timestamp: int) -> Foun
 
 
 def _visible_result(partition: Partition, record: FoundOffset | None, end: int) -> Result:
-    """The result for a record, if the client can read it. Raises Rejected(OFFSET_NOT_AVAILABLE)."""
+    """Return the ListOffsets result for a found record; NOT_FOUND if there is none below the client's readable `end`.
+
+    Raises Rejected(OFFSET_NOT_AVAILABLE).
+    """
     if record is None or record[1] >= end:
         _require_caught_up(partition, end)
         return NOT_FOUND

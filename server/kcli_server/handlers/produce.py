@@ -128,9 +128,9 @@ def _produce(
 
 
 class DelayedBatch(NamedTuple):
-    """A batch that cannot be staged yet, and its partition's entry in the response.
+    """A produced batch whose append is postponed, and its partition's entry in the Produce response.
 
-    need  what it waits for: its examination, a sync of its log, or None for the next turn of the event loop
+    need  what it waits for: record validation, a sync of its log, or (None) the next event loop iteration
     """
 
     response: PartitionProduceResponse
@@ -140,7 +140,7 @@ class DelayedBatch(NamedTuple):
 
 
 class Staging:
-    """Stages the batches of one request."""
+    """Handles one Produce request: validates each batch, buffers it for the next log write, and builds the response."""
 
     def __init__(
         self, broker: Broker, ctx: RequestContext, request: ProduceRequest, checks: TxnBatchChecks | None
@@ -175,10 +175,10 @@ class Staging:
         return DelayedProduce(self.response, self.staged, self.acks, self.timeout_ms) if self.staged else self.response
 
     async def finish(self) -> HandlerResult:
-        """Prepare the delayed batches, then stage them.
+        """Append the postponed batches once their validation or log sync is done, and return the Produce response.
 
-        Later requests of this connection wait, so that batches keep their order. Since everything may have changed
-        meanwhile, staging checks everything again.
+        Later requests on this connection wait, so that batches keep their order. All checks are repeated, since the
+        partition may have changed during the wait.
         """
         while self.delayed:
             delayed = self.delayed
@@ -222,7 +222,10 @@ class Staging:
         records: Buffer,
         examined: ExaminedBatch | Rejected | None,
     ) -> None:
-        """Stage a batch and fill in its partition response, or delay it. If `partition` is None, it is looked up."""
+        """Buffer a batch for the next log write and fill in `result`, or postpone the batch if it must wait.
+
+        If `partition` is None, it is looked up.
+        """
         if self.checked_records >= RECORDS_PER_TURN and examined is None:
             return self._delay(result, topic, records, None)
         try:
@@ -291,7 +294,7 @@ class Staging:
         _fill_error(self.broker, self.ctx, topic, result, error, self.response)
 
     def _count_records(self, records: Buffer) -> None:
-        """Count the records of a batch that was not staged: checking them may have taken as long."""
+        """Count a batch that was not appended toward the limit on records validated per event loop iteration."""
         if len(records) >= HEADER_SIZE:
             self.checked_records += max(batch.header(records).count, 0)
 

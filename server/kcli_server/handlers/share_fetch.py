@@ -68,7 +68,10 @@ async def handle(broker: Broker, ctx: RequestContext, request: ShareFetchRequest
 async def _session(
     broker: Broker, ctx: RequestContext, request: ShareFetchRequest, has_acknowledgements: bool
 ) -> ShareSession | None:
-    """The session after this request; None if it ends. Raises Rejected."""
+    """Open or resume the share session of a ShareFetch request; return None if the request closes it.
+
+    Raises Rejected.
+    """
     sessions, epoch = broker.share_partitions.sessions, request.share_session_epoch
     member = request.group_id or "", request.member_id or ""
     if epoch == FINAL_EPOCH:

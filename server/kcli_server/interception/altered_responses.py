@@ -70,7 +70,10 @@ def _with_corruption(partition: Any, corruption: Callable[[bytes], bytes]) -> An
 
 
 def _corrupt(records: bytes) -> bytes:
-    """Flip a bit in the first batch, so that its CRC is wrong. Without compression and headers, it is in a value."""
+    """Flip a bit near the end of the first batch, so that its CRC check fails.
+
+    In an uncompressed batch without record headers, the bit is in the last record's value.
+    """
     _, size, _ = next(batch.frames(records))
     corrupt = bytearray(records)
     corrupt[size - 2] ^= 1
@@ -78,6 +81,6 @@ def _corrupt(records: bytes) -> bytes:
 
 
 def _truncate(records: bytes) -> bytes:
-    """Cut the last batch in the middle of its records, as Apache Kafka does at the size limit of a fetch."""
+    """Cut off the last batch partway through its records, as Apache Kafka does at the size limit of a fetch."""
     *_, (position, size, _) = batch.frames(records)
     return records[: position + (batch.HEADER_SIZE + size - 1) // 2]

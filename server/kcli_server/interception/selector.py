@@ -44,7 +44,7 @@ OTHER_NODE_CLIENT_ID = re.compile(r"broker-\d+(-(groups|dead-letters|schemas))?|
 
 
 def is_reserved(client_id: str | None) -> bool:
-    """Whether this is the client id of `kcli cluster` or of a follower, which no application has."""
+    """Return whether a client id belongs to `kcli cluster` or to a replica fetcher, and so not to an application."""
     return client_id == CONTROL_CLIENT_ID or FOLLOWER_CLIENT_ID.fullmatch(client_id or "") is not None
 
 

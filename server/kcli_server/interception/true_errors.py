@@ -6,7 +6,10 @@ from typing import NamedTuple
 
 
 class StateChange(Enum):
-    """The state change that makes an injected error real. The value describes what happens without the change."""
+    """What a fault rule changes in the cluster so that its injected error is genuine, such as really moving a leader.
+
+    Each value describes the outcome when only the error is injected.
+    """
 
     REMOVE_MEMBER = "the member stays in its group"
     REBALANCE = "no rebalance begins"
@@ -17,7 +20,9 @@ class StateChange(Enum):
 
 
 class TrueError(NamedTuple):
-    """The state change that makes an injected error real, and the APIs that can return the error for that reason."""
+    """How to really cause an injected error: the change to make in the cluster, and the APIs that then return the
+    error.
+    """
 
     change: StateChange
     requests: tuple[str, ...]

@@ -84,7 +84,10 @@ class _SharedLimit:
         self.is_reached = limit is not None and os.fstat(file).st_size >= limit
 
     def take(self) -> bool:
-        """Count one more time, and return whether it is within the limit. Raises OSError."""
+        """Increment the counter that all nodes share, and return whether it is still within the limit.
+
+        Raises OSError.
+        """
         if self._limit is None or self.is_reached:
             return self._limit is None
         os.write(self._file, b".")

@@ -22,7 +22,9 @@ from kcli_server.request_context import ClientConnection
 
 
 class Exchange:
-    """An intercepted request. It keeps a separate copy, as handlers modify theirs, and decodes it only when needed.
+    """A client request intercepted for fault injection or recording.
+
+    It has its own copy of the frame, because handlers modify theirs, and decodes it lazily.
 
     faults  the ids of the rules that have fired for it
     """

@@ -32,7 +32,11 @@ class FaultWork:
     def keep_request(
         self, response: Coroutine[None, None, Bytes | None], holds: Sequence[asyncio.Event]
     ) -> Awaitable[Bytes | None]:
-        """Run a held request as a task that survives its connection, and return an awaitable for its response."""
+        """Run a request that a fault rule has paused in a separate task, so that it still completes if the client
+        disconnects.
+
+        Returns an awaitable for the response.
+        """
         if len(self._requests) >= MAX_KEPT_REQUESTS:
             return response
         task = asyncio.create_task(response)
@@ -71,7 +75,9 @@ class FaultWork:
         return task
 
     async def finish(self) -> None:
-        """Wait for the changes that are not held, and for the requests that have been released."""
+        """Wait for the background tasks of fault injection (state changes, paused requests) that no fault rule still
+        blocks.
+        """
         if changes := [task for task, holds in self._changes.items() if _all_released(holds)]:
             await asyncio.wait(changes)
         if requests := [task for task, holds in self._requests.items() if holds and _all_released(holds)]:

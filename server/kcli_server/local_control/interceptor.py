@@ -203,7 +203,10 @@ async def _observe(pending: Awaitable[Bytes | None], on_end: _OnEnd) -> Bytes | 
 
 
 class _ObservedAfterWrite(AfterWrite[Settled]):
-    """Reports the response, and lets the connection serve further requests while it waits for replicas."""
+    """Wraps a response that waits for a log write or replication, and passes it to `on_end` when it is ready.
+
+    The connection keeps serving further requests meanwhile.
+    """
 
     __slots__ = ("_on_end", "_pending", "_waiting_responses")
 

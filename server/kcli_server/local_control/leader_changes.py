@@ -25,9 +25,10 @@ class LeaderChanges:
         self._tasks: dict[ActiveRule, asyncio.Task[None]] = {}
 
     def follow(self, rules: Iterable[ActiveRule]) -> None:
-        """Run one leader-changing task for each random fault rule in `rules`, and cancel the tasks of other rules.
+        """Start a task that moves partition leaders for each random fault rule in `rules`; cancel the tasks of ended
+        rules.
 
-        All clients of a topic notice a new leader, so a rule that selects by anything but topic changes no leaders.
+        Rules that filter by anything but topic are skipped, because a leader change affects all clients of a topic.
         """
         random_rules = [
             active for active in rules if active.rule.random and active.rule.selector._replace(topic=None) == Selector()

@@ -111,7 +111,7 @@ async def _first_retained_offset(broker: Broker, log: PartitionLog, end: int) ->
 
 
 def _first_offset_within_size(log: PartitionLog, end: int) -> int:
-    """Return the first offset of the shortest run of final batches that reaches retention.bytes, as Kafka retains."""
+    """Return the base offset of the newest batch from which the rest of the log still has at least retention.bytes."""
 
     def bytes_before(offset: int) -> int:
         batch = log.read(offset, 1, end, minimum_one=False)

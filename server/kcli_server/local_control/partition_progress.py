@@ -21,7 +21,9 @@ async def end_offsets(node: Node, topics: Sequence[str]) -> list[object]:
 
 
 async def finished_offsets(node: Node, group: str, partitions: Sequence[tuple[str, int]]) -> list[object]:
-    """Return (topic, partition, offset ranges that a share group has finished) for each partition led by this node."""
+    """Return (topic, partition, offset ranges acknowledged or archived by the share group) for partitions this node
+    leads.
+    """
     results: list[object] = []
     for topic, index in partitions:
         # Another node leads the partition, or its state cannot be read now. The sender retries if necessary.

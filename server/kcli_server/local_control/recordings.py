@@ -39,7 +39,10 @@ log = logging.getLogger(__name__)
 
 class Recording:
     def __init__(self, directory: str, node: int) -> None:
-        """Read the watcher's selector, and continue this node's last segment of the recording. Raises OSError."""
+        """Read which requests to record from `directory`, and open this node's newest recording file there.
+
+        Raises OSError.
+        """
         self._directory = directory
         self._node = node
         with open(os.path.join(directory, WATCHER), encoding="utf-8") as file:
@@ -88,7 +91,10 @@ class Recordings:
         return iter(self._recordings.values())
 
     def reload(self) -> None:
-        """Start and end recordings to match the running watchers. This repeats periodically while there are any."""
+        """Open or close request recordings to match the programs now reading them.
+
+        Repeats on a timer while any is open.
+        """
         watched = []
         with suppress(FileNotFoundError):
             watched = [name for name in os.listdir(self._directory) if _is_watched(os.path.join(self._directory, name))]
@@ -112,7 +118,10 @@ class Recordings:
 
 
 def _is_watched(directory: str) -> bool:
-    """Whether the watcher of a recording still runs. If it has been killed, its recording is removed."""
+    """Return whether the program that started a request recording is still running.
+
+    If it was killed, delete the recording.
+    """
     try:
         with open(os.path.join(directory, WATCHER), "rb") as file:
             fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
@@ -125,9 +134,9 @@ def _is_watched(directory: str) -> bool:
 
 
 def record(exchange: Exchange, recordings: Sequence[Recording], response: Bytes | None, *, is_closed: bool) -> None:
-    """Write a request that has ended to the recordings that select it.
+    """Write a completed request, with the errors in its response, to these request recordings.
 
-    is_closed  its connection has ended, after the response if there is one
+    is_closed  whether the client connection was closed (after the response, if there is one)
     """
     duration_ns = exchange.duration_ns
     errors = {}

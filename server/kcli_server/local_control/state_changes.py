@@ -82,7 +82,10 @@ def _changes(exchange: Exchange, change: StateChange, subjects: Sequence[Subject
 
 
 def _values(subjects: Sequence[Subject], kind: str) -> set[str]:
-    """Return the subjects' values of one kind, such as group ids. Raises Rejected if a subject lacks that kind."""
+    """Return the values of one `kind`, such as group ids, that a request refers to.
+
+    Raises Rejected if one is missing.
+    """
     if any(kind not in subject for subject in subjects):
         raise Rejected(ErrorCode.INVALID_REQUEST, f"the request has no {kind.replace('_', ' ')}")
     return {str(subject[kind]) for subject in subjects}

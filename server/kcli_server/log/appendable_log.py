@@ -59,7 +59,8 @@ class AppendableLog(TruncatableLog):
         zstd: bool = True,
         examined: ExaminedBatch | None = None,
     ) -> Appended | ExamineBatch:
-        """Assign offsets to batches, as the leader; `write` makes them readable.
+        """Validate batches as the leader, assign their offsets, and buffer them until `write` appends them to the log
+        file.
 
         data      one batch from a client or a coordinator; batches without producer id from a raft leader. A writable
                   buffer is stamped in place and kept: it must not change until `write`. Read-only bytes are copied
@@ -104,7 +105,10 @@ class AppendableLog(TruncatableLog):
         return base
 
     def _stage_raft_batches(self, data: Buffer, leader_epoch: int, timestamp_ms: int) -> Appended:
-        """Stage a raft leader's batches."""
+        """Assign offsets to a raft leader's batches, and buffer them for `write`.
+
+        Raises Rejected if they are invalid.
+        """
         view = memoryview(data)
         heads = [(at, batch.verify(view, at)) for at, _ in batch.headers(view)]
         if not heads or heads[-1][0] + heads[-1][1].size != len(data) or any(h.producer_id >= 0 for _, h in heads):
@@ -118,7 +122,7 @@ class AppendableLog(TruncatableLog):
         return Appended(original.base_offset, original.last_offset, original.timestamp, self.log_start_offset, True)
 
     def _stage_batch(self, data: Buffer, head: Header, leader_epoch: int, timestamp_ms: int) -> int:
-        """Stage one checked batch; return its base offset."""
+        """Set a validated batch's base offset and leader epoch, and buffer it for `write`. Return the base offset."""
         base = self.leo
         size = len(data)
         max_timestamp = head.max_timestamp
@@ -144,7 +148,10 @@ class AppendableLog(TruncatableLog):
         origin: AppendOrigin = AppendOrigin.CLIENT,
         zstd: bool = True,
     ) -> Appended:
-        """Stage and write a batch that needs no worker process."""
+        """Append a batch as the leader, and write it at once.
+
+        The batch must not need validation in a worker process.
+        """
         appended = self.stage(data, leader_epoch, timestamp_ms, origin=origin, zstd=zstd)
         assert isinstance(appended, Appended)
         self.write()
@@ -194,7 +201,9 @@ class AppendableLog(TruncatableLog):
         self.write()
 
     def _straddling(self, view: memoryview) -> int | None:
-        """The base offset of the first batch, if the start of this empty log lies within it."""
+        """Return the base offset of the first batch in `view` if this empty log starts in the middle of that batch;
+        else None.
+        """
         if len(view) < batch.HEADER_SIZE:
             return None
         head = batch.header(view)
@@ -204,7 +213,10 @@ class AppendableLog(TruncatableLog):
 def _checked_batches(
     view: memoryview, expected: int, leader_epoch: int | None, verified: Sequence[Header]
 ) -> list[tuple[memoryview, int, Header]]:
-    """The batches that a follower appends, each with its last offset. None may begin before `expected`."""
+    """Validate the batches that a follower fetched, and return (bytes, last offset, header) for each.
+
+    Stops at a batch newer than `leader_epoch`. Raises Rejected if a batch begins before offset `expected`.
+    """
     batches: list[tuple[memoryview, int, Header]] = []
     for at, size, base_offset in batch.frames(view):
         batch_data = view[at : at + size]

@@ -73,5 +73,5 @@ def decompressed(data: Buffer, head: Header, max_bytes: int) -> bytes:
 
 
 def _as_invalid(error: Rejected) -> Rejected:
-    """The error for records that cannot be read although the CRC is right: sending them again does not help."""
+    """Convert an error to the non-retriable INVALID_RECORD, for records that are unreadable despite a valid CRC."""
     return Rejected(ErrorCode.INVALID_RECORD, error.message)

@@ -47,9 +47,9 @@ class SourceSegment(NamedTuple):
 
 
 class RewrittenSegment(NamedTuple):
-    """A new segment that replaces the segments with base offsets from `first` to `last`.
+    """A compacted segment that replaces the segments with base offsets from `first` to `last`.
 
-    Its files are synced, and their names end with the round's `mark`.
+    Its files are synced, and still have the temporary name suffix of their compaction round.
     """
 
     first: int
@@ -58,7 +58,9 @@ class RewrittenSegment(NamedTuple):
 
 
 class CleanedUpTo(NamedTuple):
-    """Everything below `end` is clean once the rewritten segments are in place."""
+    """The last result of a compaction round: the log is compacted below offset `end` once the new segments are swapped
+    in.
+    """
 
     end: int
 
@@ -184,12 +186,12 @@ class _Compactor:
             yield group
 
     def _is_unchanged(self, source: SourceSegment) -> bool:
-        """Whether the segment certainly remains as it is, as far as that is known without reading it."""
+        """Return whether compaction is known to keep all of the segment's records, without reading the segment."""
         numbers = self._plain.get(source, range(0))
         return len(numbers) > 0 and self._latest.marks.count(STAYS, numbers.start, numbers.stop) == len(numbers)
 
     def _is_empty(self, source: SourceSegment) -> bool:
-        """Whether nothing of the segment remains, not even a batch that is kept for its producer."""
+        """Return whether compaction drops the whole segment, with no batch kept to preserve a producer's state."""
         numbers = self._plain.get(source, range(0))
         return (
             len(numbers) > 0
@@ -222,8 +224,10 @@ class _Compactor:
         return self._filter_by_marks(head, data, marks, expired, horizon)
 
     def _marked_batches(self, source: SourceSegment) -> Iterator[tuple[int, Header, memoryview, bytes]]:
-        """Yield each batch of a segment with its records' marks, which are empty for control batches and past the
-        end.
+        """Yield (position, header, bytes, marks) for each batch of a segment.
+
+        `marks` has one byte per record that says whether compaction keeps it. It is empty for control batches, and for
+        batches past the range being compacted.
         """
         for run in _runs(self._batches(source)):
             clean = [(head, data) for _, head, data in run if self._is_clean(head) and not head.is_control]
@@ -239,7 +243,7 @@ class _Compactor:
                     yield at, head, data, self._next_marks(head.count)
 
     def _next_marks(self, count: int) -> bytes:
-        """The marks of the next records of the dirty part."""
+        """Return the keep-or-drop marks (one byte each) of the next `count` records of the log's dirty section."""
         first, self._number = self._number, self._number + count
         return bytes(self._latest.marks[first : self._number])
 
@@ -345,7 +349,7 @@ class _Output:
 
 
 def _runs(batches: Iterable[tuple[int, Header, memoryview]]) -> Iterator[list[tuple[int, Header, memoryview]]]:
-    """The batches of a segment in lists of about MARKED_BYTES."""
+    """Group a segment's consecutive batches into lists of about MARKED_BYTES bytes each."""
     return (list(run) for _, run in groupby(batches, lambda positioned: positioned[0] // MARKED_BYTES))
 
 

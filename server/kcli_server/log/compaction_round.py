@@ -84,7 +84,7 @@ class CompactionRound:
         )
 
     def begin(self, workers: Workers, on_end: Callable[[Exception | None], None]) -> None:
-        """Start the round in the worker process.
+        """Start this compaction round in the worker process.
 
         `on_end` is called once, with the error or None; `cleaned_to` is then where the next round begins.
         """

@@ -26,10 +26,10 @@ logger = logging.getLogger(__name__)
 
 class FutureLogs:
     def __init__(self, logs: dict[PartitionName, PartitionLog], times: Callable[[], tuple[int, int]]) -> None:
-        """Start with no future logs.
+        """Create an empty set of future logs.
 
-        logs    the logs of all directories; a replacement changes it
-        times   (monotonic, wall) milliseconds
+        logs    the node's current logs; updated when a future log replaces its original
+        times   returns the monotonic time and the wall clock time, in ms
         """
         self._logs = logs
         self._times = times

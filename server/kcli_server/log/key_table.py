@@ -36,7 +36,10 @@ class KeyTable:
         return self._keys
 
     def put(self, keys: Sequence[bytes], numbers: Sequence[int]) -> None:
-        """Store the number of each key, unless the key has a higher one. No two numbers may be equal."""
+        """Map each record key to its number, unless the key already has a higher number.
+
+        All numbers must be distinct.
+        """
         self._make_room(self._keys + len(keys))
         entries = [number << CHECK_BITS | check for number, check in zip(numbers, map(crc32, keys), strict=True)]
         self._keys += self._store(zip([hash(key) | 1 for key in keys], entries, strict=True))
@@ -53,7 +56,9 @@ class KeyTable:
         return bytes(lacking)
 
     def only_numbered(self, values: bytearray) -> bytearray:
-        """Return a copy of `values` that is zeroed except at the indexes stored in the table as record numbers."""
+        """Return a copy of `values` (one byte per record), zeroed for all records but the latest of each key in the
+        table.
+        """
         numbered_values = bytearray(len(values))
         for _, entry in _contents(self._words):
             number = entry >> CHECK_BITS

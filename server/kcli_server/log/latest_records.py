@@ -55,7 +55,9 @@ class LatestRecords:
         return len(self._table) + len(self._waiting) + records <= self._most_keys
 
     def skip(self, records: int) -> None:
-        """Assign numbers to records that compaction drops regardless of their keys."""
+        """Add `records` placeholders for records that compaction always drops, so that later records keep their
+        indexes.
+        """
         for start in range(0, records, AT_ONCE):
             count = min(records - start, AT_ONCE)
             self.add([None] * count, bytes(count))
@@ -74,9 +76,10 @@ class LatestRecords:
         self.marks = self._table.only_numbered(self.marks)
 
     def marks_of_earlier(self, lists: Iterable[tuple[Keys, bytes]]) -> bytes:
-        """Return the marks of records that precede the dirty part, given (keys, marks) lists as for `add`.
+        """Return a keep-or-drop mark for each already compacted record: it is superseded if its key is in the dirty
+        section.
 
-        Call `update_marks` first.
+        `lists` has (keys, marks) pairs, as for `add`. Call `update_marks` first.
         """
         updated, marks = bytearray(), bytearray()
         keys: list[bytes | None] = []

@@ -32,10 +32,11 @@ class LeaderEpochCheckpoint:
             self._entries_in_place = None
 
     def write_in_place(self) -> bool:
-        """Overwrite the file with changed entries; return whether there were any. Raises OSError.
+        """Overwrite the leader epoch checkpoint file if the epochs have changed; return whether they have. Raises
+        OSError.
 
-        A crash may corrupt the file, so this is only for a log whose recovery reads all batches. The entries remain
-        dirty, and are saved durably before that changes.
+        A crash may corrupt the file, so use this only while crash recovery would rebuild the epochs from all batches.
+        The epochs remain dirty, and are saved durably before recovery depends on the file.
         """
         entries = self._epochs.entries
         if not self._epochs.dirty or entries == self._entries_in_place:

@@ -47,7 +47,7 @@ class LogCleaner:
         rng: Rng,
         times: Callable[[], tuple[int, int]],
     ) -> None:
-        """`times` returns the monotonic time and the wall clock, in milliseconds."""
+        """Create an idle log cleaner. `times` returns the monotonic time and the wall clock time, in ms."""
         self._logs = logs
         self._dir_of = dir_of
         self._workers = workers

@@ -55,7 +55,7 @@ class LogDir:
         on_offline: Callable[["LogDir"], None],
         measure: Callable[[Callable[[], None]], None],
     ) -> None:
-        """`measure` runs a sync, and records how long it takes."""
+        """Set up the log directory at `path`, without loading it. `measure` runs an fsync and records its duration."""
         self.measure = measure
         self.path = path
         self.meta: MetaProperties | None = None
@@ -92,7 +92,7 @@ class LogDir:
         return self.meta.directory_id if self.meta else None
 
     def __iter__(self) -> Iterator[PartitionLog]:
-        """All its logs, including future logs and the metadata log."""
+        """Yield all logs in this log directory, including future logs and the metadata log."""
         yield from list(self.logs.values())
         yield from list(self.futures.values())
         if self.metadata_log is not None:
@@ -272,7 +272,11 @@ class LogDir:
         return self.logs[partition]
 
     def restore(self, partition: PartitionName, closed: PartitionLog, now_ms: int, timestamp_ms: int) -> PartitionLog:
-        """Undo the last `delete`, and reopen its log `closed`, which was closed durably. Raises OSError, Rejected."""
+        """Undo the most recent log deletion: rename the directory back, and return the reopened log. Raises OSError,
+        Rejected.
+
+        `closed` is the deleted log, which must have been closed durably.
+        """
         _, path = self._deleted_directories.pop()
         self._disk.rename(path, closed.path)
         self._disk.sync_dir(self.path)
@@ -288,7 +292,7 @@ class LogDir:
         return opened
 
     def reject(self, partition: PartitionName) -> None:
-        """Close a log and keep its directory unchanged."""
+        """Take a partition's log out of service: close it, and leave its files on disk unchanged."""
         self.logs.pop(partition).abandon()
         self._unopened.add(partition)
 
@@ -367,7 +371,7 @@ class LogDir:
         (self._logs_with_short_indexes if only_appended else self._logs_with_stale_files)[log] = None
 
     def save_next_logs(self) -> None:
-        """Update the index and epoch files of the logs that have waited longest."""
+        """Save the index and leader epoch files of a limited number of logs, those that have been outdated longest."""
         for queue, count in (
             (self._logs_with_stale_files, STALE_LOGS_PER_SAVE),
             (self._logs_with_short_indexes, APPENDED_LOGS_PER_SAVE),

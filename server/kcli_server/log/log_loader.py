@@ -38,7 +38,9 @@ SEGMENTS_PER_TURN = 100  # the number of segments whose files are looked up in o
 
 
 class LogCheckpoint(NamedTuple):
-    """What is known of a log before it is loaded. If the last stop was `clean`, nothing needs recovery."""
+    """A log's checkpointed recovery point and log start offset, and whether the last shutdown was clean (no
+    recovery).
+    """
 
     recovery_point: int = 0
     log_start: int = 0
@@ -81,7 +83,9 @@ class _Loader:
     # -- files
 
     def clean_up_files(self) -> Iterator[None]:
-        """Finish or undo what a crash interrupted; `names` are the remaining files."""
+        """Finish segment swaps and deletions that a crash interrupted, and store the remaining file names in
+        `names`.
+        """
         names = self.disk.list(self.directory)
         keep = []
         swaps = []

@@ -66,7 +66,7 @@ class DirDescription(NamedTuple):
 
 @value_class
 class LogManagerConfig:
-    """The limits and intervals of a node's logs.
+    """The open file limit and the maintenance intervals of a node's log manager.
 
     In each tick, only `directories_per_tick` new logs get their directories at once; the rest get them with their first
     records.
@@ -321,7 +321,8 @@ class LogManager:
             self._for_each_directory(lambda directory: self._run_job(directory.checkpoint_job()))
 
     def _tick_logs(self, directory: LogDir, now_ms: int, timestamp_ms: int, checked: list[PartitionLog]) -> None:
-        """Do the upkeep of a directory's busy logs, and check the retention of the `checked` ones.
+        """Run the periodic work of a directory's logs that have some pending, and apply retention to the logs in
+        `checked`.
 
         Logs in `checked` may have been deleted in the meantime.
         """
@@ -336,7 +337,8 @@ class LogManager:
             assert directory.offline is not None
 
     def sync(self) -> None:
-        """Update some index and epoch files, and start the syncs of segments that are due, and compaction.
+        """Save some outdated index and leader epoch files, start the segment fsyncs that are due, and run the log
+        cleaner.
 
         Call this often: the more a sync has to write, the longer writers wait.
         """
@@ -422,7 +424,9 @@ class LogManager:
 
 
 def _is_busy(log: PartitionLog) -> bool:
-    """Whether `tick` or `sync` has something to do, apart from retention."""
+    """Return whether a log has periodic work pending: a timed flush, file deletions, an fsync or unfinished
+    retention.
+    """
     due = log.configs.flush_ms < LONG_MAX or bool(log.deletions) or log.unsynced.is_due or log.retention_continues
     return due and not log.failed
 

@@ -20,13 +20,13 @@ class StorageFailed(Rejected):
 
 
 class LogOwner(Protocol[L]):
-    """The owner of logs of kind L, and of the checkpoints of their directory."""
+    """The services that a log needs from its log directory: checkpoints, scheduling, threads and failure handling."""
 
     def log_failed(self, log: L, error: OSError) -> None: ...
 
     def checkpoint_now(self, log: L) -> None:
-        """Write recovery points and log start offsets durably, before the log makes a change that invalidates the old
-        ones.
+        """Write the recovery point and log start offset checkpoints durably. A log calls this before a change that
+        makes the stored values invalid.
         """
         ...
 
@@ -38,7 +38,9 @@ class LogOwner(Protocol[L]):
         ...
 
     def schedule_save(self, log: L, *, only_appended: bool) -> None:
-        """Call the log's `save_indexes_and_epochs` soon; less urgently if its indexes have only grown."""
+        """Schedule a save of the log's index and leader epoch files, with lower priority if the indexes have only
+        grown.
+        """
         ...
 
     def run_in_thread(self, job: ThreadJob, queue: str = SYNCS) -> None:

@@ -50,7 +50,7 @@ class LogReader:
         self._ends: dict[int, tuple[LogSegment, int]] = {}
 
     def forget(self) -> None:
-        """Drop the remembered positions, because batches were dropped or moved."""
+        """Clear the cached file positions at which recent reads ended, because batches were removed or moved."""
         self._ends.clear()
 
     def find(
@@ -135,12 +135,11 @@ def _uncached_from(segment: LogSegment, offset: int, size: int) -> list[Uncached
 
 
 def _whole_batches(segment: LogSegment, position: int, data: bytes, room: int, first: int, end: int) -> tuple[int, int]:
-    """Return the size of the whole batches below offset `end` within `room` bytes from `position`, and the offset after
-    them. Return (0, 0) if there is no such batch.
+    """Return the total size of the complete batches at `position` that fit in `room` bytes and end below offset `end`,
+    and the next offset to read. Return (0, 0) if no batch qualifies.
 
-    data   what was read from `position` on; headers that it lacks are read from the file
-    first  an offset in the first batch. The index points to a batch near the end of the room, so that only a few
-           headers are read
+    data   the bytes already read from `position`; further headers are read from the file
+    first  an offset in the first batch. The offset index is used to skip ahead, so that only a few headers are read
     """
     relative, near = segment.offsets.last_within(end - segment.base, position + room - HEADER_SIZE)
     at = max(0, near - position)

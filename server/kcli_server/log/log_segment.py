@@ -93,7 +93,7 @@ class LogSegment:
     def __init__(
         self, files: OpenFiles, directory: str, base: int, size: int, *, interval: int, created_ms: int, mark: str = ""
     ) -> None:
-        """`mark` is an extra file name suffix that the segment has until compaction is done with its files."""
+        """Set up a segment without reading its files. `mark` is a temporary file name suffix used during compaction."""
         self._files = files
         self.base = base
         self.stem = f"{directory}/{file_names.stem(base)}"
@@ -205,7 +205,11 @@ class LogSegment:
         return uncached_files(self._files.disk, map(self._path, suffixes))
 
     def uncached_batches(self, position: int, size: int) -> list[UncachedPart]:
-        """Return the written part of this byte range of the file, or [] if it is in the page cache. Raises OSError."""
+        """Return the byte range to load from disk before a read, clipped to the file's size; [] if it is in the page
+        cache.
+
+        Raises OSError.
+        """
         size = min(size, self.written - position)
         if size <= 0 or self.file().is_cached(size, position):
             return []

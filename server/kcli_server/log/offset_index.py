@@ -29,7 +29,7 @@ class OffsetIndex:
         self.positions.append(position)
 
     def before(self, relative_offset: int) -> int:
-        """Return the position of a batch at or before the batch that contains the offset; 0 without such an entry."""
+        """Return the file position from which to scan for an offset: that of the nearest earlier index entry, or 0."""
         return self.entry_before(relative_offset)[1]
 
     def entry_before(self, relative_offset: int) -> tuple[int, int]:

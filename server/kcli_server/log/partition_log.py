@@ -137,7 +137,9 @@ class PartitionLog(AppendableLog):
             self._fail(error)
 
     def file_records(self, batches: LogSlice[Buffer], begin: int, end: int) -> Piece:
-        """Return a reference into the segment's file for the bytes [begin, end) of batches that were just read."""
+        """Return bytes [begin, end) of `batches` as a range of the segment file, which is read when the response is
+        sent.
+        """
         segment = self.segments[self.segments.floor(batches.segment)]
         return FileRecords(
             self,

@@ -100,7 +100,7 @@ class ProducerStateManager:
         self.verifications.check(head, () if producer is None else producer.batches)
 
     def check_new_epoch(self, producer_id: int, epoch: int) -> None:
-        """Check a marker of transactions v2, which ends one epoch and begins the next. Raises Rejected.
+        """Check that a transaction marker bumps the producer epoch, as transaction version 2 requires. Raises Rejected.
 
         A repeated marker is valid, and so is a marker that stays at MAX_EPOCH.
         Source: KIP-1228: INVALID_PRODUCER_EPOCH.
@@ -189,7 +189,10 @@ class ProducerStateManager:
     # -- transactions
 
     def has_open(self, producer_id: int, epoch: int) -> bool:
-        """Whether the producer's transaction of this epoch is open here. Raises Rejected(INVALID_PRODUCER_EPOCH)."""
+        """Return whether the producer has an open transaction with this epoch in this partition.
+
+        Raises Rejected(INVALID_PRODUCER_EPOCH).
+        """
         producer = self._producers.get(producer_id)
         if producer is None:
             return False

@@ -26,7 +26,7 @@ TURN_BYTES, TURN_BATCHES = 4 << 20, 500
 
 @value_class
 class SegmentLocation:
-    """Where a segment is stored. Only the first `size` bytes of its file count."""
+    """The directory and base offset from which a log segment can be opened. Bytes beyond `size` are ignored."""
 
     directory: str
     base: int

@@ -60,7 +60,7 @@ class DeletableLog(Protocol):
 
 
 def delete_old_segments(log: DeletableLog, timestamp_ms: int) -> None:
-    """Start deleting expired segments, as far as the recovery point has passed them. Raises StorageFailed."""
+    """Start deleting the expired segments that lie entirely below the log's recovery point. Raises StorageFailed."""
     while count := _deletable(log, timestamp_ms):
         if not log.finish_swap():
             break
@@ -98,7 +98,7 @@ def _deletable(log: DeletableLog, timestamp_ms: int) -> int:
 
 class SegmentDeletion:
     def __init__(self, log: DeletableLog, segments: list[LogSegment]) -> None:
-        """`segments` are the oldest segments of the log, but never all of its segments."""
+        """Prepare to delete `segments`, the oldest segments of `log`. At least one segment must remain."""
         self._log, self._segments = log, segments
         self._is_syncing = self._is_running = False
 

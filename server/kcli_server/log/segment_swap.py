@@ -56,7 +56,10 @@ class SegmentSwap:
         self._steps = [self._decide, self._replace, self._name_indexes, self._name_log]
 
     def begin(self) -> None:
-        """Make this the running swap of its log, and take the first step. Raises StorageFailed."""
+        """Start replacing the old segments with the compacted segment, and register the swap with the log.
+
+        Raises StorageFailed.
+        """
         self._log.swap = self
         self._run_next_step()
 

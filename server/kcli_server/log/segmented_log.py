@@ -79,7 +79,10 @@ class SegmentedLog:
         *,
         has_directory: bool = True,
     ) -> None:
-        """`has_directory` says whether the directory exists; a log without records needs none."""
+        """Set up a log from its loaded state.
+
+        `has_directory` is false if its directory does not exist yet, as for an empty log.
+        """
         self.path = path
         self.owner = context.owner
         self.topic, self.partition = file_names.partition_of(path)
@@ -159,7 +162,7 @@ class SegmentedLog:
             raise StorageFailed(f"The log in {self.path} is closed: it was deleted or moved, or its disk failed.")
 
     def _fail(self, error: OSError) -> NoReturn:
-        """Fence the log."""
+        """Mark the log as failed after an I/O error, notify its owner, and raise StorageFailed."""
         if not self.failed:
             self.failed = True
             log.error("The log in %s failed: %s", self.path, error)
@@ -189,7 +192,10 @@ class SegmentedLog:
             self.unsynced.add(topic_id_file.write(self._disk, self.path, self.topic_id))
 
     def write(self) -> None:
-        """Write everything staged. Raises StorageFailed; the log is fenced then."""
+        """Write the buffered batches to the active segment's file.
+
+        On an I/O error, mark the log failed and raise StorageFailed.
+        """
         if not self._pending:
             return
         active = self._active
@@ -281,7 +287,9 @@ class SegmentedLog:
         self.schedule_save()
 
     def schedule_save(self, *, only_appended: bool = False) -> None:
-        """Note that the active segment's indexes or the leader epochs may have changed."""
+        """Schedule writing the active segment's indexes and the leader epoch checkpoint to disk, since they may have
+        changed.
+        """
         self._is_save_scheduled = True
         self.owner.schedule_save(self, only_appended=only_appended)
 
@@ -298,7 +306,8 @@ class SegmentedLog:
         self.recovery_point = self.leo
 
     def sync_job(self) -> SyncJob | None:
-        """Return a job that syncs the files that are due, in any thread, or None if there is nothing to do.
+        """Return a job, runnable in any thread, that fsyncs the files scheduled for syncing; None if there is nothing
+        to do.
 
         The job's `finish` moves the recovery point.
         """

@@ -15,7 +15,7 @@ FILES_ONE_BY_ONE = 100  # for more files, the whole volume is synced: that takes
 
 
 class SyncJob:
-    """A sync that runs in any thread; `finish` is called in the thread of the log."""
+    """A job that fsyncs files and directories. `run` may be called in any thread, `finish` only in the log's thread."""
 
     def __init__(
         self, disk: Disk, paths: list[str], directories: list[str], on_done: Callable[[OSError | None], None]
@@ -59,7 +59,7 @@ class UnsyncedFiles:
         self._generation = 0
 
     def new_directory(self, path: str) -> None:
-        """Add the new directory of the log, with its first file."""
+        """Record that the log's new directory and its first file, `path`, have not been synced yet."""
         self._is_new_directory = self._first_name_at_risk = True
         self.add(path)
 
@@ -79,16 +79,16 @@ class UnsyncedFiles:
         self.next_sync_size = PIECE_BYTES
 
     def add_grown_segment(self, path: str, size: int, last_offset: int) -> None:
-        """Schedule a sync of the batches that the active segment has so far.
+        """Schedule an fsync of the data written to the active segment so far.
 
-        The recovery point stays before the last offset: if a roll followed at once, the segment's indexes would have to
-        be synced before the recovery point moves there.
+        The recovery point then advances only to `last_offset`, not to the LEO: if the segment rolled at once, its
+        indexes would have to be synced before the recovery point could reach the LEO.
         """
         self.add_due(last_offset, [path])
         self.next_sync_size = size + PIECE_BYTES
 
     def add_due(self, end_offset: int, paths: Iterable[str]) -> None:
-        """Add files that must be synced before everything below `end_offset` is durable."""
+        """Schedule `paths` for the next sync job. Once they are synced, the log is durable below `end_offset`."""
         self._files_by_offset.append((end_offset, [*self._other_files, *paths]))
         self._other_files = []
         self._directory_changed = True
@@ -114,20 +114,21 @@ class UnsyncedFiles:
 
     @property
     def is_due(self) -> bool:
-        """Whether there are files for `job`."""
+        """Whether any files are scheduled for a sync job."""
         return bool(self._files_by_offset)
 
     def __bool__(self) -> bool:
         return bool(self._files_by_offset or self._other_files or self._directory_changed)
 
     def sync_now(self, disk: Disk, more: Iterable[str]) -> None:
-        """Sync everything, and `more`, now. Raises OSError."""
+        """Fsync all unsynced files of the log and the paths in `more`, in the calling thread. Raises OSError."""
         sync_all(disk, [*self.paths, *more], self.directories if self._directory_changed else [])
         self.mark_synced()
 
     def discard_offsets(self) -> None:
-        """Forget the offsets after a truncation: all files stay unsynced, and a running sync cannot move the recovery
-        point.
+        """After a truncation, forget which offsets the pending syncs would make durable.
+
+        The files remain unsynced, and a sync that is already running no longer advances the recovery point.
         """
         self._other_files, self._files_by_offset = self.paths, []
         self._generation += 1

@@ -22,9 +22,10 @@ class Numbered(Protocol):
 
 
 class PendingVerification:
-    """A pending verification of one producer's transaction with its coordinator.
+    """The leader's pending check with the transaction coordinator that a producer's transaction includes this
+    partition.
 
-    lowest_sequence  the lowest sequence of the batches that wait for the response; none may overtake another
+    lowest_sequence  the lowest sequence number among the batches that wait for the check, to keep them in order
     starts_at_zero   with transactions v2, each transaction has a new epoch, and its sequences start at 0
     """
 

@@ -176,7 +176,7 @@ class TruncatableLog(SegmentedLog):
         self._finish_pending_work()
 
     def _finish_pending_work(self) -> None:
-        """Finish now what compaction, retention and truncation have begun."""
+        """Synchronously complete any truncation, segment deletion or compaction swap that is in progress."""
         if self.truncation is not None:
             with self.fence_on_error():
                 self.truncation.finish()

@@ -69,7 +69,10 @@ class Truncation:
         self._callbacks: list[Callable[[], None]] = []
 
     def on_finished(self, do: Callable[[], None]) -> None:
-        """Call `do` once the log can be appended to; not if it fails or is closed."""
+        """Register `do` to be called when the truncation completes.
+
+        It is not called if the log fails or is closed first.
+        """
         self._callbacks.append(do)
 
     def run_next_step(self) -> None:

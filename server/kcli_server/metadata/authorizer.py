@@ -48,7 +48,10 @@ class StandardAuthorizer:
     def __init__(
         self, acls: Iterable[Acl], super_users: frozenset[str] = frozenset(), *, otherwise: bool = False
     ) -> None:
-        """`otherwise` is the result for a resource without any ACL (allow.everyone.if.no.acl.found)."""
+        """Index the ACLs by resource.
+
+        `otherwise` is whether a resource without ACLs is open (allow.everyone.if.no.acl.found).
+        """
         self._super_users = super_users
         self._default = DEFAULT_ALLOW if otherwise else DEFAULT_DENY
         self._literal: dict[tuple[int, str], list[Acl]] = {}  # by resource type and name

@@ -40,7 +40,7 @@ class MetricsClient(NamedTuple):
 
 
 class ClientMetricsSubscription(NamedTuple):
-    """What one client has to push. `number` is the id of this subscription, which the client sends with its metrics."""
+    """The metrics that one client must push, and how often (KIP-714). `number` is the subscription id."""
 
     number: int
     metrics: tuple[str, ...]
@@ -48,7 +48,10 @@ class ClientMetricsSubscription(NamedTuple):
 
 
 class _ConfiguredSubscription(NamedTuple):
-    """A subscription as the user has set it. `match` has names of properties, with patterns for their values."""
+    """A client metrics subscription as configured by the user.
+
+    `match` selects clients by (property name, regex) pairs.
+    """
 
     metrics: tuple[str, ...]
     interval_ms: int

@@ -221,7 +221,10 @@ def describe_logger(name: str, level: str) -> DescribedConfig:
 def _describe_table(
     table: Table, values: Mapping[str, str], source: Source, broker: BrokerConfig | None
 ) -> list[DescribedConfig]:
-    """All configs of a table, of which `values` are set in `source`."""
+    """Describe every config defined in `table` for DescribeConfigs.
+
+    `values` are the overrides, reported with `source`.
+    """
     configs = []
     for config in table.values():
         if config.internal and config.name not in values:

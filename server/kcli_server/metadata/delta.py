@@ -343,7 +343,9 @@ def apply_partition_change(before: Partition, change: records.PartitionChangeRec
 
 
 def apply_records(image: Image, records: Iterable[records.Record]) -> Image:
-    """The image after records that are not written yet, so that later decisions of the same request can use it."""
+    """Return the image with `records` applied, before they are written, so that later parts of the same request see
+    them.
+    """
     delta = Delta(image)
     for record in records:
         delta.replay(record)

@@ -115,7 +115,9 @@ def all_but_topics(image: Image) -> Delta:
 
 
 def some_topics(image: Image, names: list[str]) -> Delta:
-    """Pop as many topics from `names` as fit into one step, and return a Delta that reports them as new."""
+    """Remove topics with about TURN_COMPARED partitions in total from `names`, and return a Delta that lists them as
+    created.
+    """
     delta, partition_count = Delta(image), 0
     while names and partition_count < TURN_COMPARED:
         topic = image.topics.get(names.pop())

@@ -45,7 +45,7 @@ def of_authentications(
 
 
 def of_quotas(broker: Broker) -> Iterator[Metric]:
-    """The use of quotas, with Apache Kafka's object names, and with the names that dashboards use."""
+    """Yield the metrics of client quota usage, under both Apache Kafka's JMX names and the usual Prometheus names."""
     samples_by_name: dict[str, list[tuple[Tags, float]]] = {"byte-rate": [], "request-time": [], "throttle-time": []}
     for usage in broker.quotas.used():
         resource, attribute = RESOURCES.get(usage.key, ("", ""))

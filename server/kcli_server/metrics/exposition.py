@@ -35,7 +35,7 @@ class _Heads(Collector):
 
 
 def text(metrics: Iterable[Metric | None], process: CollectorRegistry) -> Iterator[bytes]:
-    """Yield the Prometheus page in portions. The caller should serve clients between portions."""
+    """Yield the metrics in Prometheus text format, in chunks, so that the caller can serve Kafka clients in between."""
     writer, lines = _Writer(), list[str]()
     for metric in metrics:
         if metric is None:
@@ -58,9 +58,9 @@ class _Writer:
         self._labels: dict[Tags, str] = {}  # cached, as the tags of each partition occur in many metrics
 
     def lines(self, metric: Metric) -> Iterator[str]:
-        """Yield a metric's HELP and TYPE lines, if it has samples, then the samples.
+        """Yield a metric's Prometheus lines: HELP and TYPE, then its samples. A metric without samples yields nothing.
 
-        An omitted sample is an empty string.
+        Each sample beyond MAX_ROWS is replaced by an empty string.
         """
         if metric.jmx_only:
             return

@@ -42,7 +42,9 @@ class Pattern:
         return self._match(name, is_complete=True)
 
     def may_match(self, bean: str) -> bool:
-        """Return whether an object name that starts with `bean` can match, as more properties may follow."""
+        """Return whether this pattern could match a JMX object name that starts with `bean` and has further
+        properties.
+        """
         return self._match(bean, is_complete=False)
 
     def _match(self, name: str, *, is_complete: bool) -> bool:

@@ -90,7 +90,10 @@ class Pages:
         return HttpResponse(200, JSON, exposition.beans(self.metrics(), patterns))
 
     def metrics(self) -> Iterator[Metric | None]:
-        """Yield all metrics. A None between them means that clients should be served before the next metric is read."""
+        """Yield all metrics of the node.
+
+        A None signals that the caller should yield to the event loop before continuing.
+        """
         broker, now_ms, delays_ms = self.broker, self.broker.clock.now_ms(), self.punctuality.recent_ms
         config = broker.config
         yield from process.of_server(broker, self.state())

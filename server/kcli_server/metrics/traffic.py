@@ -80,10 +80,10 @@ def of_sessions(broker: Broker) -> Iterator[Metric]:
 
 
 def of_requests(broker: Broker, delays_ms: list[float]) -> Iterator[Metric]:
-    """The metrics of requests.
+    """Yield the request rate, error and latency metrics of each API.
 
-    `delays_ms` are the event loop's delays. Requests wait in the kernel's buffers meanwhile, which serve as this
-    broker's request queue.
+    `delays_ms` are the event loop's delays. They are reported as RequestQueueTimeMs, since requests wait in the
+    kernel's buffers during these delays.
     """
     requests = [(title, version, served) for name, version, served in broker.request_metrics for title in titles(name)]
     versions = Counter[tuple[str, int]]()
@@ -117,7 +117,7 @@ def of_requests(broker: Broker, delays_ms: list[float]) -> Iterator[Metric]:
 
 
 def titles(name: str) -> tuple[str, ...]:
-    """Return an API's names in Apache Kafka's request metrics. Fetch has two: by sender, and overall."""
+    """Return the `request` tag values under which Kafka's metrics count an API, such as FetchConsumer and Fetch."""
     return (FETCHES[name], "Fetch") if name in FETCHES else (name.title().replace("_", ""),)
 
 

@@ -45,9 +45,9 @@ class Respond:
 
 @value_class
 class Timer:
-    """An effect that calls `on_timer(key)` at `at_ms` (monotonic).
+    """A coordinator's request to have `on_timer(key)` called at the monotonic time `at_ms`.
 
-    It replaces the key's timer, unless that has `stay`.
+    It replaces an existing timer for `key`, unless `stay` is set.
     """
 
     key: Hashable
@@ -57,7 +57,10 @@ class Timer:
 
 @value_class
 class Cancel:
-    """Cancel the timer of this key; with `if_recorded`, only if the records of the decision can be appended."""
+    """A coordinator's request to cancel the timer for `key`.
+
+    With `if_recorded`, the timer is only canceled if the accompanying records can be appended to the log.
+    """
 
     key: Hashable
     if_recorded: bool = False
@@ -81,7 +84,10 @@ class Decision(Generic[R_co]):
 
 
 class Core(Protocol):
-    """The state and decisions of a coordinator, as its shard uses them. Synchronous and pure."""
+    """The interface of a coordinator's state machine for one partition of its topic.
+
+    It is synchronous and does no I/O.
+    """
 
     def replay(self, entry: Entry, offset: int, producer_id: int) -> None:
         """Apply a record that is in the log at `offset`.

@@ -15,5 +15,8 @@ def previous_partition_for(key: str, partitions: int) -> int:
 
 
 def counterpart(partition: int, partitions: int) -> int:
-    """Return the other partition in which version 0.1 stored keys of `partition`. The relation is symmetric."""
+    """Return the partition of a coordinator topic in which kcli 0.1 misplaced keys that belong in `partition`.
+
+    The relation is symmetric.
+    """
     return (SIGN - partition) % partitions

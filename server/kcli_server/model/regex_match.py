@@ -15,7 +15,7 @@ class RegexMatch:
     names: Sequence[str]
 
     def steps(self, disk: object) -> Iterator[list[str]]:
-        """Yield the names that match the whole expression.
+        """Yield one list: the names that the regular expression matches in full.
 
         Raises Rejected(INVALID_REGULAR_EXPRESSION), with the reason as its message.
         """

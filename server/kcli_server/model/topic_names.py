@@ -28,7 +28,8 @@ def check(name: str) -> None:
 
 
 def keys(name: str, *, ignores_case: bool = False) -> tuple[str, ...]:
-    """Keys of a name for finding collisions: two names collide if they have a key in common.
+    """Return normalized forms of a topic name. Two names collide, like `a.b` and `a_b`, if they share one of these
+    forms.
 
     ignores_case  whether the file system ignores case
     """

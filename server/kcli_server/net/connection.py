@@ -96,7 +96,9 @@ class Connection(asyncio.BufferedProtocol):
             self._start_serving(admitted=admitted)
 
     def _on_admitted(self, turn: asyncio.Future[bool]) -> None:
-        """Start serving, or close, a waiting connection once the registry has admitted or rejected it."""
+        """Handle the connection limit's verdict on a waiting connection: serve it if it was admitted, or else close
+        it.
+        """
         if not turn.cancelled() and self._transport is not None:
             self._waiting_for = None
             self._start_serving(admitted=turn.result())
@@ -198,7 +200,9 @@ class Connection(asyncio.BufferedProtocol):
         return silent
 
     def resume(self) -> None:
-        """Serve the received frames, unless something still prevents it."""
+        """Continue serving received requests, unless the connection is closed, busy, waiting, or has a full send
+        queue.
+        """
         if (
             self._transport is not None
             and self._task is None
@@ -438,7 +442,7 @@ class Connection(asyncio.BufferedProtocol):
             self._transport.resume_reading()
 
     def _grow(self) -> None:
-        """Make room for the rest of an incomplete frame. Complete frames that may not be served yet need none."""
+        """Enlarge the receive buffer for a partly received request, if memory can be reserved for it."""
         rest, capacity = self._end - self._start, len(self._view)
         need = READ_MIN_BYTES if rest < SIZE_BYTES else SIZE_BYTES + _size(self._view, self._start)[0]
         if need <= rest:

@@ -26,7 +26,7 @@ ALL_LISTENERS = "*"
 
 
 class RegisteredConnection(Protocol):
-    """What the registry uses of a connection."""
+    """The interface that the connection registry needs from a client connection."""
 
     host: str
     listener: str
@@ -45,9 +45,10 @@ class RegisteredConnection(Protocol):
 
 class ConnectionRegistry:
     def __init__(self, limits: ConnectionLimits, seconds_to_hold: Callable[[str], float] = lambda address: 0.0) -> None:
-        """`seconds_to_hold` says how long to keep a new connection from an address before closing it.
+        """Create an empty registry that enforces `limits`.
 
-        That is 0 unless the address connects more often than its quota allows.
+        `seconds_to_hold` returns how long to hold a new connection from an address before closing it: 0 unless the
+        address exceeds its connection rate quota.
         """
         self._limits = limits
         self._seconds_to_hold = seconds_to_hold

@@ -76,16 +76,17 @@ class NodeTraffic:
 
 
 class RepeatedRequest(Protocol):
-    """Sends the same request again after each response, as long as it understands the responses."""
+    """A fast-path handler that processes each response to a request and builds the next, similar request."""
 
     def first_request(self, frame: bytes) -> None:
         """Called with the frame of the first request, its size included."""
         ...
 
     def next_request(self, response: memoryview, correlation_id: int) -> bytes | None:
-        """Process a response, header included, and return the next request. The response is not valid after that.
+        """Process a response (with its header), and return the next request's frame. `response` is invalid afterwards.
 
-        Returns None if it did nothing; `request` then returns this response. `request` also raises what this raises.
+        Return None to leave the response unprocessed, so that `NodeClient.request` returns it. Exceptions also
+        propagate to that caller.
         """
         ...
 
@@ -395,7 +396,10 @@ class NodeConnection(asyncio.BufferedProtocol):
     def _request_again(
         self, frame: memoryview, api_key: int, version: int, future: asyncio.Future[Any], again: RepeatedRequest
     ) -> bool:
-        """Let `again` process a response and send its next request. Returns whether it did. Raises Malformed."""
+        """Pass a response to the handler `again`, and send the follow-up request that it returns.
+
+        Return False if the response still needs normal handling. Raises Malformed.
+        """
         if future.done() or self._transport is None:
             return False
         next_id = (self._next_id + 1) & 0x7FFFFFFF

@@ -60,9 +60,9 @@ class SendQueue:
         self._socket: Socket | None = None if is_encrypted else transport.get_extra_info("socket")
 
     def limit(self) -> None:
-        """Make the transport call pause_writing as soon as the socket does not take everything.
+        """Set the transport's write buffer limit so that `pause_writing` is called as soon as any data is left unsent.
 
-        Not called in the constructor: with TLS, something may be unsent already, and the call would come at once.
+        This is not done in the constructor: with TLS, data may already be unsent, which would pause writing at once.
         """
         self._transport.set_write_buffer_limits(high=1, low=0)
 
@@ -152,7 +152,9 @@ class SendQueue:
         return self._socket is not None and len(piece) - self._sent_bytes > SMALL_PORTION_BYTES
 
     def _fill(self, portion: list[Buffer], room: int) -> None:
-        """Move the next pieces into a portion of `room` bytes; of a piece in a file, only the next bytes."""
+        """Move about `room` bytes from the head of the send queue into `portion`, reading file-backed data as
+        needed.
+        """
         pieces = self._pieces
         while pieces and room > 0:
             piece = pieces[0]
@@ -187,7 +189,9 @@ class SendQueue:
         self._continue()
 
     def _count_sent(self, size: int) -> None:
-        """Count bytes of the first piece, which is in a file, as sent."""
+        """Record that `size` more bytes of the file range at the head of the queue were sent; remove it when
+        complete.
+        """
         self._sent_bytes += size
         if self._sent_bytes == len(self._pieces[0]):
             self._pieces.popleft()

@@ -37,9 +37,9 @@ class Disconnect(Exception):
 
 
 class AfterWrite(Generic[T]):
-    """A response that is valid only once the staged records are written.
+    """A deferred response: `settle` returns its value, once the buffered records have been written to the log.
 
-    Not an ABC, as those make `isinstance` slow.
+    This is not an ABC, because ABCs make `isinstance` slow.
     """
 
     __slots__ = ()
@@ -55,15 +55,14 @@ ServedFrames = tuple[ServiceResult, int]  # the response to one or more frames, 
 
 
 class RepeatingService(Protocol):
-    """A service that recognizes requests like earlier ones, and serves several of them in one call."""
+    """A request handler with a fast path that serves several requests in one call if they resemble earlier requests."""
 
     def __call__(self, frame: memoryview) -> ServiceResult: ...
 
     def serve_repeated(self, received: memoryview, start: int, end: int) -> ServedFrames | None:
-        """Serve the first frames, with their sizes, in received[start:end].
+        """Serve as many leading size-prefixed requests in received[start:end] as the fast path recognizes.
 
-        Returns None if it did nothing; the connection then calls the service for the frame at `start`, if it is
-        complete.
+        Return None if it served none; the connection then handles the request at `start` normally, once it is complete.
         """
         ...
 

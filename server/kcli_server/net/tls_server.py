@@ -98,7 +98,7 @@ class TlsServer:
             duplicate.close()
 
     async def _wait_for_hello(self, accepted: socket.socket) -> None:
-        """Wait for the ClientHello, and then for a turn of the event loop, because the response needs a slow
+        """Wait until the TLS ClientHello arrives, then let other work run first, since the handshake needs a slow
         signature.
         """
         readable: asyncio.Future[None] = self._loop.create_future()

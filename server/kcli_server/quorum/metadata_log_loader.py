@@ -67,7 +67,9 @@ def open_quorum(
     node: QuorumListener,
     peers: Callable[[Network, str, int, int, OnEvent], RaftPeers] = RaftPeers,
 ) -> OpenedQuorum:
-    """Open the log, and create everything around it. `peers` creates the connections to other nodes.
+    """Open the metadata log and its snapshots, and build the Raft quorum member that uses them.
+
+    `peers` creates the connections to other nodes.
 
     Raises Rejected, OSError: the log cannot be opened; CorruptSnapshot, ValueError: another file cannot be read.
     """
@@ -164,7 +166,7 @@ def _check_no_orphaned_topics(log: PartitionLog, logs: LogManager) -> None:
 
 
 def _view(log: PartitionLog, ids: list[SnapshotId], promised: OffsetAndEpoch) -> LogView:
-    """Build the summary of the metadata log that the Raft core needs."""
+    """Return the metadata log's offsets, epochs and snapshots as a LogView for the Raft state machine."""
     return LogView(
         start_offset=log.log_start_offset,
         end_offset=log.leo,

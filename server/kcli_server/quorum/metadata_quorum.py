@@ -54,7 +54,7 @@ RESIGN_TIMEOUT_MS = 500  # how long a stopping node waits until the other nodes 
 
 
 class QuorumListener(Protocol):
-    """The node, which is notified of what happens in the quorum."""
+    """The callbacks through which the metadata quorum notifies its node of commits, leadership changes and failures."""
 
     def publish(self, delta: Delta, image: Image) -> None:
         """Handle a committed metadata change, given as a delta and the resulting image."""
@@ -95,7 +95,7 @@ class MetadataQuorum:
         cluster_id: str,
         connect: Callable[[OnEvent], RaftPeers],
     ) -> None:
-        """Join the core of the quorum with this node's log, image and connections.
+        """Connect the Raft state machine `core` to this node's metadata log, metadata image and peer connections.
 
         loader   has the image of the latest snapshot; later committed records are read from the log
         connect  creates the connections to other nodes; its argument processes the events from those connections
@@ -145,7 +145,7 @@ class MetadataQuorum:
         await self._peers.wait_for_resignation(RESIGN_TIMEOUT_MS)
 
     def close(self) -> None:
-        """Stop leading, and stop all steps. The log is closed with its directory."""
+        """Stop the Raft state machine and its background tasks, and reject pending appends. The log stays open."""
         self._step(events.Stopping())
         self._closed = True
         for task in (self._writing, self._loading):
@@ -201,7 +201,10 @@ class MetadataQuorum:
         return committed
 
     def _append(self, data: bytes, epoch: int, timestamp_ms: int) -> int:
-        """Write a batch, which is flushed with everything else that this turn appends; return its last offset."""
+        """Append a batch to the metadata log and return its last offset.
+
+        One flush covers all appends of this loop iteration.
+        """
         appended = self.log.append(data, epoch, timestamp_ms, origin=AppendOrigin.RAFT_LEADER)
         self._flush_soon()
         return appended.last_offset
@@ -250,10 +253,10 @@ class MetadataQuorum:
         self._process_events()
 
     def _process_events(self, first: Callable[[], None] | None = None) -> None:
-        """Call `first`, if given, then process all events, one after another.
+        """Call `first`, if given, then feed the queued events to the Raft state machine and execute its effects.
 
-        While the log is being truncated, events and remaining effects wait: the core relies on the log's new end, and
-        so may other nodes once they know it.
+        Processing pauses while the log is being truncated: the state machine relies on the log's new end, and so may
+        other nodes once they know it.
         """
         if self._stepping or self._closed:
             return
@@ -439,7 +442,9 @@ class MetadataQuorum:
                     turn_end = head.next_offset + TURN_RECORDS
 
     def _on_published(self, offset: int) -> None:
-        """Complete the appends below `offset`, which is now published, and start leading if that was waiting for it."""
+        """Handle the publication of all metadata below `offset`: complete the pending appends, and finish becoming
+        leader.
+        """
         self.log.hw = offset
         while self._pending_appends and self._pending_appends[0][0] < offset:
             _, committed = self._pending_appends.popleft()
@@ -501,7 +506,7 @@ class MetadataQuorum:
             self._node.publish(delta, image)
 
     def _read_controls(self, data: Buffer, at: int, epoch: int) -> None:
-        """Check whether control records about the voters contradict what this node knows about them."""
+        """Warn if a batch's LeaderChange or Voters control records contradict this node's voter config or identity."""
         for record in body.of_batch(data, at):
             control_record = control.decode(record.key, record.value)
             if (

@@ -119,7 +119,7 @@ class Snapshots:
                 self._disk.remove(f"{self._directory}/{name}")
 
     def finish(self, id_: SnapshotId) -> None:
-        """Give a complete and durable file its final name, durably."""
+        """Rename a completely fetched and synced snapshot file to its final name, and sync the directory."""
         path = self._path(id_)
         self._disk.rename(path + PART, path)
         self._disk.sync_dir(self._directory)
@@ -164,7 +164,10 @@ def read(disk: Disk, path: str) -> Snapshot:
 
 
 def reading(data: bytes, name: str) -> Generator[None, None, Snapshot]:
-    """Read the content of a file, one batch in each step; errors contain `name`. Raises CorruptSnapshot."""
+    """Parse a snapshot file's content, yielding after each batch, and return the Snapshot.
+
+    Raises CorruptSnapshot, whose message contains `name`.
+    """
     records: list[Record] = []
     controls: list[control.Control] = []
     at = 0

@@ -61,7 +61,7 @@ class QuorumWarnings:
             )
 
     def voters(self, registered: Voter | None) -> None:
-        """Warn if `registered`, the log's voter with this node's id, has another directory."""
+        """Warn if the quorum's voter with this node's id, `registered`, has a different directory id than this node."""
         if registered is None or registered.key == self._me:
             self._last_messages.pop("directory", None)
             return

@@ -72,9 +72,9 @@ class RaftPeers:
             self._on_event(events.ResponseReceived(peer, request, response))
 
     def _report_foreign(self, peer: RaftPeer) -> None:
-        """Log once that a peer belongs to another cluster.
+        """Log once that a configured quorum peer belongs to another cluster.
 
-        The peer rejects this node, so its cluster is not affected.
+        That cluster is not affected, because the peer rejects this node's requests.
         """
         address = (peer.host, peer.port)
         if address not in self._reported_foreign:

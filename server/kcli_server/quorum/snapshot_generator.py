@@ -77,7 +77,7 @@ class SnapshotGenerator:
         self._snapshots.write_piece(id_, position, data)
 
     def piece(self, id_: SnapshotId, position: int, max_bytes: int) -> tuple[int, bytes]:
-        """A snapshot's size, and its content from `position` on. Raises OSError."""
+        """Return a snapshot's total size and up to `max_bytes` of its content from `position`. Raises OSError."""
         return self._snapshots.read_piece(id_, position, max_bytes)
 
     def fetched(self, id_: SnapshotId) -> bytes:

@@ -14,7 +14,7 @@ from kcli_server.quotas.quota_meters import ClientQuotaMeter
 
 class ControllerMutationQuota:
     def __init__(self, meter: ClientQuotaMeter | None, now_ms: Callable[[], int], *, strict: bool) -> None:
-        """`strict` is for clients that know THROTTLING_QUOTA_EXCEEDED."""
+        """Create the quota for one request. Set `strict` if the client supports the error THROTTLING_QUOTA_EXCEEDED."""
         self._meter = meter
         self._now_ms = now_ms
         self._strict = strict

@@ -16,7 +16,7 @@ class ProcessingTime:
     __slots__ = ("_elapsed", "_started", "_time")
 
     def __init__(self, time: Callable[[], float]) -> None:
-        """`time` returns the monotonic time in seconds."""
+        """Create a stopwatch. `time` is a clock function that returns monotonic seconds."""
         self._time = time
         self._elapsed = 0.0
         self._started: float | None = None

@@ -24,11 +24,10 @@ class Persist:
 
 @value_class
 class Promise:
-    """Record that other nodes are about to rely on this log up to `end`. After a restart, this is LogView.promised.
+    """A Raft effect: save that this node has acknowledged its log up to `end`, to detect lost records after a restart.
 
-    lowered  the promise shrinks, because a leader lacks some records or a snapshot replaced them. It must then be
-             durable before the log is truncated. Otherwise it need not survive a power loss: an older promise is
-             weaker, but still true
+    lowered  whether the saved offset decreases, because of a truncation or a snapshot. The value must then be durable
+             before the log is truncated. An increase may be lost in a power failure, since the older value stays true
     """
 
     end: OffsetAndEpoch
@@ -37,7 +36,10 @@ class Promise:
 
 @value_class
 class Send:
-    """Send once; then step with ResponseReceived or RequestFailed. The core resends by itself after a timeout."""
+    """A Raft effect: send a request to a peer once, and report the outcome as ResponseReceived or RequestFailed.
+
+    RaftNode itself retries after a timeout.
+    """
 
     peer: RaftPeer
     request: Request
@@ -45,9 +47,9 @@ class Send:
 
 @value_class
 class Respond:
-    """Send the response to the request that was received with this token.
+    """A Raft effect: send the response to the request that `token` identifies.
 
-    See FetchResponse and FetchSnapshotResponse for what to fill in.
+    For FetchResponse and FetchSnapshotResponse, the caller must first fill in the data; see these classes.
     """
 
     token: Token
@@ -56,9 +58,10 @@ class Respond:
 
 @value_class
 class AppendControl:
-    """Append `controls` as one control batch of `epoch` at `base_offset`, the log end; flush; step with Flushed.
+    """A Raft effect: append `controls` as one control batch at `base_offset`, the log end, then flush and report
+    Flushed.
 
-    The core already counts them as appended, so there is no Appended for them.
+    No Appended event is needed, since RaftNode already counts these records as appended.
     """
 
     controls: tuple[Control, ...]
@@ -68,9 +71,9 @@ class AppendControl:
 
 @value_class
 class AppendFetched:
-    """Append a leader's batches as they are; flush; step with Flushed.
+    """A Raft effect: append the batches fetched from the leader unchanged, then flush and report Flushed.
 
-    The next Fetch acknowledges that the batches are on disk, so it is not sent before the flush.
+    The next Fetch is sent only after the flush, because it acknowledges that the batches are on disk.
     """
 
     records: Buffer
@@ -96,9 +99,9 @@ class StoreSnapshot:
 
 @value_class
 class LoadSnapshot:
-    """The fetched snapshot is complete: read it in the background, and then step with SnapshotLoaded.
+    """A Raft effect: load the fully downloaded snapshot in the background, then report SnapshotLoaded.
 
-    Another StoreSnapshot means that it is no longer needed.
+    A later StoreSnapshot effect cancels the load.
     """
 
     id: OffsetAndEpoch

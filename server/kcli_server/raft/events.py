@@ -16,7 +16,7 @@ class Started:
 
 @value_class
 class Ticked:
-    """Time has passed; step with this at `next_deadline_ms`, and harmlessly at any other time."""
+    """A Raft timer event. It must be delivered at `next_deadline_ms`, and is harmless at any other time."""
 
 
 @value_class
@@ -50,7 +50,9 @@ class RequestFailed:
 
 @value_class
 class Appended:
-    """The leader's shell appended records of the current epoch: the log now ends at `end_offset`, exclusive."""
+    """A Raft event: the leader has appended records of the current epoch, and the log end offset is now
+    `end_offset`.
+    """
 
     end_offset: int
 
@@ -100,10 +102,10 @@ class LogStartMoved:
 
 @value_class
 class Upgrade:
-    """Raise kraft.version to `version`, so that the voters are in the log.
+    """A Raft event that raises kraft.version to `version`, so that the voter set is stored in the log.
 
-    Only if `RaftNode.upgrade_rejection` has just returned None. The record is committed with the last offset of the
-    log.
+    Send it only if `RaftNode.upgrade_rejection` has just returned None. The upgrade is committed once the log's last
+    offset is.
     """
 
     version: int
@@ -111,7 +113,7 @@ class Upgrade:
 
 @value_class
 class Resign:
-    """The shell cannot lead any longer (it failed to apply or to write): step down if leading."""
+    """A Raft event that makes a leader step down, because the node failed to write or apply records."""
 
 
 @value_class

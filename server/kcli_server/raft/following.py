@@ -255,7 +255,8 @@ class Following:
         """Send UpdateVoter (or AddVoter, for auto-join) if the leader's voter set lacks this node or its current
         addresses.
 
-        Configured voters report themselves to every new leader: it needs the directories of all of them for an upgrade.
+        Static voters send UpdateVoter to every new leader, which needs all voters' directory ids to upgrade
+        kraft.version.
         """
         replica = self._replica
         role = replica.role

@@ -73,11 +73,11 @@ class LeaderState:
         return self._observers[replica]
 
     def _is_twin(self, progress: _Progress, replica: ReplicaKey, now_ms: int) -> bool:
-        """Return whether `replica` is a second node that has an active voter's id, but another directory id.
+        """Return whether `replica` duplicates the node id of an active voter, but has another directory id.
 
-        Configured voters have no directory ids. The first node with the id is the voter, until it has been silent for
-        so long that the quorum does not need it. The second node may only fetch as an observer, as the voter may lack
-        records that it has.
+        Static voters are configured without directory ids, so the first node to fetch counts as the voter until it has
+        been silent for the check quorum timeout. The duplicate may only fetch as an observer, since the real voter may
+        lack records that the duplicate has.
         """
         if may_be_same_replica(progress.key, replica) or progress.fetched_ms is None:
             return False

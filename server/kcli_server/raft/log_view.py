@@ -59,7 +59,10 @@ class LogView:
 
     @property
     def end_for_votes(self) -> OffsetAndEpoch:
-        """The log end, or the acknowledged end if the log has lost records. A candidate's log must reach it."""
+        """Return the log position that a candidate must have reached to get this node's vote.
+
+        This is the log end or, if the log has lost records, the end that this node had acknowledged.
+        """
         return self.last if self.is_whole else self.promised
 
     @property

@@ -280,7 +280,9 @@ class RaftNode:
 
 
 def _without_stale_persists(effects: list[Effect]) -> tuple[Effect, ...]:
-    """Drop each Persist that a later Persist overwrites before any effect could expose its state."""
+    """Remove redundant quorum-state writes: a Persist followed by another, with only Lead or Follow effects in
+    between.
+    """
     needed: list[Effect] = []
     overwritten = False
     for effect in reversed(effects):

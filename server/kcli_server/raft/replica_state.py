@@ -62,11 +62,11 @@ class ReplicaState:
     def is_electable(self) -> bool:
         """Whether this node may stand for election.
 
-        It must be a voter, or still be needed by voters that do not know of its removal: a leader that removed itself
-        can have the only log that can win (Ongaro's dissertation, 4.2.2).
+        The node must be a voter, or its removal must be uncommitted: a leader that removed itself may have the only log
+        that can win (Ongaro's dissertation, 4.2.2).
 
-        It may not if its log has lost acknowledged records, unless it is the only voter, nor while another node is the
-        voter with this id.
+        The node is not electable if another node is the voter with the same id, or if its log has lost acknowledged
+        records and there are other voters.
         """
         is_fit = (self.log.is_whole or len(self.voters) == 1) and not self.has_twin
         return is_fit and self.history.may_be_voter(self.me, self.log.high_watermark)
@@ -126,10 +126,12 @@ class ReplicaState:
             self.on_role_change()
 
     def to_unattached(self, epoch: RaftEpoch, voted: ReplicaKey | None = None, *, patient: bool = False) -> None:
-        """Enter `epoch` without a known leader; in the current epoch, keep the vote, or give it to `voted`.
+        """Switch to the Unattached role, without a known leader, in `epoch`, voting for `voted` if it is given.
 
-        patient   wait for a whole election timeout; else for the rest of the running one, so that a voter that cannot
-                  win, but raises the epoch, does not keep the others from standing for election
+        A vote already cast in the same epoch is kept.
+
+        patient   restart the election timeout. Otherwise the current timeout keeps running, so that a voter that raises
+                  the epoch but cannot win does not delay the other voters' candidacies
         """
         assert epoch >= self.epoch
         if epoch == self.epoch:
@@ -165,11 +167,11 @@ class ReplicaState:
             self.to_leader()
 
     def has_won(self, ballot: Ballot) -> bool:
-        """Return whether this node has a majority of the voters and, if different, of those that elected the last
-        leader.
+        """Return whether the granted votes are a majority of both the current voters and the previous leader's voter
+        set.
 
-        So a node whose configuration lists other voters than the rest cannot become leader, while a change that was
-        made on all nodes takes effect.
+        The second condition keeps a node with a misconfigured voter list from becoming leader, but allows a change that
+        was made on all nodes.
         """
         sets = (self.voters.ids, self.history.electorate or self.voters.ids)
         return all(2 * len(ballot.granted & ids) > len(ids) for ids in sets)
@@ -214,13 +216,15 @@ class ReplicaState:
         return epoch == self.epoch
 
     def promise(self, end: OffsetAndEpoch) -> None:
-        """Record that this log has everything below `end`, before other nodes rely on that."""
+        """Save `end` as the log position that this node has acknowledged, before other nodes rely on these records."""
         if self.endpoints and is_more_up_to_date(end, self.log.promised):  # no node relies on a broker's log
             self.log.promised = end
             self.emit(Promise(end))
 
     def lower_promise(self, promised: OffsetAndEpoch) -> None:
-        """Before a truncation, persist the lowered acknowledged end, if it differs from the previous `promised`."""
+        """Durably save the acknowledged log position before a truncation, if it has dropped below the previous
+        `promised`.
+        """
         if self.log.promised != promised:
             self.emit(Promise(self.log.promised, lowered=True))
 
@@ -260,7 +264,9 @@ class ReplicaState:
         return tuple(voter.key for voter in self.voters.voters if voter.key.id != self.me.id)
 
     def _first_records(self, granting: Sequence[NodeId]) -> tuple[Control, ...]:
-        """The first records of an epoch. Voters that are only in a bootstrap snapshot are written into the log."""
+        """Return the control records that a new leader writes first: LeaderChange, and the voter set if the log lacks
+        it.
+        """
         # Kafka writes version 0 at every kraft.version, without directories, and reads nothing else.
         ids = {voter.key.id: VoterId(voter.key.id) for voter in self.voters.voters}
         change = LeaderChange(self.me.id, tuple(ids.values()), tuple(ids[n] for n in granting if n in ids))

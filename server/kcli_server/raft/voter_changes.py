@@ -200,8 +200,9 @@ class VoterChanges:
         return ErrorCode.NONE, None
 
     def _is_free(self, in_log: bool) -> bool:
-        """Return whether no change is pending, and both the latest voter set and a record of this epoch are
-        committed.
+        """Return whether a new voter set change may start.
+
+        No other change may be pending, and the latest voter set and a record of the current epoch must be committed.
         """
         role, hw = self._replica.role, self._replica.log.high_watermark
         if not isinstance(role, Leader) or not in_log:

@@ -48,7 +48,10 @@ class Voting:
         return self._vote_response(ErrorCode.NONE, granted)
 
     def _is_voter(self, request: VoteRequest) -> bool:
-        """Whether the candidate may be a voter: if the voters are in the log, this node's log may be behind."""
+        """Return whether the candidate may be a voter.
+
+        Always true for a dynamic quorum: this node's voter set may be stale.
+        """
         return self._replica.history.kraft_version > 0 or request.candidate.id in self._replica.voters.ids
 
     def _would_elect(self) -> bool:

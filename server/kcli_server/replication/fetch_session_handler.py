@@ -26,7 +26,7 @@ NEW_PER_REQUEST = 200  # a leader takes about 8 ms for this many new partitions
 
 
 class SessionRequest(NamedTuple):
-    """The session's part of one request."""
+    """The fetch session fields of one Fetch request: session id and epoch, changed topics, and forgotten topics."""
 
     session_id: int
     session_epoch: int

@@ -43,10 +43,10 @@ class IdleState(Protocol):
 
 @dataclass(slots=True, eq=False)
 class SessionPartition:
-    """One partition that a client wants, and what was last sent to the client about it.
+    """A partition in a fetch session, with the high watermark and log start offset last sent to the client.
 
-    is_client_current  whether the client certainly has that state. A follower that lists a partition again may have
-                       changed its offset while the last response was on its way, and may have ignored it
+    is_client_current  whether the client is known to have these offsets. A follower that lists the partition again may
+                       have ignored the last response, because its fetch offset changed in the meantime
     idle_state         None unless the partition is idle
     """
 
@@ -86,13 +86,13 @@ class SessionPartition:
 
 @dataclass(slots=True, eq=False)
 class FetchSession:
-    """The partitions that a client fetches repeatedly, so that its requests need to list only changes.
+    """A fetch session (KIP-227): the partitions that a client fetches repeatedly, so that requests list only changes.
 
-    awake          the partitions that a request reads, in rotation; all other partitions are idle
-    wake_count     how often a partition has woken
-    polls          the waiting requests of this session, which are notified of partitions that wake
+    awake          the partitions that each fetch reads, in rotation; the other partitions are idle and skipped
+    wake_count     how many times an idle partition has become active again
+    polls          the session's waiting Fetch requests, which are notified when a partition becomes active
     conditions     what the last request's results depended on, besides its partitions
-    is_authorized  whether the client may read all partitions under these conditions; False: the shell has to check
+    is_authorized  whether the client may read all partitions under these conditions; False: ACLs must be checked
     """
 
     id: int
@@ -191,10 +191,10 @@ class FetchPlan:
 
     @property
     def resting_session(self) -> FetchSession | None:
-        """The session, if this request may mark its partitions as idle and must read partitions that wake; else None.
+        """Return the fetch session if this is its latest incremental Fetch, otherwise None.
 
-        A full request reports all partitions. A superseded request must not read the partitions of the later request,
-        for which it is not authorized.
+        Only such a request may skip idle partitions and pick up partitions that become active. A full fetch must report
+        all partitions, and a superseded fetch is not authorized for the partitions of the later request.
         """
         session = self.session
         return session if session is not None and not self.full and session.epoch == self.next_epoch else None

@@ -52,9 +52,9 @@ class SessionActivity(Protocol):
 
 @dataclass(slots=True)
 class _Follower:
-    """What the leader knows of a follower.
+    """The leader's record of one follower's replication progress.
 
-    `rests_in` is the fetch session in which the follower is idle: it has all records, so its fetches omit the
+    `rests_in` is set while the follower is caught up and idle: it is the fetch session whose requests omit the
     partition.
     """
 
@@ -73,7 +73,10 @@ class _Follower:
 
 
 class PartitionLeader:
-    """One partition led by `node` in `epoch`. Never awaits."""
+    """The leader's state machine for one partition in one leader epoch: it tracks the ISR and the high watermark.
+
+    Its methods never await.
+    """
 
     def __init__(
         self,
@@ -169,11 +172,11 @@ class PartitionLeader:
         return self._advance_hw()
 
     def start_rest(self, replica: NodeId, session: SessionActivity) -> bool:
-        """Mark a follower as idle in `session` if it needs no response until the log or metadata changes; return
-        whether so.
+        """Mark a fully caught-up follower as idle in its fetch session, and return whether that was possible.
 
-        Call this after `fetched`. A follower that could join the ISR waits for the end of a proposal in flight, even
-        one for another replica. Until `end_rest`, each fetch of its session counts as a fetch of this partition.
+        Call this after `fetched`. A follower outside the ISR can become idle only while an AlterPartition request is in
+        flight, even for another replica. Until `end_rest`, every fetch in the session counts as a fetch of this
+        partition.
         """
         follower = self._followers[replica]
         if not follower.leo == self.hw == self.leo or not (self._sent or replica in self.maximal_isr):
@@ -270,8 +273,9 @@ class PartitionLeader:
         return {replica: follower.log_start_offset for replica, follower in self._followers.items()}
 
     def _propose_with(self, replica: NodeId) -> tuple[Effect, ...]:
-        """Propose adding `replica` to the ISR, together with other unsent candidates, as each change goes to every
-        node.
+        """Propose adding `replica` to the ISR.
+
+        The replica is merged into any unsent proposal, because each ISR change is propagated to every node.
         """
         if self._sent:
             return ()

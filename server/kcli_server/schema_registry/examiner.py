@@ -31,7 +31,10 @@ class Examiner:
         return finding
 
     async def examine(self, examinations: Sequence[Examination]) -> dict[Examination, Finding]:
-        """Return the finding of each examination, running uncached examinations in the worker process.
+        """Run schema validations, rewrites and compatibility checks in the worker process, and return the result of
+        each.
+
+        Results are cached.
 
         Raises RegistryError if a job times out, or the process dies.
         """

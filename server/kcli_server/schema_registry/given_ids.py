@@ -21,10 +21,12 @@ QUEUE = "schema-ids"
 
 
 class GivenIds:
-    """Persists the highest schema ids. The registry also works without the file, so I/O failures are only logged.
+    """Stores the highest schema ids assigned so far in a local file, which outlives the `_schemas` topic.
+
+    The registry also works without the file, so I/O failures are only logged.
 
     highest  by context: the highest id seen
-    lost     by context: the highest ids of topics that were deleted
+    lost     by context: the highest id assigned in a `_schemas` topic that has since been deleted
     """
 
     def __init__(self, disk: Disk, workers: Workers, directory: str) -> None:

@@ -47,9 +47,9 @@ class UnusableTopic(Exception):
 
 
 class _Append(NamedTuple):
-    """Records that are being appended to `_schemas`.
+    """An append to `_schemas` whose outcome is not known yet.
 
-    `replayed` has the records that were read back with this producer id, which may be another node's.
+    `replayed` has the records read back with `producer_id`; they differ from `sent` if another node wrote first.
     """
 
     producer_id: int
@@ -207,9 +207,10 @@ class SchemasTopic:
         self._advance(header.next_offset, header.count)
 
     async def append(self, entries: Sequence[Entry]) -> None:
-        """Append the records of a decision on the current state, unless another decision came first.
+        """Append records to `_schemas`, unless another write has been appended since this node last read the topic.
 
-        Whether this returns or raises, `was_appended` reports the result after the next `catch_up`. One call at a time.
+        Whether this returns or raises, `was_appended` reports the outcome after the next `catch_up`. Do not call it
+        concurrently.
         """
         self._awaited = None
         topic = self._broker.image.topics.get(TOPIC)

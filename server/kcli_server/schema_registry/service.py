@@ -56,7 +56,7 @@ class SchemaRegistry:
         self._following = asyncio.get_running_loop().create_task(self._topic.follow(is_ready))
 
     async def forget(self) -> None:
-        """Forget the schemas and the ids of a topic that a reset of the cluster has deleted."""
+        """Discard all schemas and assigned ids, after a cluster reset has deleted the `_schemas` topic."""
         await self._topic.forget()
 
     def close(self) -> None:
@@ -129,8 +129,9 @@ class SchemaRegistry:
         return decide()
 
     async def _read_immutable(self, decide: Callable[[], Decision]) -> Decision:
-        """Run a read of an immutable schema, using this node's state if `_schemas` cannot be read, as without a
-        leader.
+        """Serve a request for a schema that never changes, such as a lookup by id.
+
+        If `_schemas` cannot be read, for example because it has no leader, this node's cached state is used.
         """
         try:
             await _with_retries(self._topic.catch_up, IMMUTABLE_READ_TIMEOUT_S)

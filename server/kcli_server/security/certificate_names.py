@@ -43,7 +43,7 @@ def _attribute(der: bytes, start: int, end: int) -> str:
 
 
 def _content(der: bytes, start: int, end: int) -> tuple[int, int]:
-    """Start and end of the content of the DER value at `start`. A value has a tag, a length, and that many bytes."""
+    """Return the start and end positions of the content of the DER tag-length-value element at `start`."""
     length = der[start + 1]
     at = start + 2
     if length & 0x80:

@@ -26,7 +26,7 @@ ALGORITHMS = frozenset(
 
 
 class Key(NamedTuple):
-    """The members of a key's JSON object, and the object that verifies signatures with it."""
+    """A JSON Web Key: its JSON fields (`members`), and the parsed key that verifies signatures."""
 
     members: Mapping[str, Any]
     key: Any

@@ -75,7 +75,7 @@ class Plain:
 
 
 class Passwords(Protocol):
-    """The salted passwords of a cluster."""
+    """Looks up the cluster's SCRAM credentials for users and delegation tokens."""
 
     def credential(self, mechanism: str, name: str, token: bool) -> scram.Credential:
         """Return the SCRAM credential of a user or token. Unknown names get a fake one: see `scram.challenge`."""

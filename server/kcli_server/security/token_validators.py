@@ -141,7 +141,7 @@ class SignedTokenValidator:
         return int(expires_s)
 
     def _check_scope(self, scope: object) -> None:
-        """Reject a malformed scope, although no scope is required."""
+        """Raise TokenRejected if the optional scope claim has empty, duplicate or non-string entries."""
         scopes = scope if isinstance(scope, list) else [scope] if isinstance(scope, str) else []
         texts = {entry.strip() for entry in scopes if isinstance(entry, str)}
         if "" in texts or len(texts) < len(scopes):

@@ -25,9 +25,9 @@ class DeadRecords(NamedTuple):
 
 @dataclass(slots=True, eq=False)
 class InFlightBatch:
-    """A range of a share partition's in-flight records that have the same state.
+    """A range of a share partition's in-flight records that have the same delivery state.
 
-    acquired_range  the range that was first acquired together: its parts are merged again when their states are equal
+    acquired_range  the offsets first acquired together; batches split from them merge again when their states are equal
     lock_expiry_ms  when the member's acquisition lock expires
     pending_change  the state change that is being written, and will set `next_state`
     """

@@ -113,9 +113,9 @@ class RecordDeliveries:
 
     @property
     def in_flight_count(self) -> int:
-        """The number of records that count toward `max_in_flight`.
+        """Return the number of records that count toward the share partition's in-flight limit.
 
-        Leading records that only await dead-lettering do not.
+        Records at the start that only wait to be written to the dead-letter topic are not counted.
         """
         for index, batch in enumerate(self._batches):
             if index == MAX_ARCHIVING_BATCHES or not (batch.is_final or batch.state is RecordState.ARCHIVING):
@@ -377,7 +377,7 @@ class RecordDeliveries:
         return self._finish_immediate_change(change, batches)
 
     def _finish_immediate_change(self, change: StateChange, batches: Iterable[StateBatch]) -> StateChange:
-        """Fill in a state change that has already taken effect, so that it can be written later."""
+        """Prepare a share state change that is already applied in memory for writing to the share coordinator."""
         change.start_offset = self.start_offset
         change.complete_count = self.complete_count
         change.state_batches = merge_adjacent(batches)
@@ -449,7 +449,7 @@ class RecordDeliveries:
         return batch
 
     def _archive(self, first: int, last: int, state: RecordState, batches: list[InFlightBatch] | None = None) -> None:
-        """Archive the records of a range that have this state: they do not exist, or members must not see them.
+        """Mark the records from `first` to `last` that are in `state` as ARCHIVED, so that they are never delivered.
 
         batches: archive only records in these batches; the list is updated if they are split
         """

@@ -37,13 +37,13 @@ class ShareCoordinatorConfig:
 
 @value_class
 class DeleteBefore:
-    """An effect: the records of this log before `offset` are redundant."""
+    """An instruction to the coordinator runtime: delete the redundant __share_group_state records before `offset`."""
 
     offset: int
 
 
 class SharePartitionKey(NamedTuple):
-    """A partition in a share group."""
+    """Identifies a share partition: a topic partition as consumed by one share group."""
 
     group_id: str
     topic_id: UUID
@@ -128,7 +128,7 @@ class ShareCoordinatorShard:
     def initialize_states(
         self, requests: Iterable[tuple[SharePartitionKey, int, int]], now: Now
     ) -> Decision[list[Rejected | None]]:
-        """Give share partitions their state epochs and start offsets.
+        """Handle InitializeShareGroupState: set the state epoch and start offset of each share partition.
 
         Errors: FENCED_STATE_EPOCH, UNKNOWN_TOPIC_OR_PARTITION.
 

@@ -14,7 +14,7 @@ from kcli_server.shares.state_batches import StateBatch
 
 @value_class
 class PartitionKey:
-    """A partition in a share group."""
+    """The key of a __share_group_state record: the share group, topic id and partition."""
 
     group_id: str
     topic_id: UUID

@@ -123,7 +123,7 @@ def _needs_decision(txn: TransactionMetadata, request: TransactionEnd, *, is_rep
 def _assign_new_id(
     manager: TransactionStateManager, now: Now, transactional_id: str, txn: TransactionMetadata, new_id: int | None
 ) -> Decision[Producer | None]:
-    """Give the producer a new id after an abort bumped its epoch to MAX_EPOCH, which no client may have."""
+    """Assign a new producer id after an abort bumped the producer epoch to MAX_EPOCH, which no client may use."""
     if new_id is None:
         return Decision((), None)
     updated = txn.with_new_id(new_id, now.timestamp_ms)

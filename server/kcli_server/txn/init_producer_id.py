@@ -78,9 +78,9 @@ def init_producer_id(
 def _latest_client_epochs(
     manager: TransactionStateManager, transactional_id: str, txn: TransactionMetadata
 ) -> tuple[int, ...]:
-    """The epochs that the latest producer may have if the epochs of its id are exhausted.
+    """Return the producer epochs that the current producer of a transactional id may send.
 
-    Only the coordinator uses the highest epoch, to abort a transaction: the producer still has the one before.
+    At MAX_EPOCH this includes the previous epoch: only the coordinator uses MAX_EPOCH, to abort a transaction.
     """
     if txn.producer_epoch == MAX_EPOCH:
         return txn.producer_epoch, manager.previous_epoch(transactional_id)

@@ -89,9 +89,9 @@ class TransactionCoordinatorShard(TransactionStateManager):
 def _decide_for_each(
     timer: str, now: Now, interval_ms: int, ids: Iterable[str], decide: Callable[[str], Decision[None]]
 ) -> Decision[None]:
-    """Run `decide` for as many transactional ids as fit into one batch.
+    """Run `decide` for as many transactional ids as fit into one record batch, and combine the resulting records.
 
-    If more remain, the timer fires again at once.
+    `timer` is rescheduled after `interval_ms`, or immediately if ids remain.
     """
     records: list[Entry] = []
     effects: list[Any] = []

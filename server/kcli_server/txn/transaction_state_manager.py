@@ -35,7 +35,7 @@ class TransactionConfig:
 
 @value_class
 class SendMarkers:
-    """An effect: write the markers of this prepared transaction, then decide `complete_transaction`."""
+    """An instruction to write this prepared transaction's commit or abort markers, then call `complete_transaction`."""
 
     transactional_id: str
     txn: TransactionMetadata

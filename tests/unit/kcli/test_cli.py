@@ -118,7 +118,7 @@ def test_the_version_matches_the_distribution() -> None:
 
 
 @pytest.mark.parametrize("args", [["--version"], ["--version", "--debug"]])
-def test_the_version_is_printed_with_and_without_the_parser(args: list[str]) -> None:
+def test_version_option_prints_the_kcli_and_kafka_versions(args: list[str]) -> None:
     assert kcli(*args).communicate() == (f"kcli {__version__} (Kafka {KAFKA_VERSION} tools) [pure Python]\n", "")
 
 
@@ -357,6 +357,6 @@ def test_mistyped_security_config_prevents_the_connection(tmp_path: Path, name: 
     assert code == 1
 
 
-def test_old_names_lead_to_existing_commands() -> None:
+def test_suggestions_for_commonly_guessed_command_names_are_existing_commands() -> None:
     named = {words.split()[0] for words in old_names.COMMON_GUESSES.values()}
     assert named <= {*cli.COMMANDS, *cli.ALIASES}

@@ -23,7 +23,7 @@ def test_condition_is_checked_again_after_the_pause_that_passes_the_deadline(pau
     assert Polling(timeout_s=3, interval_s=2).until(lambda: len(pauses) == 2)
 
 
-def test_false_condition_times_out_with_a_tick_before_each_pause(pauses):
+def test_polling_a_false_condition_runs_the_callback_before_each_sleep_and_times_out(pauses):
     tick_times = []
     polling = Polling(timeout_s=3, interval_s=1, tick=lambda: tick_times.append(time.monotonic()))
     assert not polling.until(lambda: False)

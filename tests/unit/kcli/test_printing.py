@@ -54,7 +54,9 @@ def test_messages_are_wrapped_on_a_terminal_unless_that_is_turned_off(monkeypatc
 
 
 @pytest.mark.parametrize(("output", "streams"), [("text", ("Querying\nrows\n", "")), ("json", ("", "Querying\n"))])
-def test_text_never_mixes_with_data_on_standard_output(capsys, output: str, streams: tuple[str, str]) -> None:
+def test_messages_go_to_standard_error_if_the_output_format_is_machine_readable(
+    capsys, output: str, streams: tuple[str, str]
+) -> None:
     with click.Context(click.Command("tool")) as context:
         context.params["output"] = output
         print_message("Querying", on_stdout=True)

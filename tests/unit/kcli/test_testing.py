@@ -320,7 +320,7 @@ def test_cluster_commands_compact_wait_and_reset_match_the_python_api(cluster, a
     assert len(admin.list_topics()) == 3
 
 
-def test_compact_accepts_a_topic_list_and_waits_reject_bad_arguments(shared_cluster) -> None:
+def test_testing_cluster_compacts_a_topic_list_and_rejects_invalid_wait_arguments(shared_cluster) -> None:
     shared_cluster.compact(["users"])
     with pytest.raises(Failure, match="The timeout must be a non-negative number of seconds, not None"):
         shared_cluster.wait_until_consumed("billing", timeout=None)

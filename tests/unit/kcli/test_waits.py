@@ -23,7 +23,7 @@ def wait_until_shown(screen: io.StringIO, subject: str) -> None:
     until(lambda: screen.getvalue().endswith(f" s] Waiting for {subject}"), SECONDS, subject)
 
 
-def test_the_innermost_wait_is_shown_and_the_line_is_removed_at_the_end(no_patience: None) -> None:
+def test_status_line_shows_the_innermost_of_nested_waits_and_is_cleared_afterwards(no_patience: None) -> None:
     with contextlib.redirect_stderr(TerminalText()) as screen, Wait("a leader"):
         with Wait("broker 1"):
             wait_until_shown(screen, "broker 1")

@@ -129,7 +129,7 @@ def test_generated_messages_are_current() -> None:
         assert path.read_text() == text, path.name
 
 
-def test_codecs_of_common_messages_are_compiled_ahead() -> None:
+def test_metadata_request_encoder_and_response_decoder_are_precompiled() -> None:
     """`make` regenerates the precompiled codecs when their sources have changed."""
     encoder = "\n".join(encoder_source(api.request_struct(ApiKey.METADATA, 13)).lines)
     decoder = "\n".join(decoder_source(api.response_struct(ApiKey.METADATA, 13)).lines)
@@ -188,7 +188,7 @@ def test_null_string_is_encoded_as_empty_in_non_nullable_versions() -> None:
     )
 
 
-def test_records_are_views_of_the_buffer() -> None:
+def test_decoding_a_produce_request_does_not_copy_its_record_data() -> None:
     partition = PartitionProduceData(index=0, records=b"x" * 100)
     request = ProduceRequest(acks=1, topic_data=[TopicProduceData(name="orders", partition_data=[partition])])
     buffer = api.encode_request(ApiKey.PRODUCE, 9, request)

@@ -106,7 +106,7 @@ def test_unknown_tags_are_skipped() -> None:
         (FLEXIBLE, "", "ends inside Flexible"),
     ],
 )
-def test_invalid_bytes_are_malformed(struct: Struct, data: str, complaint: str) -> None:
+def test_decoding_invalid_bytes_raises_malformed_with_the_reason(struct: Struct, data: str, complaint: str) -> None:
     assert complaint in decode_error(struct, bytes.fromhex(data))
 
 

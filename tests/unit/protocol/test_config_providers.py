@@ -30,7 +30,7 @@ def resolved(text: str, **more: str) -> str:
     )["x"]
 
 
-def test_values_come_from_providers() -> None:
+def test_config_placeholders_are_resolved_by_env_file_and_directory_providers() -> None:
     assert resolved('password="${env:PW}";') == 'password="from variable";'
     assert resolved("${file:/s.properties:pw}, ${env:PW}") == "from file, from variable"
     assert resolved("${folder:/run:pw}") == "from folder\n"

@@ -24,7 +24,7 @@ def test_every_version_has_an_error_response(key: int) -> None:
         api.encode_response(key, version, response)
 
 
-def test_the_error_code_is_at_the_top_of_the_response() -> None:
+def test_error_response_to_fetch_v7_uses_the_top_level_error_code() -> None:
     request = fetch.FetchRequest(topics=[fetch.FetchTopic("a")])
     assert rejection(ApiKey.FETCH, 7, request, CODE, None) == fetch.FetchResponse(error_code=CODE)
 

@@ -21,7 +21,7 @@ def test_messages_behave_like_dataclasses() -> None:
     )
 
 
-def test_messages_have_no_other_attributes() -> None:
+def test_protocol_messages_reject_misspelled_field_names() -> None:
     topic = MetadataRequestTopic()
     with pytest.raises(AttributeError):
         topic.nmae = "orders"  # type: ignore[attr-defined]

@@ -41,7 +41,7 @@ from kcli_protocol.properties import (
         ("a=${env:X}", "a", "${env:X}"),
     ],
 )
-def test_a_line_has_a_name_and_a_value(text: str, name: str, value: str) -> None:
+def test_properties_line_is_split_into_a_name_and_a_value(text: str, name: str, value: str) -> None:
     assert parse(text) == [Property(name, value, 1)]
 
 
@@ -50,7 +50,7 @@ def test_comments_and_empty_lines_are_skipped_but_counted() -> None:
     assert parse(text) == [Property("a", "1", 4), Property("b", "# not a comment", 5), Property("c", "3", 8)]
 
 
-def test_a_comment_is_not_continued() -> None:
+def test_trailing_backslash_does_not_continue_a_comment_on_the_next_line() -> None:
     assert parse_to_dict("# one \\\na=1") == {"a": "1"}
 
 
@@ -99,7 +99,7 @@ def test_without_a_byte_order_mark_the_encoding_is_guessed_and_reported() -> Non
     assert encoding_note(properties[:1], "f") is None
 
 
-def test_a_comment_in_another_encoding_does_not_matter() -> None:
+def test_utf8_properties_file_may_have_invalid_utf8_in_a_comment() -> None:
     assert parse_to_dict(b"\xef\xbb\xbfa=1\n# \xb7\xfe\nb=\xc3\xa9") == {"a": "1", "b": "é"}
 
 

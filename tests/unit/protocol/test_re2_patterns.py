@@ -109,7 +109,7 @@ def expected_verdicts() -> list[tuple[str, str]]:
 
 
 @pytest.mark.parametrize(("expression", "words"), expected_verdicts())
-def test_expressions_have_the_errors_of_kafkas_brokers(expression: str, words: str) -> None:
+def test_invalid_regex_gets_the_same_error_message_as_on_a_kafka_broker(expression: str, words: str) -> None:
     assert (re2_patterns.regex_error(expression) or "valid") == words
 
 

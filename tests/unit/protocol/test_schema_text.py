@@ -46,7 +46,7 @@ def round_trip_hex(struct: Struct, message: Any) -> str:
     return out.hex()
 
 
-def test_fields_come_from_the_text_and_defaults_from_the_constructor() -> None:
+def test_parsed_schema_takes_its_field_defaults_from_the_message_class() -> None:
     struct = parse("Change", TEXT, Change)
     assert struct.flexible
     assert shape(struct) == [
@@ -67,7 +67,7 @@ def test_a_tagged_field_is_only_written_if_it_differs_from_its_default() -> None
     )
 
 
-def test_a_nullable_struct_has_a_marker() -> None:
+def test_nullable_struct_is_encoded_with_a_leading_null_indicator() -> None:
     """KIP-893: the marker is -1 or 1, but an unsigned varint in a tagged field, as in Kafka's generated classes."""
     inner = "endpoint nullable {name compact string, host compact string, port uint16, <tags>}"
     plain = parse("Plain", f"partition_id int32, {inner}, <tags>", Change, {"endpoint": Endpoint})
@@ -155,7 +155,7 @@ def test_every_record_schema_of_kafka_can_be_parsed(line: str) -> None:
     assert len(struct.fields) == len({field.name for field in struct.fields})
 
 
-def test_the_client_id_is_the_only_legacy_length_in_a_flexible_struct() -> None:
+def test_client_id_is_the_only_field_with_a_non_compact_length_in_flexible_versions() -> None:
     odd = {}
     for line in TEXTS:
         name, text = line.split(" ", 1)

@@ -51,7 +51,7 @@ def test_values_can_be_replaced_and_pickled() -> None:
     assert pickle.loads(pickle.dumps(replace(Credentials("ann", "x"), user="bob"))) == Credentials("bob", "x")
 
 
-def test_a_class_keeps_its_own_methods() -> None:
+def test_value_class_decorator_does_not_overwrite_a_custom_repr() -> None:
     @value_class
     class Epoch:
         number: int

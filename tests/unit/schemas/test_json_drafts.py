@@ -17,7 +17,7 @@ from kcli.records.serialization.json_codec import JsonSchemaCodec
         {"items": {"$ref": "http://json-schema.org/draft-07/schema#"}},
     ],
 )
-def test_records_are_validated_with_schemas_that_violate_their_draft(schema):
+def test_json_schema_that_violates_its_metaschema_still_validates_records(schema):
     codec = JsonSchemaCodec(json.dumps(schema), lambda uri: None)
     assert codec.encode([{}]) == b"[{}]"
     with pytest.raises(InvalidValue, match="1 is not of type 'object'"):

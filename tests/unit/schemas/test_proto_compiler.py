@@ -111,7 +111,7 @@ def test_proto_source_survives_compiling_and_printing(text):
     assert to_text(compile_schema(text, {"common/money.proto": MONEY})) == text
 
 
-def test_descriptor_keeps_map_entry_messages_to_preserve_indexes():
+def test_protobuf_descriptor_printed_as_source_keeps_its_map_entry_messages():
     original = compile_schema(ORDER, {"common/money.proto": MONEY})
     references = {"common/money.proto": to_base64(original.imports[0])}
     text = to_text(compile_schema(to_base64(original.file), references))
@@ -143,7 +143,7 @@ def test_confluent_types_resolve_in_io_confluent_package_without_meta_import():
     assert '.confluent.type.Decimal price = 1 [(confluent.field_meta) = { doc: "in' in to_text(compile_schema(text))
 
 
-def test_records_can_be_read_without_the_files_that_define_options():
+def test_protobuf_schema_compiles_without_the_imports_that_define_custom_options():
     text = """syntax = "proto2"; import "validate/validate.proto"; option (shop.owners) = ["a", "b"]; // it's [
     message A {
       option (validate.rule) = { in: [1, 2] note: ";}" };

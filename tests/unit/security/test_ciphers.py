@@ -31,7 +31,7 @@ def test_listing_only_tls_1_3_ciphers_disables_tls_1_2() -> None:
     assert context.minimum_version == ssl.TLSVersion.TLSv1_3
 
 
-def test_an_empty_list_changes_nothing_and_an_unknown_cipher_is_reported() -> None:
+def test_empty_cipher_list_keeps_the_defaults_and_an_unknown_cipher_is_an_error() -> None:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     before = context.get_ciphers()
     ciphers.choose(context, "")

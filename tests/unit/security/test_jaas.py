@@ -25,7 +25,7 @@ def opts(tmp_path: Path) -> dict[str, str]:
     return {"KAFKA_OPTS": f'-Xmx1g -Djava.security.auth.login.config="{path}" -Dx=y'}
 
 
-def test_the_section_of_a_listener_has_an_entry_for_each_mechanism(opts: dict[str, str]) -> None:
+def test_jaas_file_entry_is_selected_by_section_and_sasl_mechanism(opts: dict[str, str]) -> None:
     entry = jaas.entry_in_file(opts, "PLAIN", "clients.KafkaServer", "KafkaServer")
     assert jaas.options(entry or "") == {"username": "node", "password": "a;b}c", "user_ann": "x // y"}
     assert jaas.entry_in_file(opts, "SCRAM-SHA-256", "clients.KafkaServer") is not None
@@ -33,7 +33,7 @@ def test_the_section_of_a_listener_has_an_entry_for_each_mechanism(opts: dict[st
     assert jaas.options(jaas.entry_in_file(opts, "GSSAPI", "KafkaClient") or "")["principal"] == "a@B"
 
 
-def test_without_a_file_there_is_no_entry_and_a_missing_file_is_reported() -> None:
+def test_jaas_file_is_optional_but_must_exist_if_kafka_opts_specifies_it() -> None:
     assert jaas.entry_in_file({}, "PLAIN", "KafkaClient") is None
     with pytest.raises(SecurityError, match="/none: No such file"):
         jaas.entry_in_file({"KAFKA_OPTS": "-Djava.security.auth.login.config=/none"}, "PLAIN", "KafkaClient")

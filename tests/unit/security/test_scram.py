@@ -46,7 +46,7 @@ def test_scram_client_rejects_an_invalid_server_first_message(server_first: str)
         conversation.send(server_first.encode())
 
 
-def test_a_client_does_not_trust_a_broker_without_the_password() -> None:
+def test_scram_client_rejects_a_wrong_server_signature() -> None:
     conversation = scripted("sha256", "mine")
     next(conversation)
     conversation.send(b"r=mine-yours,s=AAAA,i=4096")

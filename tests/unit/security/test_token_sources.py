@@ -139,7 +139,7 @@ def last_request(server: AuthorizationServer, name: str, key: RSAPrivateKey) -> 
     return form, jwt.decode(form.pop(name), key.public_key(), ["RS256"], audience="tests")
 
 
-def test_an_assertion_gets_a_token_with_its_scope(
+def test_jwt_bearer_token_request_contains_a_signed_assertion_and_the_scope(
     server: AuthorizationServer, signing: tuple[RSAPrivateKey, dict[str, str]]
 ) -> None:
     retriever = "org.apache.kafka.common.security.oauthbearer.JwtBearerJwtRetriever"
@@ -150,7 +150,7 @@ def test_an_assertion_gets_a_token_with_its_scope(
     assert token_claims["sub"] == "service"
 
 
-def test_an_assertion_can_replace_a_secret(
+def test_oauth_client_can_authenticate_with_a_signed_assertion_instead_of_a_secret(
     server: AuthorizationServer, signing: tuple[RSAPrivateKey, dict[str, str]], tmp_path: Path
 ) -> None:
     """KIP-1258. Template claims override config claims, except for timestamps."""

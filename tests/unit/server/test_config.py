@@ -374,7 +374,7 @@ def test_unsupported_authorizer_is_rejected_with_an_alternative(name: str, why: 
     )
 
 
-def test_values_in_quotes_are_reported() -> None:
+def test_quoted_config_value_is_rejected_with_advice_to_remove_the_quotes() -> None:
     """`docker run --env-file` passes quotes on as part of the value."""
     assert rejection(node_id='"1"') == (
         'server.properties:2: Invalid value "1" for configuration node.id: Not a number of type INT.'
@@ -401,7 +401,7 @@ def test_super_users_have_a_type_and_semicolons_between_them() -> None:
     )
 
 
-def test_a_pattern_with_a_lost_backslash_is_a_warning() -> None:
+def test_unescaped_backslash_in_a_regex_in_server_properties_gives_a_warning() -> None:
     """A properties file removes one of two backslashes, as in Java."""
     assert load(ssl_principal_mapping_rules=r"RULE:CN=(\\w+)/$1/").warnings == ()
     assert load(ssl_principal_mapping_rules=r"RULE:CN=[\s]?(.*)/$1/").warnings == (

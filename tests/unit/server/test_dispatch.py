@@ -98,7 +98,7 @@ async def test_every_api_version_serves_a_request_with_default_fields(key: int) 
 
 
 @pytest.mark.parametrize("version", range(3, 13))
-async def test_a_produced_batch_is_fetched_by_the_next_frame_of_the_same_read(version: int) -> None:
+async def test_fetch_pipelined_right_after_a_produce_returns_the_produced_batch(version: int) -> None:
     p = plane(a=1)
     service = p.connect()
     data = p.batch(b"hello")
@@ -214,7 +214,7 @@ async def test_an_unsupported_api_or_version_closes_the_connection(key: int, ver
         (b"\0", ErrorCode.INVALID_REQUEST),
     ],
 )
-async def test_a_request_that_cannot_be_forwarded_gets_an_error_that_kafkas_brokers_handle(
+async def test_invalid_forwarded_request_gets_an_error_code_that_kafkas_brokers_can_handle(
     start: bytes, code: ErrorCode
 ) -> None:
     broker, client = cast(Any, plane().broker), ClientConnection("127.0.0.1", 0, "CONTROLLER")

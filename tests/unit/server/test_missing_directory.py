@@ -103,7 +103,7 @@ async def start_without_and_with_the_second_disk(world: OneNode) -> Node:
     return await world.start()
 
 
-async def test_partition_without_files_is_created_once_all_log_dirs_are_readable() -> None:
+async def test_missing_partition_log_is_recreated_only_once_all_log_dirs_are_readable() -> None:
     world = await with_two_directories()
     world.disk.remove_tree("/data/t-0")  # as after a crash between the creation of the topic and that of its log
     node = await start_without_and_with_the_second_disk(world)

@@ -47,7 +47,9 @@ def tls_contexts(directory: Path) -> tuple[Tls, ssl.SSLContext]:
 
 @pytest.mark.parametrize("make_loop", [asyncio.new_event_loop, uvloop.new_event_loop], ids=["asyncio", "uvloop"])
 @pytest.mark.parametrize("encrypted", [False, True])
-def test_a_connection_is_freed_although_a_request_was_waiting(make_loop, encrypted: bool, tmp_path: Path) -> None:
+def test_connection_closed_with_a_pending_request_is_freed_without_garbage_collection(
+    make_loop, encrypted: bool, tmp_path: Path
+) -> None:
     server_tls, client_tls = tls_contexts(tmp_path) if encrypted else (None, None)
 
     async def main() -> None:

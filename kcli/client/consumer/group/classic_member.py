@@ -98,7 +98,7 @@ class ClassicMember:
 
     @property
     def next_ms(self) -> float:
-        """When `on_time` must be called if no other event happens before."""
+        """Return the time at which the next heartbeat or coordinator request is due, and `on_time` must be called."""
         if self.phase is Phase.LEFT:
             return NEVER
         times_ms = [NEVER if self._request_pending else self._next_step_ms]
@@ -122,7 +122,7 @@ class ClassicMember:
 
     @property
     def losing(self) -> frozenset[TopicPartition]:
-        """The partitions that are given up as soon as their offsets are committed."""
+        """Return the partitions that are being revoked, which the member releases once their offsets are committed."""
         return self.assigned if self.phase in (Phase.COMMITTING, Phase.LEAVING) else frozenset()
 
     # --- calls of the application
@@ -130,15 +130,15 @@ class ClassicMember:
     def mark_read(
         self, offsets: Mapping[TopicPartition, int], being_read: frozenset[TopicPartition] = frozenset()
     ) -> None:
-        """Note that all records before these offsets have been read.
+        """Record that all records before `offsets` have been processed, so that these offsets can be committed.
 
-        The positions of the partitions that are `being_read` will change soon.
+        `being_read` lists the partitions whose records the application is still processing.
         """
         self._read |= {partition: offset for partition, offset in offsets.items() if partition in self.assigned}
         self._being_read = being_read
 
     def on_time(self, now_ms: float) -> list[Effect]:
-        """Do what is due at this time."""
+        """Handle a timer event: return the heartbeat and coordinator requests that are due at `now_ms`."""
         if self.phase is Phase.LEFT:
             return []
         effects: list[Effect] = []
@@ -176,7 +176,10 @@ class ClassicMember:
         return self.on_time(now_ms)
 
     def _last_commit(self, now_ms: float) -> list[Effect] | None:
-        """Return the effects needed before partitions are revoked, or None if all are committed or time has run out."""
+        """Return the offset commit needed before partitions are revoked, or [] while their records are being processed.
+
+        Return None if the revocation can proceed: the offsets are committed, or the deadline has passed.
+        """
         revoked = self.losing
         if now_ms >= self._commit_deadline_ms:
             return None
@@ -352,7 +355,7 @@ class ClassicMember:
         return Heartbeat(self.epoch)
 
     def _start_reading(self, assigned: frozenset[TopicPartition], offsets: Mapping[TopicPartition, int]) -> Effect:
-        """Choose where to start reading, given the committed offsets."""
+        """Start each assigned partition at its committed offset, or according to auto.offset.reset if it has none."""
         committed = {
             partition: offset for partition, offset in offsets.items() if offset >= 0 and partition in assigned
         }

@@ -62,7 +62,10 @@ class _DelayedRequest(NamedTuple):
 
 
 class CoordinatorRequests:
-    """Sends one member's requests. `happens` passes an event to the member; `committed` gets each commit's result."""
+    """Sends a group member's requests to its coordinator.
+
+    The callback `happens` receives each response as an event; `committed` receives the result of each offset commit.
+    """
 
     def __init__(
         self,
@@ -160,7 +163,7 @@ class CoordinatorRequests:
                 return self._consumer_heartbeat(request)
 
     def _consumer_heartbeat(self, heartbeat: ConsumerHeartbeat) -> ConsumerGroupHeartbeatRequest:
-        """A full heartbeat each time, so that a lost response does no harm."""
+        """Build a ConsumerGroupHeartbeat request with all fields set, so that an earlier lost response does no harm."""
         configs = self._config
         topics = self._network.topology.topics
         owned = [(topics[topic].topic.id, partition) for topic, partition in heartbeat.owned if topic in topics]

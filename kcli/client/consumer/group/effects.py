@@ -80,7 +80,7 @@ class ExplainDelay(NamedTuple):
 
 
 class Fail(NamedTuple):
-    """End with a failure. The `unreadable` partitions were assigned, but have no offset to start from."""
+    """Stop the group member with an error. `unreadable` lists assigned partitions that have no offset to start from."""
 
     failure: Failure
     unreadable: frozenset[TopicPartition] = frozenset()

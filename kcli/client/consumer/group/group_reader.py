@@ -71,7 +71,6 @@ class GroupReader:
         *,
         waits_for_topic: bool = True,
     ) -> None:
-        """`random_bytes(n)` returns n random bytes."""
         self._network = network
         self._fetcher = fetcher
         self._selection = selection
@@ -120,12 +119,15 @@ class GroupReader:
 
     @property
     def has_left(self) -> bool:
-        """Whether the member has left the group until the application continues by calling `poll`."""
+        """Return whether the member left the group because the application was blocked.
+
+        It rejoins at the next `poll`.
+        """
         return self._has_left
 
     @property
     def wait_ms(self) -> float:
-        """How long a poll may last before `discover` has something to do."""
+        """Return how long a network poll may block before the next heartbeat, retry or metadata refresh is due."""
         if self._member is None:
             return REFRESH_MS
         waits_ms = [REFRESH_MS] if self._missing or self._requests.has_delayed else []
@@ -326,7 +328,9 @@ class GroupReader:
         )
 
     def _stop_losing_partitions(self, now_ms: float) -> None:
-        """Stop reading partitions that the member is about to lose, and resume partitions that it keeps after all."""
+        """Stop fetching partitions that are being revoked, and resume stopped partitions that are no longer being
+        revoked.
+        """
         assert self._member, "it has reacted"
         losing = self._member.losing & self._assigned
         if not losing and not self._stopped:

@@ -59,7 +59,9 @@ class ReadPositions:
                 self._firsts[partition] = offset
 
     def position(self, partition: TopicPartition, fetched: int) -> int:
-        """The offset up to which a partition is read. `fetched` is the fetcher's position, negative if unknown."""
+        """Return the offset of the partition's first unprocessed record, or the fetcher's position `fetched` if none is
+        pending.
+        """
         return self._firsts.get(partition, fetched)
 
     def stop_partition(self, partition: TopicPartition, fetched: int) -> None:

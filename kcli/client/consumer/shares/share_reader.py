@@ -72,7 +72,6 @@ class ShareReader:
         on_acknowledged: OnAcknowledged = lambda partition, acknowledgements, error: None,
         random_bytes: Callable[[int], bytes] = os.urandom,
     ) -> None:
-        """`random_bytes(n)` returns n random bytes."""
         self._network = network
         self._config = config
         self._topic = topic

@@ -66,9 +66,9 @@ class ShareSession:
     def next_request(
         self, now_ms: float, *, wants_records: bool, renewal_is_supported: bool
     ) -> ShareFetch | ShareAcknowledge | None:
-        """The request to send now.
+        """Return the ShareFetch or ShareAcknowledge request to send now, or None if no request is due.
 
-        wants_records         whether more records are wanted
+        wants_records         whether the consumer is ready to fetch more records
         renewal_is_supported  whether the broker can renew acquisition locks
         """
         if self.request_pending or self.closed:

@@ -116,7 +116,7 @@ class Transaction:
 
     @property
     def is_settled(self) -> bool:
-        """Whether nothing is left to request: the last step is done, or has failed."""
+        """Return whether no request to the transaction coordinator is left: the last operation completed or failed."""
         return self.phase in (Phase.READY, Phase.DEAD) or (self.phase is Phase.OPEN and self._next_request() is None)
 
     # --- calls of the producer

@@ -145,10 +145,10 @@ clone_options = options.together(_source_options, _selection_options, _run_optio
 
 
 def fill(cluster: LocalCluster, request: Request, *, is_new: bool = False) -> Outcome:
-    """Copy from the source into a locked cluster, which is stopped afterwards. Raises Failure.
+    """Copy records from the source cluster into a locked local cluster, leaving it stopped. Raises Failure.
 
     After a failure, the nodes that were running are restarted.
-    is_new  the cluster was created for this copy; it is removed if the run ends before it is a clone
+    is_new  the cluster was created for this copy; it is removed if the copy fails before the clone's state is saved
     """
     from kcli.commands.cluster.clone import run  # it imports the server and the fetcher
 

@@ -123,7 +123,7 @@ class CopiedPartition(NamedTuple):
 
 
 class Outcome(NamedTuple):
-    """What a run has cloned.
+    """The result of copying from a source cluster into a local clone.
 
     deleted  the ranges that the source deleted before they were read
     groups   for each group, the number of partitions with a copied offset

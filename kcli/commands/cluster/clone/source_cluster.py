@@ -86,7 +86,10 @@ def _no_offsets(admin: Admin, group: str, topics: Collection[str], offsets: Coll
 
 
 def local_configs(admin: Admin, topics: Sequence[str], notice: Callable[[str], None]) -> dict[str, dict[str, str]]:
-    """Return the configs for the local topics. If the source's configs are not readable, warn and use the defaults."""
+    """Return the configs for the local copies of the source's topics.
+
+    If they cannot be read, warn and use the defaults.
+    """
     resources = [ConfigResource("topic", name) for name in topics]
     configs = {}
     rejected = {}

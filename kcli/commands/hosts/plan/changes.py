@@ -57,7 +57,10 @@ def config_changes(old: Mapping[str, str], new: Mapping[str, str]) -> dict[str, 
 
 
 def formatted_file(cluster: HostsCluster, host: Host, state: HostState) -> dict[str, tuple[str, int]]:
-    """The file that lists the formatted directories with their ids, by which they are recognized after a move."""
+    """Return {path: (content, mode)} for the file that lists a host's formatted data directories.
+
+    The file includes each directory.id, so that a directory is recognized after it has been moved.
+    """
     ids = {path: (directory.meta or {}).get("directory.id", "") for path, directory in state.directories.items()}
     text = "".join(f"{path}\t{ids[path]}\n" for path in host.directories)
     return {cluster.path(FORMATTED): (text, host_files.READABLE)}
@@ -108,7 +111,7 @@ def check_metadata_version(output: str, level: int, program: str) -> None:
 
 
 def check_no_downgrade(changes: Mapping[str, HostChange]) -> None:
-    """Check that no host would get an older version than it has. Raises Failure. Only `upgrade --to` may go back."""
+    """Raise Failure if a host would be downgraded. Only `kcli hosts upgrade --to` may install an older version."""
     for name, change in changes.items():
         new = parse_version(change.program)
         old = parse_version(change.former or "")

@@ -84,7 +84,7 @@ def _server_problems(cluster: HostsCluster, state: HostState) -> list[str]:
 
 
 def _changed_voters(cluster: HostsCluster, host: Host, state: HostState) -> list[str]:
-    """Return a problem if the inventory changes the voters of a static quorum, which the configs fix."""
+    """Return an error message if the inventory would change controller.quorum.voters of a static KRaft quorum."""
     first = host.members[0]
     present = parse_to_dict(state.files.get(first.properties) or "")
     if not present or cluster.dynamic or present.get(VOTERS) == first.configs[VOTERS]:
@@ -139,11 +139,11 @@ def ports(host: Host) -> list[int]:
 
 
 def occupied_ports(rejected: Sequence[tuple[int, bool]], *, has_servers: bool) -> list[str]:
-    """The problems with ports at which a host could not listen.
+    """Return an error message for each port on which a host could not listen.
 
-    `rejected` has each port, and whether permission was denied.
+    `rejected` lists (port, whether permission was denied).
 
-    has_servers  whether nodes run on the host: they may use the ports
+    has_servers  whether Kafka nodes run on the host; if so, a port in use is not an error
     """
     return [
         f"no permission to listen on port {port}" if forbidden else f"port {port} is used by another program"
@@ -155,9 +155,9 @@ def occupied_ports(rejected: Sequence[tuple[int, bool]], *, has_servers: bool) -
 def unreachable(
     tried: Sequence[RemotePort], results: Sequence[Mapping[str, str]], listening: Collection[tuple[str, int]]
 ) -> list[str]:
-    """The problems with connections from one host to others.
+    """Return an error message for each port in `tried` that was unreachable, or where the wrong host responded.
 
-    results    for each port the greeting, which is the name of the host there, or the error
+    results    for each port, the host name that the listener sent as its greeting, or the connection error
     listening  the hosts and ports that were open; other ports are ignored
     """
     problems: dict[str, None] = {}
@@ -194,7 +194,7 @@ def check_dynamic(cluster: HostsCluster, states: Mapping[str, HostState]) -> Non
 
 
 def check_first_voters(cluster: HostsCluster, states: Mapping[str, HostState], first_voters: Mapping[int, str]) -> None:
-    """Check that no host was formatted for other controllers than the new cluster will have. Raises Failure."""
+    """Raise Failure if a controller's storage was formatted for a different initial voter set than `first_voters`."""
     problems: dict[str, list[str]] = {}
     for host in cluster.voters if first_voters else ():
         controller = host.members[0]

@@ -186,9 +186,9 @@ def _check(nodes_of: Mapping[str, Sequence[LocalNode]]) -> None:
 
 
 def _configs(place: str, configs: Mapping[str, Any]) -> dict[str, str]:
-    """Convert the configs at one `place` of the inventory to strings for server.properties.
+    """Convert config values from the inventory to strings for server.properties.
 
-    Raises Failure if a config is reserved.
+    Raises Failure if kcli sets one of the configs itself; `place` is the inventory section to mention in the error.
     """
     for name in configs:
         if name in node_configs.RESERVED:

@@ -36,7 +36,7 @@ def files(
 
 
 def start_digest(cluster: HostsCluster, member: HostNode, program: str) -> str:
-    """A digest of everything with which a server is started. It shows later whether a running server is outdated."""
+    """Return a hash of a server's version, configs, user and environment, to detect later that it needs a restart."""
     parts = [program, cluster.pinned, cluster.user, {**cluster.environment}, format_properties(member.configs)]
     return hashlib.sha256(json.dumps(parts).encode()).hexdigest()[:12]
 

@@ -254,9 +254,9 @@ def _plain(configs: Mapping[str, str]) -> dict[str, Any]:
 
 
 def _changed_places(nodes: Sequence[_Node], document: Mapping[str, Any], *, has_data: bool) -> list[str]:
-    """Notes about ports and directories that would change. Raises Failure: the data would not be found.
+    """Return a note for each port or data directory that differs between the imported files and the new inventory.
 
-    has_data  whether the inventory is for the existing cluster
+    has_data  whether the cluster already has data; if so, a changed data directory raises Failure
     """
     cluster = description.parse_description(document)
     notes = []

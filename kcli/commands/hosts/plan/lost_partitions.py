@@ -7,8 +7,10 @@ from kcli.reassignments.model import Replicas
 
 
 def partitions_on(topics: Sequence[Topic], brokers: Collection[int]) -> tuple[int, tuple[Topic, ...]]:
-    """Return the number of partitions with a replica on these brokers, and the topics reduced to the partitions that
-    have no complete replica elsewhere.
+    """Return how many partitions have a replica on `brokers`, and which partitions would lose data without these
+    brokers.
+
+    The second item lists topics, each with only its affected partitions.
     """
     count = 0
     only_there = []

@@ -18,7 +18,7 @@ MAX_LAG_MS = 5_000  # a voter that has lacked committed records for longer does 
 
 
 def first_voters(cluster: HostsCluster, states: Mapping[str, HostState]) -> dict[int, str]:
-    """The directory id of each controller of a new cluster; empty if the cluster has run before.
+    """Return the directory id of each initial KRaft voter by node id; empty if the quorum is static or has run before.
 
     The ids are the same in every call, so that hosts which are formatted at different times agree.
     """
@@ -54,7 +54,10 @@ def initial_controllers(cluster: HostsCluster, voters: Mapping[int, str]) -> str
 
 
 def plan_voter_changes(cluster: HostsCluster, quorum: Quorum | None) -> VoterChanges:
-    """The voters to add and to remove. `quorum` is None if no node reports it, for example because none runs yet."""
+    """Return the KRaft voters to add, remove or replace so that the quorum matches the inventory.
+
+    `quorum` is None if no node could describe it, for example because no node is running yet.
+    """
     if quorum is None or not cluster.dynamic:
         return VoterChanges()
     described = {host.members[0].node.id for host in cluster.voters}

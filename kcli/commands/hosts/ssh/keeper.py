@@ -109,7 +109,7 @@ def _prepare_process(core: int | None) -> None:
 
 
 def main(path: str) -> None:
-    """Run the nodes of a file; return when none runs any more."""
+    """Start and supervise the Kafka nodes listed in the JSON file at `path`, until all have stopped."""
     signal.pthread_sigmask(signal.SIG_BLOCK, SIGNALS)
     keeper, stopping = Keeper(path), False
     keeper.load()

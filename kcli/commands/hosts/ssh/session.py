@@ -63,7 +63,7 @@ def agent() -> bytes:
 
 
 class Session:
-    """An ssh session with the agent on one host.
+    """An ssh connection to one host, where a helper script (the agent) executes kcli's requests.
 
     `approve_change` is called before each request that changes the host, and raises to prevent it.
     """

@@ -75,7 +75,7 @@ class Source:
         return self.is_used or any(child.is_touched() for child in self.children.values())
 
     def unused(self) -> Iterator["Source"]:
-        """Yield the largest non-empty subtrees in which no value was used."""
+        """Yield the outermost non-empty parts of this YAML value that the converter has not read at all."""
         if self.is_used:
             return
         if self.is_touched():

@@ -51,7 +51,10 @@ def convert(conversion: Conversion, documents: Sequence[Source]) -> None:
 
 
 def _service(name: str, service: Source, describes: bool) -> Iterator[Grant]:
-    """The grants of a service. With `describes`, DESCRIBE is granted on each topic, too. Raises ValueError."""
+    """Yield the ACL grants of a kafka-gitops service. Raises ValueError if its type is unknown.
+
+    With `describes`, DESCRIBE is also granted on each of its topics.
+    """
     kind = service["type"].text()
     yield from _topics(service, describes)
     if kind == "application":

@@ -153,7 +153,7 @@ class _StepProducer:
             self._transactions.finish()
 
     def _send_records(self, first: int, count: int) -> None:
-        """Send a chunk. Its timestamp is the time at which it was due, from which the consumers measure."""
+        """Send `count` records, timestamped with their scheduled send time, from which consumers measure latency."""
         overdue_ms = self._elapsed_ms() - self._timeline.pace.moment_ms(first)
         self._timestamp_ms = round(_wall_clock_ms() - overdue_ms)
         chunk = self._payloads.chunk(first, self._payloads.values(first, count), self._headers)
@@ -228,9 +228,9 @@ def consume(
     group: int,
     member: int,
 ) -> ConsumerReport:
-    """Count the new records of one member's share of the partitions. The fetcher checks their CRCs.
+    """Run one benchmark consumer: read and count the new records in its share of the partitions, checking CRCs.
 
-    Members get their partitions without a coordinator, so that no rebalance disturbs a step.
+    Partitions are assigned without a group coordinator, so that no rebalance disturbs the measurement.
     """
     fetcher = Fetcher(network, workload.fetch)
     arrivals = Arrivals(plan)

@@ -51,7 +51,7 @@ def draw_curve(result: render.Row, path: str) -> None:
 
 
 def _load_text(result: render.Row) -> str:
-    """The options and the producer configs that shape the load."""
+    """Format the benchmark's load-related options and producer configs as `name=value` pairs for the plot."""
     options = {name: value for name, value in result["run"].items() if value and name not in TIMING_OPTIONS}
     configs = {name: value for name, value in result["client"].items() if name in LOAD_CONFIGS}
     return ", ".join(f"{name.replace('_', '-')}={value}" for name, value in (options | configs).items())

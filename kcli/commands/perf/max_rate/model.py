@@ -66,11 +66,11 @@ class StepPlan(NamedTuple):
 
 
 class Evidence(NamedTuple):
-    """The CPU and connection statistics of this machine during a step. None means unknown.
+    """CPU and TCP statistics of this machine during a benchmark step, used to find the bottleneck. None means unknown.
 
     machine_busy   the utilization of all CPUs, by any program
     process_busy   the share of one CPU that the busiest producer or consumer used
-    delayed_here   the share of the records that waited half of the 99th percentile for their producer to wake up
+    delayed_here   the fraction of records that a late producer wake-up delayed by half the p99 latency or more
     congested      the share of the probes at which requests were waiting in this machine for the network
     at_brokers     the share of the probes at which requests had arrived, or waited for a broker to read them
     round_trip_ms  the shortest round trip to the most distant broker

@@ -83,8 +83,9 @@ class TcpState(NamedTuple):
 
     @property
     def place(self) -> str:
-        """Where the in-flight requests are (CONGESTED, ON_THE_WAY or AT_BROKER), provided that the broker accepts
-        data.
+        """Return where this connection's in-flight requests are waiting: CONGESTED, ON_THE_WAY or AT_BROKER.
+
+        The result is only valid while the broker accepts data.
         """
         if self.unsent_bytes:
             return CONGESTED

@@ -74,7 +74,7 @@ def usable_brokers(
 
 
 class _Rack:
-    """The brokers of one rack, and the position where the next partition begins."""
+    """The brokers of one rack, with a round-robin position for placing replicas on them."""
 
     def __init__(self, brokers: Collection[int], random_below: RandomBelow) -> None:
         self.brokers = sorted(brokers)
@@ -87,9 +87,7 @@ class _Rack:
         self._round = -1
 
     def next(self, round_: int, max_count: int = 1) -> list[int]:
-        """Return this rack's next brokers for the partition being placed in `round_`; empty if it already has them
-        all.
-        """
+        """Return up to `max_count` brokers of this rack without a replica of the partition placed in `round_`."""
         if self._round != round_:
             self._round = round_
             self._index = 0

@@ -16,7 +16,10 @@ class BalanceScope(NamedTuple):
     exclude_brokers: frozenset[int]
 
     def restrict(self, layout: ReplicaLayout) -> ReplicaLayout:
-        """The layout with these options in its policy. Raises Failure: a broker is unknown, or none is left."""
+        """Return `layout` with the tolerance and the excluded brokers of these options applied.
+
+        Raises Failure if an excluded broker is unknown, or if no broker is left to balance.
+        """
         replica_placement.check_brokers(layout, self.exclude_brokers, " in --exclude-brokers")
         if layout.brokers.keys() <= layout.cordoned:
             advice = "Remove cordoned.log.dirs from the brokers that you want to keep."
@@ -33,7 +36,7 @@ class BalanceScope(NamedTuple):
         return replica_placement.selected_topics(layout, self.topic, self.exclude_topic)
 
     def restrictions(self) -> Iterator[str]:
-        """The options that may keep a plan from its goals."""
+        """Yield the names of the specified options that may prevent a fully balanced plan, such as --max-bytes."""
         if self.max_bytes is not None:
             yield "--max-bytes"
         if self.topic is not None:

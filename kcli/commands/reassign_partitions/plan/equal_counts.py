@@ -73,8 +73,9 @@ def balance_leaders(layout: ReplicaLayout) -> Moves:
 def _transfer_chain(
     transferable: dict[int, dict[int, dict[TopicPartition, None]]], leaders: dict[int, int]
 ) -> list[int] | None:
-    """Return the shortest chain of brokers that can pass one leadership to a broker leading at least two partitions
-    fewer.
+    """Return the shortest path of brokers along which to shift leadership from a busy broker to a less busy one.
+
+    The last broker leads at least two partitions fewer than the first. Return None if there is no such path.
 
     leaders  broker -> how many partitions it leads
     """
@@ -223,9 +224,7 @@ class _ReplicaBalancer:
 
 
 class _Search:
-    """The state of the search for partitions that can move between two brokers: the scan position, and the candidates
-    so far.
-    """
+    """A resumable scan for partitions that can move between two brokers: its position, and the candidates found."""
 
     __slots__ = ("candidates", "position")
 

@@ -211,9 +211,9 @@ def _known(entry: Row, field: str, default: int) -> int:
 
 
 def _refilling_brokers(brokers: Mapping[int, Row], partitions: Mapping[TopicPartition, Row]) -> set[int]:
-    """Return the brokers with out-of-sync replicas to refill.
+    """Return the brokers that have out-of-sync replicas, which still need disk space to catch up.
 
-    On a broker with an offline directory they are lost, and ignored.
+    Brokers with an offline log directory are left out, because their out-of-sync replicas are considered lost.
     """
     lagging = {
         broker

@@ -44,12 +44,12 @@ _WORTH_OF_REPAIRS = 2
 
 
 class _Scope(NamedTuple):
-    """What a balance may change.
+    """The limits on what the balancing search may change.
 
     reorderable          the partitions whose replicas may be reordered
     copyable             the partitions that may also move to other brokers
-    reuses_space         see `Room`
-    copies_only_repairs  whether partitions with a size or a rate move only for a hard rule
+    reuses_space         whether disk space that a departing replica frees may be given to another replica
+    copies_only_repairs  whether partitions with data or traffic move only to satisfy a rack or placement rule
     """
 
     reorderable: frozenset[TopicPartition]
@@ -61,8 +61,10 @@ class _Scope(NamedTuple):
 
 
 class _Pass(NamedTuple):
-    """The result of one search: its moves, its starting point after repairing the hard rules, and the bytes of those
-    repairs.
+    """The result of one balancing search.
+
+    `start` is the balance after violations of rack and placement rules were repaired, and `repaired_bytes` is the data
+    that those repairs copy.
     """
 
     moves: Moves
@@ -71,7 +73,7 @@ class _Pass(NamedTuple):
 
 
 class _Plan(NamedTuple):
-    """A plan's moves, and the most bytes that its improvement is worth copying."""
+    """A balancing plan. `worth` is the maximum number of copied bytes that its improvement in balance justifies."""
 
     moves: Moves
     worth: float
@@ -144,10 +146,9 @@ def copied_bytes(layout: ReplicaLayout, moves: Moves) -> int:
 
 
 def _search(layout: ReplicaLayout, scope: _Scope, first_moves: Moves | None = None) -> _Plan:
-    """Run searches, each from the previous result, until one finds no moves: a new search can get further than the
-    last.
+    """Repeat the balancing search on its own result until it finds no more moves, and return the combined plan.
 
-    first_moves  the plan so far, whose worth is not counted
+    first_moves  moves to start from, which do not count toward the plan's `worth`
     """
     moves = first_moves or Moves()
     planned_layout = layout_after(layout, order_moves(layout, moves)) if moves else layout
@@ -175,10 +176,10 @@ def _changes(layout: ReplicaLayout, targets: Mapping[TopicPartition, Replicas]) 
 
 
 def _remaining_scope(layout: ReplicaLayout, moves: Moves, scope: _Scope) -> _Scope:
-    """Return the scope for the next search, after `moves`.
+    """Return what the next balancing search may still change, given that `moves` are already planned.
 
-    When disk space is short, a search uses only the space that earlier searches have freed, so their copies must be
-    final.
+    When disk space is short, partitions that were already moved must stay put, since the next search relies on the
+    space that they freed.
     """
     scope = scope._replace(max_bytes=scope.max_bytes - copied_bytes(layout, moves))
     if scope.reuses_space:

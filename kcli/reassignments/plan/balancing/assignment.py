@@ -39,7 +39,7 @@ class Move(NamedTuple):
 
 
 class Problem(NamedTuple):
-    """The input of an Assignment: what to balance, and within which constraints.
+    """The input of the balancing search: the partitions' brokers, and the constraints on moving them.
 
     original       each partition's brokers before the plan; a move back to one of them copies nothing
     assigned       each partition's brokers at the start of the search
@@ -61,7 +61,7 @@ class Problem(NamedTuple):
 
 
 class Assignment:
-    """The assignment of partitions to brokers during a search, with the prices of changing it.
+    """The partition-to-broker assignment that the balancing search modifies, with the cost and gain of each move.
 
     `log` has all moves so far, and `spare_bytes` is how much more may be copied.
 

@@ -46,9 +46,9 @@ _MODULUS = 2**31 - 1
 
 
 class _LoadBounds:
-    """Bounds on the brokers' loads during annealing.
+    """Limits on the brokers' disk or traffic loads, which keep simulated annealing from worsening the balance.
 
-    No broker may exceed the current peak, and the total excess over the aim plus noise may not grow.
+    No broker may exceed the current peak, and the total load above the target (plus noise) may not grow.
     """
 
     def __init__(self, load: Load, amounts: Sequence[int], aim: float, noise: float) -> None:
@@ -106,8 +106,9 @@ class _CountBounds:
 def cheaper_replicas(
     replicas: ReplicaAssignment, movable: Sequence[int], pinned: Mapping[int, int]
 ) -> list[list[int]] | None:
-    """Return each partition's brokers in a plan that copies less than the moves in `replicas.log`, or None if none is
-    found.
+    """Search for an equally balanced assignment that copies less data than the moves in `replicas.log`.
+
+    Return each partition's brokers, or None if no such assignment is found.
 
     `replicas` is modified, and cannot be used afterwards.
     """

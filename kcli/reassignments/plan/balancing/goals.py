@@ -24,7 +24,7 @@ _ANY_COUNT = 2**29
 
 
 class Measures(NamedTuple):
-    """How unevenly replicas, or leaders, are spread. The same type holds the limits and the weights of these measures.
+    """Metrics of how unevenly replicas or leaders are spread over brokers. Also used for their limits and weights.
 
     disk          the bytes on the fullest broker, divided by its fair share
     traffic       the incoming bytes per second of the busiest broker, divided by its fair share
@@ -40,7 +40,7 @@ class Measures(NamedTuple):
     mean_topic: float
 
     def aims(self) -> "Measures":
-        """Return the stricter values at which the search stops, for these limits."""
+        """Return the targets at which the balancing search stops, which are slightly stricter than these limits."""
         return self._replace(
             disk=_below(self.disk, _AIM_MARGIN),
             traffic=_below(self.traffic, _AIM_MARGIN),
@@ -71,9 +71,9 @@ class Measures(NamedTuple):
 
 
 def _below(limit: float, margin: float) -> float:
-    """Return `limit` minus `margin`.
+    """Return the load ratio `limit` reduced by `margin`.
 
-    The margin shrinks with a tolerance below the default, so the result stays above 1.
+    For a limit close to 1, the margin is scaled down so that the result stays above 1.
     """
     return limit - margin * min(1.0, (limit - 1) / TOLERANCE)
 
@@ -126,14 +126,18 @@ class Load:
 
 
 class FairRange(NamedTuple):
-    """The lowest and the highest count that is fair for each broker."""
+    """The minimum and maximum number of replicas or leaders that each broker may have in a balanced cluster."""
 
     lows: Sequence[int]
     highs: Sequence[int]
 
 
 def range_around(*shares: Sequence[float], tolerance: float = 0.0) -> FairRange:
-    """Return the integer range that encloses each broker's shares. A broker without a share may have any count."""
+    """Return each broker's allowed range of counts: its fractional `shares`, rounded outward and widened by
+    `tolerance`.
+
+    A broker whose shares are all 0 may have any count.
+    """
     lows = []
     highs = []
     for own_shares in zip(*shares, strict=True):

@@ -70,11 +70,11 @@ def leaders_by_rule(layout: NumberedLayout, replicas: Sequence[Sequence[int]]) -
 
 
 def leaders_to_pin(layout: NumberedLayout, leaders: Assignment) -> dict[int, int]:
-    """The leaders that should keep their replicas while disks of different sizes are balanced.
+    """Return the partitions, with their leaders, whose leader replica must not move while unequal disks are balanced.
 
-    Large disks fill up with no more traffic than small ones only if they get the topics that keep much and are written
-    The search would give them such topics entirely, and the other brokers could then lead no part of those topics. So
-    only the few topics that help most have leaders that are not pinned.
+    To fill large disks without giving them more traffic, the search would move whole topics with much data and little
+    traffic to them, and the other brokers could then lead no part of those topics. So leaders are pinned, except in the
+    few topics that help most.
     """
     all_bytes = max(1, sum(layout.sizes))
     all_rates = max(1, sum(layout.rates))

@@ -52,8 +52,8 @@ class Standing(NamedTuple):
 def standing(layout: NumberedLayout, assignment: Assignment) -> Standing:
     """Measure how well balanced an assignment is.
 
-    The assignment ignores sampled rates. That traffic may be exactly what the idle brokers carry, so it counts as
-    noise.
+    Traffic that is known only from sampling is not part of the assignment. It may be exactly what the seemingly idle
+    brokers carry, so it is added to the measurement noise.
     """
     sampled_share = (sum(layout.leader_rates) - sum(layout.rates)) / max(1, sum(layout.rates))
     traffic = _ranked(assignment, assignment.traffic, assignment.rates, RATE_NOISE)

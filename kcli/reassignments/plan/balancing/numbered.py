@@ -61,8 +61,10 @@ class NumberedLayout:
         return bool(capacities) and max(capacities) > _MIXED_DISKS * min(capacities)
 
     def possible_leaders(self, partition: int, replicas: Sequence[int]) -> Sequence[int]:
-        """Return the replicas that may lead: those not demoted (all, if all are), or only the first that a placement
-        rule prefers.
+        """Return the replicas that may lead a partition.
+
+        Demoted brokers are left out, unless all replicas are demoted. If a placement rule prefers one of the rest, only
+        that broker is returned.
         """
         if self.demoted:
             replicas = [broker for broker in replicas if broker not in self.demoted] or replicas

@@ -75,9 +75,7 @@ class ReplicaAssignment(Assignment):
         return topic_brokers
 
     def _destinations(self, partition: int, source: int) -> Sequence[int]:
-        """Return the brokers that a replica may move to: those in racks with no more of the partition's other replicas
-        than its own.
-        """
+        """The brokers to which a partition's replica can move from `source` without worsening its rack spread."""
         rack_bits = self._rack_bits
         other_racks = 0
         for broker in self.assigned[partition]:
@@ -103,9 +101,7 @@ class ReplicaAssignment(Assignment):
         return brokers
 
     def _keeping_a_leader(self, partition: int, brokers: list[int], source: int | None = None) -> list[int]:
-        """Return `brokers`, without the demoted ones if the partition would otherwise be left with only demoted
-        replicas.
-        """
+        """Filter the candidate `brokers` so that the partition keeps a replica on a broker that is not demoted."""
         demoted = self._layout.demoted
         if demoted.issuperset(broker for broker in self.assigned[partition] if broker != source):
             return [broker for broker in brokers if broker not in demoted]

@@ -20,7 +20,7 @@ from kcli.reassignments.plan.balancing.swaps import MIN_GAIN, by_broker, make_ch
 
 
 class _PriceSteps(NamedTuple):
-    """The factor by which a goal's price rises in each round that misses it, and the most times that it rises."""
+    """How a missed balance goal gains weight in the search: by `factor` in each round, at most `times` times."""
 
     factor: float
     times: int
@@ -172,9 +172,9 @@ class Search:
                 assignment.move(partition, source, destination)
 
     def _batches(self) -> list[Sequence[int]]:
-        """Split the partitions into batches with all sizes in each.
+        """Split the partitions into batches to search one at a time, each with a mix of large and small partitions.
 
-        A byte limit must go to the best moves, so it uses one batch.
+        With a limit on copied bytes there is only one batch, so that the best moves overall are chosen.
         """
         if self.assignment.spare_bytes < math.inf:
             return [self._partitions]

@@ -21,9 +21,10 @@ _LEAST_WEIGHT = 1e-6
 def shares_of_groups(
     loads: Mapping[frozenset[int], Mapping[int, float]], capacities: Sequence[float], racks: Sequence[int] | None
 ) -> list[float]:
-    """Return each broker's share of loads that are each restricted to a group of brokers, as evenly as possible.
+    """Return each broker's fair share of the total load, when parts of the load are restricted to groups of brokers.
 
-    Each group divides its load by weights. A broker that ends up fuller than the others weighs less in the next step.
+    Each group's load is divided by broker weights, which are repeatedly lowered for brokers that end up fuller than the
+    others.
     """
     weights = [*capacities]
     for _ in range(_LEVELLING_STEPS if len(loads) > 1 else 1):

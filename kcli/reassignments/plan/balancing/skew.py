@@ -137,9 +137,7 @@ def _overload(
 
 
 def _without_room(replicas: Assignment, size: int) -> list[int]:
-    """Return the brokers below their disk shares that have room neither for their shortfall nor for a replica of
-    `size`.
-    """
+    """The underloaded brokers that lack the disk space both to reach their fair share and to add `size` bytes."""
     lacking = [(1 - ratio) * share for ratio, share in zip(replicas.disk.ratios(), replicas.disk.shares, strict=True)]
     room = replicas.room.largest if replicas.room else []
     return [broker for broker, largest in enumerate(room) if max(0, largest) < min(size, lacking[broker])]

@@ -30,9 +30,7 @@ def by_broker(replicas: Iterable[tuple[int, int]]) -> Movable:
 
 
 def make_chain(assignment: Assignment, topic: int, movable: Movable) -> bool:
-    """Try a chain of moves from a broker with too much of a topic to a broker with too little; return whether it
-    helped.
-    """
+    """Try to even out a topic with a chain of moves (A to B, B to C, ...), and return whether the balance improved."""
     counts = assignment.topic_counts[topic]
     for removing in sorted({counts.removing[broker] for broker in movable}):
         if removing + counts.best_adding >= 0:
@@ -48,8 +46,9 @@ def make_chain(assignment: Assignment, topic: int, movable: Movable) -> bool:
 
 
 def make_rotation(assignment: Assignment, partition: int, source: int, movable: Movable) -> bool:
-    """Try moving a partition off a broker, plus others of its topic (`movable`) to keep it even; return whether it
-    helped.
+    """Try moving a partition off `source`, followed by moves that keep its topic evenly spread over the brokers.
+
+    Return whether the balance improved; if not, the moves are undone.
     """
     counts = assignment.topic_counts[assignment.topics[partition]]
     log_length = len(assignment.log)
@@ -80,10 +79,7 @@ def _shortest_chains(assignment: Assignment, sources: Sequence[int], movable: Mo
 
 
 def make_swap(assignment: Assignment, source: int, movable: Movable) -> bool:
-    """Try moving a partition that is too heavy for every destination, which then gives up lighter partitions.
-
-    Returns whether a swap was made.
-    """
+    """Try to swap a large partition on `source` for smaller partitions of another broker. Return whether it did."""
     partitions = [
         partition
         for partition in movable.get(source, ())

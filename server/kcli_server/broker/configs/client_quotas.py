@@ -42,7 +42,9 @@ class ClientQuotas:
         self.follow(quotas)
 
     def follow(self, quotas: Quotas) -> None:
-        """Apply the quotas of the latest image."""
+        """Apply the client quotas from the latest metadata image, and invalidate each connection's cached quota
+        meter.
+        """
         if quotas is self._quotas:
             return
         self._quotas = quotas
@@ -62,7 +64,7 @@ class ClientQuotas:
             session.forget()
 
     def used(self) -> Iterator[QuotaUsage]:
-        """The recent usage of clients with quotas."""
+        """Return the recent quota usage of each client that has a quota."""
         return self._meters.usage(self._clock.now_ms())
 
     def watch(self, session: QuotaSession) -> None:

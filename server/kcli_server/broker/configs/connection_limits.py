@@ -13,9 +13,10 @@ MAX_CONNECTIONS, MAX_RATE = "max.connections", "max.connection.creation.rate"
 
 
 def limits(config: BrokerConfig, listeners: Iterable[str], max_files: int) -> ConnectionLimits:
-    """
-    listeners  the names of this node's listeners
-    max_files  how many connections the limit of open files allows
+    """Return the connection limits that the broker's configs specify.
+
+    `listeners` are the names of this node's listeners. `max_files` is the number of connections that the limit on open
+    files allows.
     """
 
     def number(name: str) -> int:

@@ -14,7 +14,7 @@ Item = TypeVar("Item")
 
 class BrokerSendQueues(Generic[Item]):
     def __init__(self, send: Callable[[NodeId, Collection[Item]], Awaitable[None]]) -> None:
-        """`send` sends the queued items to a broker, and handles errors itself."""
+        """Create empty queues. `send` is called to send a broker's queued items, and must handle its own errors."""
         self._send = send
         self._queued: dict[NodeId, list[Item]] = {}
         self._tasks: dict[NodeId, asyncio.Task[None]] = {}

@@ -31,7 +31,7 @@ ATTEMPT_MS = 5_000  # timeout of a request
 
 
 async def read_replica(partition: Partition, offset: int, load_bytes: int, clock: Clock, take: TakeBatch) -> None:
-    """Read this node's replica from `offset` to its end, and let other work run in between.
+    """Pass each batch of this node's replica, from `offset` to the log end, to `take`, yielding to the event loop.
 
     Raises Rejected: the log cannot be read, or holds an invalid batch.
     """

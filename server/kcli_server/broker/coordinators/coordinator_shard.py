@@ -79,9 +79,9 @@ class CoordinatorConfig:
 
 
 class ShardState(Enum):
-    """A shard's lifecycle.
+    """The lifecycle state of a coordinator's shard, which serves one partition of the coordinator's topic.
 
-    In REPLAYED, the log is loaded but a migration runs: only transaction markers are accepted.
+    REPLAYED means that the log is loaded but groups are still being migrated: only transaction markers are accepted.
     """
 
     LOADING = "loading"
@@ -107,9 +107,10 @@ class CoordinatorShard(Generic[C]):
         turns: ShardTurns,
         migrate: Callable[[], ShardMigration] | None = None,
     ) -> None:
-        """
-        perform  carries out the effects that only this coordinator has, once they are committed
-        migrate  creates the migration of records that are in another partition
+        """Create the shard that serves `partition` with the state machine `core`.
+
+        `perform` carries out the coordinator-specific side effects of committed records. `migrate` creates the
+        migration of records that are stored in another partition.
         """
         self.partition = partition
         self.core = core
@@ -137,10 +138,11 @@ class CoordinatorShard(Generic[C]):
     # requests
 
     async def decide(self, decide: Callable[[C, Now], Decision[R]]) -> R:
-        """Run a decision, and return its response once its records are committed.
+        """Call `decide` on the coordinator's state, append the resulting records, and return the response once
+        committed.
 
-        Raises Rejected: the decision's rejection (after a commit, too, since it may have read uncommitted state), and
-        the errors of this module.
+        Raises Rejected with this module's errors, or if `decide` rejects the request. That rejection also waits for a
+        commit, since it may be based on uncommitted state.
         """
         if self.state is not ShardState.ACTIVE:
             await self.wait_until_loaded()
@@ -154,9 +156,9 @@ class CoordinatorShard(Generic[C]):
         return decision.response
 
     def apply(self, decide: Callable[[C, Now], Decision[None]]) -> None:
-        """Run a decision without waiting for its records to be committed (see `wait_until_committed`).
+        """Call `decide` on the coordinator's state and append the resulting records, without waiting for their commit.
 
-        Later decisions are committed after this one.
+        Later records are committed after these. See also `wait_until_committed`.
 
         Raises Rejected, as `decide`.
         """
@@ -164,9 +166,11 @@ class CoordinatorShard(Generic[C]):
         self._apply(decide(self.core, self.now()))
 
     def stage(self, decide: Callable[[C, Now], Decision[R]]) -> "StagedDecision[C, R]":
-        """As `decide`, but the records are written together with those of the other requests of this socket read.
+        """Like `decide`, but buffer the records, to write them together with those of requests received at the same
+        time.
 
-        Raises Rejected: the errors of this module. The decision's own rejection is raised by the result.
+        Raises Rejected with this module's errors. If `decide` rejects the request, the returned StagedDecision raises
+        that error.
         """
         self.check_active()
         try:
@@ -181,7 +185,10 @@ class CoordinatorShard(Generic[C]):
         return await self.decide(lambda core, _: Decision((), read(core)))
 
     def decide_unawaited(self, decide: Callable[[C, Now], Decision[None]]) -> None:
-        """Run a decision that no request waits for, if the shard is active. Otherwise it has no effect."""
+        """Call `decide` and append its records for background work, logging any rejection.
+
+        Does nothing unless active.
+        """
         if self.state is ShardState.ACTIVE:
             try:
                 self._apply(decide(self.core, self.now()))
@@ -249,7 +256,10 @@ class CoordinatorShard(Generic[C]):
     # results of decisions
 
     def _apply(self, decision: Decision[Any], append: Append | None = None) -> None:
-        """Append and replay the records, and perform the effects. Raises Rejected: the records cannot be appended."""
+        """Append a decision's records to the log, apply them to the coordinator's state, and perform its side effects.
+
+        Raises Rejected if the records cannot be appended.
+        """
         try:
             if decision.records:
                 self._write(decision.records, decision.producer, append or self.partition.append)
@@ -464,7 +474,7 @@ class CoordinatorShard(Generic[C]):
 
 
 class StagedDecision(AfterWrite[R | Awaitable[R]], Generic[C, R]):
-    """The result of a staged decision, once its records are written and replicated."""
+    """A coordinator's pending response (or error), which is delivered once its records are written and replicated."""
 
     __slots__ = ("response", "shard")
 

@@ -72,7 +72,7 @@ class ShardMigration:
         return False
 
     async def run(self, add: AddRecords) -> None:
-        """Find this shard's groups in the other partition, and add their records."""
+        """Find this shard's groups that version 0.1 stored in the wrong partition, and pass their records to `add`."""
         tp = self._partition.topic_id, self._partition.index
         if self._source.index == self._partition.index or tp in self._shared.done:
             return

@@ -22,7 +22,7 @@ MAX_CACHE_SIZE = 5_000_000  # characters of expressions, plus topics that they m
 
 
 class KnownMatches(NamedTuple):
-    """The topics that an expression matches among the first `checked` names of `RegexMatcher._names`."""
+    """The cached result of a regular expression: the topics that it matches among the first `checked` topic names."""
 
     checked: int
     topics: frozenset[str]

@@ -149,7 +149,10 @@ class ShareCoordinator:
         result: Any,
         make_result: Callable[[int, Any], Any] | None = None,
     ) -> list[Any]:
-        """Run one decision per shard, and return the results by topic. `make_result` builds a partition's result."""
+        """Handle a share state request by calling `decide` once on each shard involved; return the results by topic.
+
+        `make_result` builds a partition's result.
+        """
         if not request.group_id:
             return []
         shards: dict[int, list[tuple[SharePartitionKey, Any]]] = {}

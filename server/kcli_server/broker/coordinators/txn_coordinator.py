@@ -115,7 +115,9 @@ class TxnCoordinator:
         transactional_id: str,
         decide: Callable[[TransactionCoordinatorShard, Now, int | None], Decision[R | None]],
     ) -> R:
-        """Run `decide` on the id's shard. If it returns None, allocate a new producer id and run it again."""
+        """Run `decide` on the transactional id's shard; if it needs a new producer id (returns None), retry with
+        one.
+        """
         shard, new_id = self._shard(transactional_id), None
 
         def once(core: TransactionCoordinatorShard, now: Now) -> Decision[R | None]:

@@ -68,7 +68,11 @@ class TxnVerification:
         backoff_ms: int,
         patience_ms: int,
     ) -> None:
-        """While a producer's last transaction ends, a request is retried every `backoff_ms`, for `patience_ms`."""
+        """Create the verifier.
+
+        While a producer's previous transaction is still ending, verification is retried every `backoff_ms` for up to
+        `patience_ms`.
+        """
         self._node_id = node_id
         self._image = image
         self._peers = peers

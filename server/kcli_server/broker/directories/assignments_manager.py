@@ -47,7 +47,7 @@ class AssignmentsManager:
 
     @property
     def has_pending(self) -> bool:
-        """Whether some directories are not reported yet."""
+        """Return whether the log directory of any replica still has to be reported to the controller."""
         return bool(self._pending)
 
     def report(self, topic_id: UUID, index: int, directory: DirectoryId) -> None:

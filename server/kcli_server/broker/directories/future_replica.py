@@ -55,7 +55,7 @@ class FutureReplica:
         return size
 
     def _fetch(self, position: Position, max_bytes: int) -> PartitionData:
-        """Build the response that a leader with the source log would give to a fetch from `position`."""
+        """Simulate a Fetch from `position` against the replica's current log, and return the partition's response."""
         log = self.partition.log
         response = PartitionData(self.partition.index, aborted_transactions=None, records=b"")
         response.high_watermark, response.log_start_offset = self.partition.hw, log.log_start_offset

@@ -115,7 +115,7 @@ class ReplicaMoves:
     # Moves
 
     def resume(self, partition: Partition) -> None:
-        """Continue the move of a replica, if it has a copy."""
+        """Resume moving a replica to another log directory, if a future log exists for it."""
         log = self._logs.future_logs.get(partition.topic, partition.index)
         if log is not None:
             tp = partition.topic_id, partition.index
@@ -124,7 +124,7 @@ class ReplicaMoves:
             task.add_done_callback(lambda done: self._on_move_done(tp, done))
 
     def drop(self, partition: Partition) -> None:
-        """Stop the move of a replica; its copy stays."""
+        """Stop moving a replica to another log directory, without deleting its future log."""
         tp = partition.topic_id, partition.index
         self._claims.pop(tp, None)
         task = self._tasks.pop(tp, None)
@@ -177,7 +177,7 @@ class ReplicaMoves:
             claim[1].set_result(None)
 
     async def _claim(self, partition: Partition, directory: LogDir) -> None:
-        """Report the new directory, and wait until the controller knows it."""
+        """Report a moving replica's target log directory to the controller, and wait for the confirmation."""
         assert directory.directory_id is not None
         confirmed: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._claims[partition.topic_id, partition.index] = directory.directory_id, confirmed

@@ -37,7 +37,9 @@ def lost_controller(response: Any) -> bool:
 
 
 def mark_uncertain(api_key: int, response: Any) -> Any:
-    """Replace the errors that may be an effect of the request's first attempt."""
+    """In the response to a resent request, replace errors that its first attempt may have caused with
+    REQUEST_TIMED_OUT.
+    """
     for part in _with_error_codes(response):
         if part.error_code in POSSIBLE_OWN_EFFECTS.get(api_key, ()):
             part.error_code = int(ErrorCode.REQUEST_TIMED_OUT)

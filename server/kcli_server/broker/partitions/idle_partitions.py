@@ -11,7 +11,10 @@ from kcli_server.replication.fetch_sessions import FetchSession, SessionPartitio
 
 
 class IdleReader:
-    """Marks one partition as idle in one fetch session. `replica` is the follower's id, or None for a consumer."""
+    """A marker that makes one fetch session skip an idle partition.
+
+    `replica` is the follower's id; None for a consumer.
+    """
 
     __slots__ = ("_leader", "_partition", "_replica", "_session", "_tracked")
 
@@ -25,7 +28,7 @@ class IdleReader:
         self._replica = replica
 
     def end(self) -> None:
-        """Include the partition in the fetches again."""
+        """Mark the partition as no longer idle, so that the session's fetches read it again."""
         if self._replica is None:
             del self._partition.idle_readers[self._tracked]
         else:

@@ -256,11 +256,12 @@ class Partition:
         examined: ExaminedBatch | None = None,
         counts_rejection: bool = True,
     ) -> Appended | ExamineBatch:
-        """Check and accept a batch. It is in the log after the next `write`; until then its buffer must not change.
+        """Validate a batch and buffer it for the next `write`, which appends it to the log. Until then `data` must not
+        change.
 
         timestamp_ms      the current time, if the caller has read it once for many batches
         zstd              whether the client's Produce version allows zstd compression
-        examined          the result of the job that an earlier call has returned
+        examined          the result of the worker job that an earlier call for this batch returned
         counts_rejection  False if a rejected batch is staged once more, for its response
         returns           a job instead, if a worker process must examine a client's batch first
         raises            Rejected, also for an invalid batch and for NOT_ENOUGH_REPLICAS
@@ -333,9 +334,8 @@ class Partition:
             self.log_start_waiters.advance(self.low_watermark)
 
     def tick(self, now_ms: int) -> None:
-        """Check for lagging followers and pending DeleteRecords.
-
-        Called every second while the partition is in `ticking`.
+        """Check for lagging followers and pending DeleteRecords requests. Called every second until the partition is
+        idle.
         """
         if not self.log_start_waiters and (self.leader is None or self.leader.followers_have_all):
             self._host.ticking.pop(self, None)
@@ -437,7 +437,10 @@ class Partition:
     def find(
         self, offset: int, max_bytes: int, end_offset: int, *, minimum_one: bool = True, at_once: int
     ) -> LogSlice[Piece]:
-        """Like `read`, but for sending: if the batches exceed `at_once` bytes, they stay in the file until sent."""
+        """Return the batches for a Fetch response, like `read`.
+
+        If they exceed `at_once` bytes, they are not loaded into memory, but stay in the file until they are sent.
+        """
         try:
             return self.log.find_batches(offset, max_bytes, end_offset, minimum_one=minimum_one, at_once=at_once)
         except Rejected as e:

@@ -11,7 +11,7 @@ from typing import Protocol
 
 
 class FetchWaiter(Protocol):
-    """A waiting fetch, as a partition sees it.
+    """The interface through which a partition wakes a Fetch request that is waiting for records.
 
     If `follows` is true, the fetch is from a follower, and waits for appends instead of committed records.
     """
@@ -29,7 +29,7 @@ class FetchWaiter(Protocol):
 
 
 class WatchedPartition(Protocol):
-    """A partition, as a waiting fetch sees it."""
+    """The interface that a waiting Fetch request needs from a partition: `polls`, where it registers to be woken."""
 
     polls: dict[FetchWaiter, None]
 

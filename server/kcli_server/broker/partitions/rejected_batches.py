@@ -48,7 +48,11 @@ class RejectedBatches:
         self._last_noted_ms = 0
 
     def has_recent(self) -> bool:
-        """Return whether `check` may reject any batch. A batch that was retried at another leader stays remembered."""
+        """Return whether any batch was rejected recently enough that `check` may still reject its producer's later
+        batches.
+
+        A rejected batch still counts if it was retried at another leader.
+        """
         return bool(self._lowest) and self._clock.now_ms() - self._last_noted_ms < REMEMBERED_MS
 
     def note(self, topic: str | UUID, index: int, records: Buffer) -> None:

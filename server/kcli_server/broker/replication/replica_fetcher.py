@@ -339,7 +339,9 @@ class ReplicaFetcher:
     def _fetch_next(
         self, tp: TopicIdPartition, partition: Partition, requested: FetchPartition, response_data: PartitionData
     ) -> None:
-        """Continue after a response that was applied."""
+        """Schedule a partition's next fetch after its fetched data was applied, and count the bytes against its
+        throttle.
+        """
         self._failures.pop(tp, None)
         if response_data.records:
             if self._throttled and tp in self._throttled:
@@ -477,7 +479,10 @@ class ReplicaFetcher:
 
 
 def _is_unchanged(partition: Partition, requested: FetchPartition) -> bool:
-    """Return whether a replica's next fetch would equal `requested`. Never if out of sync: its throttle may change."""
+    """Return whether a replica's next Fetch entry would equal `requested`.
+
+    Always False for an out-of-sync replica, whose throttle may change.
+    """
     log = partition.log
     return (
         partition.in_sync

@@ -121,7 +121,7 @@ def _check_broker_resource(
 
 
 def _check_own(broker: Broker, name: str, changes: Changes) -> None:
-    """Check that this broker can apply a change of its configs (`name` is its id), or of all brokers' (`name` is "").
+    """Check that this broker can apply dynamic config changes. `name` is its id, or "" for the cluster-wide default.
 
     Raises Rejected(INVALID_REQUEST).
     """

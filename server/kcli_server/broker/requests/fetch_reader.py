@@ -218,7 +218,10 @@ class FetchReader:
             result.responses.append(response)
 
     def _refer_or_read(self, result: FetchResult, partition: Partition, requested: FetchPartition) -> PartitionData:
-        """Refer a consumer to a nearer replica, if there is one. Raises Rejected."""
+        """Return a partition's Fetch response: a preferred read replica if one is nearer, or else the records.
+
+        Raises Rejected.
+        """
         partition.require_replica(requested.current_leader_epoch)
         replica = self._broker.read_replicas.select(partition, self._rack, requested.fetch_offset)
         if replica is None:
@@ -275,7 +278,7 @@ def _rejection(broker: Broker, topic: str | UUID, index: int, code: ErrorCode, *
 
 @value_class
 class _LeaderThrottle:
-    """How much may be sent to one follower at this moment."""
+    """The bytes that the leader replication throttle currently allows to be sent to one follower."""
 
     broker: Broker
     replica: NodeId

@@ -14,7 +14,9 @@ STALE = (ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.FENCED_LEADER_EPOCH)
 
 
 def current_leader(broker: Broker, topic: str | UUID, index: int, code: ErrorCode) -> tuple[NodeId, LeaderEpoch] | None:
-    """The leader and its epoch, if `code` is an error after which a client looks for the leader."""
+    """Return the partition's (leader id, leader epoch) if the error `code` means stale client metadata; otherwise
+    None.
+    """
     if code not in STALE:
         return None
     image = broker.image

@@ -21,7 +21,7 @@ Handler = Callable[[Broker, RequestContext, Any], Any]
 def in_slices(
     request_field: str, *, within: str = "", response_field: str | None = None, most: int = ENTRIES_PER_TURN
 ) -> Callable[[Handler], Handler]:
-    """Decorate a handler so that it processes a long request in slices, one in each turn of the event loop.
+    """Decorate a request handler to process a long list of items in slices, so that other requests run in between.
 
     request_field   the name of the request's list
     within          the name of the nested list in each entry of that list

@@ -50,7 +50,7 @@ class ReadBatches(NamedTuple):
     def records(self, log: PartitionLog, first: int, last: int, in_memory: int) -> list[Buffer]:
         """Return the batches that overlap offsets [first, last].
 
-        Beyond `in_memory` bytes, they stay in the file until sent.
+        Batches beyond the first `in_memory` bytes are returned as file references, and are read only when sent.
         """
         slices: dict[int, tuple[int, int]] = {}
         for index, begin, end, low, high in self.batches:

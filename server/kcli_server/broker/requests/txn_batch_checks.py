@@ -34,7 +34,9 @@ RETRIABLE = (
 
 @dataclass(slots=True)
 class BatchCheck:
-    """A partition that gets the first batch of a transaction."""
+    """A pending check with the transaction coordinator, for the first batch that a transaction writes to a
+    partition.
+    """
 
     partition: Partition
     verification: PendingVerification
@@ -125,7 +127,7 @@ def _support(api_version: int) -> TxnSupport:
 
 
 def copy_request(request: ProduceRequest) -> ProduceRequest:
-    """Copy a request, because its records are in a receive buffer that the next requests overwrite."""
+    """Copy a Produce request's record data out of the receive buffer, which later requests will overwrite."""
     return ProduceRequest(
         request.transactional_id,
         request.acks,

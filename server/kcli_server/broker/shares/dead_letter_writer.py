@@ -106,7 +106,10 @@ class DeadLetterWriter:
                 first = offsets.stop
 
     async def _read_originals(self, partition: Partition, offsets: range) -> tuple[range, Mapping[int, Record]]:
-        """Read a prefix of these offsets. Return the range read and its records, except deleted and corrupt records."""
+        """Read the original records for dead-lettering, from the start of `offsets` up to about COPIED_BYTES.
+
+        Return the offset range that was covered, and its records by offset. Deleted and corrupt records are omitted.
+        """
         try:
             batches = partition.read(offsets.start, COPIED_BYTES, partition.log.leo, minimum_one=True)
             if not batches.data:
@@ -202,7 +205,9 @@ class DeadLetterWriter:
         return ErrorCode(result.error_code), result.error_message
 
     def _is_new_reason(self, group_id: str, reason: str) -> bool:
-        """Return whether a group's reason for delayed or lost records differs from the last reason that was logged."""
+        """Remember why a group's dead-letter writes fail, and return whether this reason is new and so should be
+        logged.
+        """
         if self._logged.get(group_id) == reason:
             return False
         if len(self._logged) >= MAX_LOGGED_GROUPS:

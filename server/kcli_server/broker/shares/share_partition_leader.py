@@ -63,8 +63,8 @@ WriteDeadLetters = Callable[[str, Partition, Sequence[DeadRecords]], Awaitable[N
 
 class SharePartitionLeader:
     """
-    deliveries  None until the state is read
-    polls       fetches that wait for records; the first one gets the next records
+    deliveries  the delivery state of the share-partition's records; None until it is loaded from the share coordinator
+    polls       the ShareFetch requests that wait for records, in the order in which they are served
     """
 
     follows = False  # it waits for committed records, as members do
@@ -146,9 +146,7 @@ class SharePartitionLeader:
         self.wake_next()
 
     def wake(self) -> None:
-        """Wake the next fetch, as more records may be readable, or close if this broker no longer leads in this
-        epoch.
-        """
+        """Wake the longest-waiting ShareFetch, as new records may be readable. Close instead if leadership was lost."""
         if self.leads:
             self.wake_next()
         else:

@@ -68,7 +68,9 @@ def update_member(
 
 
 class ClassicGroupRebalance:
-    """The steps of a rebalance of one group within one decision."""
+    """Performs the rebalance steps of a classic group, collecting the resulting records, timers and responses in
+    `decision`.
+    """
 
     def __init__(self, group: ClassicGroup, decision: DecisionBuilder, config: GroupConfig) -> None:
         self.group = group

@@ -98,7 +98,10 @@ class ConsumerGroup(ReconcilingGroup[ConsumerGroupMember]):
     # records
 
     def tombstones(self, successor: ClassicGroup | None = None) -> list[Entry]:
-        """The records that delete the group. When they are replayed, `successor` takes its place."""
+        """Return the tombstones that delete this group.
+
+        Once they are replayed, the classic group `successor` replaces it.
+        """
         self.successor = successor
         entry, group_id = records.CONSUMER_TYPES.entry, self.group_id
         return [

@@ -87,7 +87,7 @@ def heartbeat(
 
 
 def next_heartbeat_ms(interval_ms: int, assignment_age_ms: int, member_count: int) -> int:
-    """Return a group's heartbeat interval, which is shortened while its target assignment is new."""
+    """Return the heartbeat interval for a group's members, shortened for a while after each new target assignment."""
     # An age far below zero means that the clock was set back.
     if not -SHORT_INTERVAL_DURATION_MS <= assignment_age_ms < interval_ms + SHORT_INTERVAL_DURATION_MS:
         return interval_ms

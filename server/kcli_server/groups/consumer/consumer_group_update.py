@@ -51,10 +51,10 @@ class ResolveRegexes:
 
 
 class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
-    """One change of a consumer group. Its attributes are those of the group, with the changes so far.
+    """A working copy of a consumer group that accumulates the changes of one coordinator operation.
 
     can_see_topic   whether the caller may describe a topic, if known; regular expressions match only such topics
-    resolves_regex  regular expressions are being resolved, so the members should come back soon
+    resolves_regex  whether regex subscriptions are being resolved, so that members should heartbeat again soon
     """
 
     record_types = records.CONSUMER_TYPES

@@ -127,7 +127,7 @@ def _updated_member(
 
 
 def _update_epoch(group: ShareGroup, decision: DecisionBuilder, members: Members, *, subscription_changed: bool) -> int:
-    """The group's epoch; a new one if subscriptions, topics, or the initialized partitions have changed."""
+    """Return the group epoch, after bumping it if subscriptions, topics or the partitions with share state changed."""
     needs_epoch = subscription_changed
     if group.target_epoch >= group.epoch and group.members:
         assigned = {partition for target in group.target_assignments.values() for partition in target}
@@ -170,9 +170,9 @@ def _initialized_partitions(group: ShareGroup, members: Members) -> TopicIdParti
 def _update_target_assignments(
     group: ShareGroup, decision: DecisionBuilder, config: ShareConfig, members: Members, epoch: int
 ) -> tuple[Mapping[str, TopicIdPartitions], int]:
-    """Return the target assignments and their epoch, recomputing them for a new epoch unless they are very recent.
+    """Return the target assignments and their epoch, recomputed if the group epoch has advanced.
 
-    Assignments without any partition may be replaced at once, as partitions have been initialized since.
+    Recomputing waits for the assignment interval, unless no partition is assigned yet.
     """
     now_ms = decision.now.timestamp_ms
     is_recent = 0 <= now_ms - group.target_timestamp_ms < config.assignment_ms
@@ -194,7 +194,7 @@ def _update_target_assignments(
 
 
 def _reconcile(group: ShareGroup, member: ShareGroupMember, target: TopicIdPartitions, epoch: int) -> ShareGroupMember:
-    """The member with its target assignment, except for topics that it has unsubscribed from since."""
+    """Return the member at `epoch`, assigned the partitions of `target` whose topics it still subscribes to."""
     topic_ids = _subscribed_topic_ids(group, member)
     assigned = frozenset(partition for partition in target if partition[0] in topic_ids)
     previous_epoch = member.previous_epoch if epoch == member.epoch else member.epoch

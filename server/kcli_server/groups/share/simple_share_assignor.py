@@ -20,7 +20,9 @@ Assignment = dict[str, set[TopicIdPartition]]
 
 @value_class
 class ShareSubscriber:
-    """A member as the assignor sees it: the ids of its existing topics, and its target assignment so far."""
+    """The share assignor's input for one member: the ids of its subscribed topics, and its current target
+    assignment.
+    """
 
     topics: frozenset[UUID]
     current_target: TopicIdPartitions

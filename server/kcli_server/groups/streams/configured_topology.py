@@ -27,7 +27,7 @@ PartitionCountOf = Callable[[str], int | None]
 
 
 class StreamsGroupStatus(IntEnum):
-    """What the response to a heartbeat reports about the group, besides the assignment."""
+    """The status codes in a StreamsGroupHeartbeat response."""
 
     STALE_TOPOLOGY = 0
     MISSING_SOURCE_TOPICS = 1

@@ -75,7 +75,9 @@ class StreamsGroup(ReconcilingGroup[StreamsGroupMember]):
 
     @property
     def is_ready(self) -> bool:
-        """Whether the topics of the topology existed and fitted it at the group's epoch."""
+        """Return whether all topics of the topology existed with suitable partition counts as of the current group
+        epoch.
+        """
         return self.topology is not None and self.topology.epoch == self.validated_epoch
 
     @property

@@ -93,7 +93,10 @@ class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):
             raise Rejected(ErrorCode.INVALID_REQUEST, "Topology updates are not supported yet.")
 
     def set_description(self, epoch: int, description: TopologyDescription) -> None:
-        """Keep the description of the group's topology. Raises Rejected(INVALID_REQUEST)."""
+        """Store the topology description that a member sent.
+
+        Raises Rejected(INVALID_REQUEST) if it or its epoch is invalid.
+        """
         group = self.group
         if epoch != group.topology_epoch:
             message = (

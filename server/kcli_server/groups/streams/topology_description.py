@@ -24,7 +24,7 @@ LONGEST_PAUSE_MS = 3_600_000
 
 
 class DescriptionStatus(IntEnum):
-    """How the response of a StreamsGroupDescribe explains a missing description."""
+    """Whether a StreamsGroupDescribe response includes the group's topology description, and if not, why."""
 
     NOT_REQUESTED = 0
     NOT_STORED = 1
@@ -39,7 +39,10 @@ class NodeType(IntEnum):
 
 
 class DescriptionUse(StrEnum):
-    """A counter of topology description operations. The value is Kafka's metric name, and `words` describes it."""
+    """The metrics that count operations on streams topology descriptions.
+
+    The value is Kafka's metric name; `words` is help text.
+    """
 
     words: str
 

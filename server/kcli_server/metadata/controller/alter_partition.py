@@ -114,8 +114,8 @@ def _check_proposal(
 def _outdate_proposals(topic: Topic, index: int) -> PartitionChangeRecord:
     """Return a record that only bumps the partition epoch, so that delayed copies of an ISR proposal are rejected.
 
-    A proposal that is rejected because of a broker's state could be accepted later: an earlier copy of it, which the
-    leader gave up on, may still arrive. But the leader's high watermark no longer waits for that replica.
+    A proposal rejected because of a broker's state could otherwise be accepted later, if an earlier copy of the request
+    is still in flight. That is unsafe, since the leader's high watermark no longer waits for the proposed replica.
     """
     return PartitionChangeRecord(index, topic.topic_id, isr=topic.partitions[index].isr)
 

@@ -186,9 +186,9 @@ def _check_directories(image: Image, request: BrokerRegistrationRequest) -> None
 def _split_update(
     entries: Iterable[PartitionEntry], update: PartitionUpdate
 ) -> list[Callable[[Image], ControllerResult[None]]]:
-    """Split an update into one decision per PIECE partitions.
+    """Split an update of many partitions into controller operations of at most PIECE partitions each.
 
-    Each decision reads the image that is current when it runs.
+    Each operation reads the metadata image that is current when it runs.
     """
     partitions = [(entry.topic.topic_id, entry.partition_id) for entry in entries]
 
@@ -210,9 +210,9 @@ def prepare_restart(
     cluster_id: str,
     session_alive: bool,
 ) -> list[Callable[[Image], ControllerResult[None]]]:
-    """Remove a broker's previous incarnation from its ISRs before the new one registers, in several decisions.
+    """Return batched controller operations that remove a restarting broker from its ISRs ahead of its new registration.
 
-    The registration handles the last piece, and again the partitions that have changed in the meantime.
+    The registration itself handles the last batch, and any partitions that have changed in the meantime.
     """
     try:
         _check_registration(image, request, cluster_id, session_alive=session_alive)
@@ -228,10 +228,10 @@ def prepare_restart(
 def prepare_unfencing(
     image: Image, static: StaticConfigs, request: BrokerHeartbeatRequest
 ) -> list[Callable[[Image], ControllerResult[None]]]:
-    """Let a broker lead partitions without a leader before its heartbeat unfences it, in several decisions.
+    """Return batched controller operations that elect a broker for leaderless partitions just before it is unfenced.
 
-    The heartbeat handles the last piece. If the controller stops in between, some leaders are fenced; the next
-    controller unfences them when they send a heartbeat.
+    The unfencing heartbeat itself handles the last batch. If the controller stops in between, some partitions have a
+    fenced leader, which the next controller unfences at its next heartbeat.
     """
     broker_id = NodeId(request.broker_id)
     broker = image.brokers.get(broker_id)
@@ -335,7 +335,7 @@ def require_broker(image: Image, broker_id: NodeId, epoch: int) -> Broker:
 
 
 def _next_state(broker: Broker, request: BrokerHeartbeatRequest, *, is_caught_up: bool, is_needed: bool) -> _NextState:
-    """The state of a broker after this heartbeat.
+    """Decide from a heartbeat whether a broker is now fenced, is in controlled shutdown, and may stop.
 
     `is_needed` means that the broker leads partitions, or that other brokers still believe that it does.
     """

@@ -23,9 +23,10 @@ def reset_cluster(
     kept_users: Collection[str],
     credentials: Sequence[records.UserScramCredentialRecord],
 ) -> ControllerResult[bool]:
-    """Remove a portion of the metadata that clients have created. The response is True for the last portion.
+    """Return one batch of records that delete client-created metadata, to reset the cluster. The response is True for
+    the last batch.
 
-    min_insync_replicas  the controller's static config, with which the cluster began
+    min_insync_replicas  the controller's static config, which was the cluster's initial default
     kept_users           users whose credentials stay as they are
     credentials          the only credentials of other users afterwards
     """

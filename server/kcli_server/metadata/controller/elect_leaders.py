@@ -184,7 +184,7 @@ def _elect_batch(
 
 
 def _election_record(image: Image, entry: PartitionEntry, rules: ElectionRules) -> PartitionChangeRecord | None:
-    """The record of an election among the current replicas; None if it changes nothing."""
+    """Run a leader election for a partition, and return the resulting change record, or None if nothing changes."""
     topic, index, partition = entry
     rules = replace(rules, can_lead=leadership_check(image, partition))
     return change_partition(topic.topic_id, index, partition, partition.isr, rules)

@@ -53,10 +53,10 @@ class QuorumVersions(NamedTuple):
 def update_features(
     image: Image, static: StaticConfigs, request: UpdateFeaturesRequest, *, node_id: NodeId, quorum: QuorumVersions
 ) -> ControllerResult[UpdateFeaturesResponse]:
-    """Set the levels of features. The error of the response is INVALID_UPDATE_VERSION.
+    """Handle UpdateFeatures. If any update is invalid, all fail with INVALID_UPDATE_VERSION.
 
-    node_id  of this controller, for error messages
-    quorum   the caller raises its level, see `raised_kraft_version`
+    node_id  this controller's id, for error messages
+    quorum   the current kraft.version and voters; the caller upgrades kraft.version (see `raised_kraft_version`)
     """
     levels = {**image.features, KRAFT_VERSION: quorum.kraft_version}
     new_levels = {update.feature: update.max_version_level for update in request.feature_updates}
@@ -120,7 +120,9 @@ def _check_update(
 def raised_kraft_version(
     request: UpdateFeaturesRequest, response: UpdateFeaturesResponse, quorum: QuorumVersions
 ) -> int | None:
-    """The level to which the quorum must be raised after a successful request; None if it is unchanged."""
+    """Return the kraft.version to which a successful UpdateFeatures request upgrades the quorum, or None if it is
+    unchanged.
+    """
     if response.error_code or request.validate_only:
         return None
     levels = (update.max_version_level for update in request.feature_updates if update.feature == KRAFT_VERSION)

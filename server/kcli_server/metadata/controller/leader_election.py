@@ -31,9 +31,9 @@ SHRINK_WITHOUT_EPOCH_SINCE = LEVELS["3.6-IV0"]
 class Election(Enum):
     """How the leader of a partition is chosen.
 
-    ONLINE     keeps the leader while it may lead
-    PREFERRED  takes the first replica, if it may lead
-    UNCLEAN    takes any replica, if that is needed
+    ONLINE     keeps the current leader as long as it is eligible
+    PREFERRED  elects the first replica, if it is eligible
+    UNCLEAN    elects a replica outside the ISR if necessary
     """
 
     ONLINE = "online"
@@ -204,9 +204,9 @@ def _last_resort(partition: Partition, rules: ElectionRules) -> NodeId | None:
 
 
 def _isr_change(partition: Partition, result: _ElectionResult, rules: ElectionRules) -> tuple[NodeId, ...] | None:
-    """Return the ISR to write, or None if unchanged.
+    """Return the new ISR for a PartitionChangeRecord, or None if the ISR is unchanged.
 
-    Without ELR the last ISR member stays; otherwise it would be unknown which replica to wait for.
+    Without ELR, the ISR never becomes empty: its last member shows which replica the partition must wait for.
     """
     if result.unclean:
         return result.isr
@@ -267,7 +267,10 @@ def partition_changes(
 
 
 def election_rules(image: Image, static: StaticConfigs, topic: str) -> ElectionRules:
-    """The rules of one topic, by its configs and the features of the cluster. Every active broker can lead."""
+    """Build a topic's leader election rules from its configs and the cluster's features.
+
+    Any active broker counts as able to lead.
+    """
     min_isr = topic_config(image, static, topic, "min.insync.replicas")
     assert isinstance(min_isr, int)
     allows_unclean = topic_config(image, static, topic, "unclean.leader.election.enable")
@@ -286,16 +289,17 @@ class ElectionRulesCache:
     """Caches election rules, so that partitions with the same replicas share one object."""
 
     def __init__(self, image: Image, removed: Collection[NodeId] = (), add: NodeId | None = None) -> None:
-        """`removed` and `add` are as for `leadership_check`."""
+        """Create a cache for `image`, treating the brokers in `removed` as inactive and the broker `add` as active."""
         self._image = image
         self._removed = removed
         self._add = add
         self._rules: dict[tuple[int, Election, tuple[NodeId, ...]], tuple[Partition, ElectionRules]] = {}
 
     def for_partition(self, rules: ElectionRules, partition: Partition) -> ElectionRules:
-        """Return the rules with `can_lead` set for a partition.
+        """Return a cached copy of `rules` whose `can_lead` checks the brokers and log directories of this partition's
+        replicas.
 
-        Rules in one cache may differ only in min_isr and election.
+        All `rules` passed to one cache must be equal except for `min_isr` and `election`.
         """
         key = rules.min_isr, rules.election, partition.replicas
         cached = self._rules.get(key)

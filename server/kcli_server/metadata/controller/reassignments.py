@@ -137,13 +137,18 @@ class _TopicRules:
         return election_rules(self._image, self._static, self._topic)
 
     def for_partition(self, partition: Partition, election: Election | None = None) -> ElectionRules:
-        """The rules for one partition. Without `election`, the topic's configs decide on the kind."""
+        """Return the leader election rules for one partition.
+
+        Without `election`, the topic's configs decide the election type.
+        """
         can_lead = leadership_check(self._image, partition)
         return replace(self._shared, can_lead=can_lead, election=election or self._shared.election)
 
 
 def _is_complete(image: Image, partition: Partition, requested: tuple[NodeId, ...]) -> bool:
-    """Whether the partition has these replicas, all in sync, and an active leader."""
+    """Return whether a reassignment has nothing to do: the partition has the requested replicas, all in sync, and an
+    active leader.
+    """
     return (
         partition.replicas == requested
         and not is_reassigning(partition)

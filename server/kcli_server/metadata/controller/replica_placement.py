@@ -129,7 +129,10 @@ def _rotate(items: tuple[T, ...], count: int) -> tuple[T, ...]:
 
 
 def _choose_replicas(racks: _Racks, turn: int, replication_factor: int) -> Replicas:
-    """Choose the replicas of a round's partition number `turn`, taking one broker from each rack in rotation."""
+    """Choose one partition's replicas, taking a broker from each rack in turn.
+
+    `turn` rotates the starting rack and broker.
+    """
     racks, first_broker = _rotate(racks, turn), turn // len(racks)
     candidates = tuple(_candidates(rack, first_broker) for rack in racks)
     leader_rack = next(index for index, rack in enumerate(racks) if rack.unfenced)

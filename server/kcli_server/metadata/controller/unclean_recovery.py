@@ -49,9 +49,9 @@ class LogEnd(NamedTuple):
 
 @value_class
 class ReplicaLogEnds:
-    """The responses of the live replicas of one partition.
+    """The log ends that a partition's live replicas reported for unclean recovery.
 
-    log_ends     by broker
+    log_ends     the log end of each replica, by broker id
     unsupported  brokers that do not support the request
     missing      whether a response is missing, or was an error
     """

@@ -12,8 +12,10 @@ Synonyms = str | tuple[tuple[str, int], ...]
 
 
 class Mark(Enum):
-    """Flags of a config: importance (default: medium), dynamic update mode, whether it has an effect here, and whether
-    it is internal.
+    """A flag in the declaration of a config.
+
+    It sets the importance (default: medium) or the dynamic update mode, or marks the config as implemented by this
+    broker, or as internal.
     """
 
     LOW = "low"

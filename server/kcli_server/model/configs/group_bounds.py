@@ -26,7 +26,10 @@ class Contradiction(NamedTuple):
 
 
 def contradictions(number: Callable[[str], int]) -> Iterator[Contradiction]:
-    """The configs of groups that contradict each other. `number` returns the value of a broker config."""
+    """Yield each conflict between group.* broker configs, such as a minimum above its maximum.
+
+    `number` returns the value of a broker config.
+    """
 
     def compare(first: str, second: str, *, holds: bool, words: str) -> Iterator[Contradiction]:
         if not holds:

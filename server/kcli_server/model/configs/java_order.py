@@ -14,7 +14,7 @@ _DEFINED = (
 
 
 def rank(name: str, buckets: int = OF_TOPICS) -> tuple[int, int, str]:
-    """A sort key for the names of configs."""
+    """Return a sort key that orders config names as a Java HashMap with this many buckets does, to match Kafka."""
     code = 0
     for character in name:
         code = (code * 31 + ord(character)) & 0xFFFFFFFF

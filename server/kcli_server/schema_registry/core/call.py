@@ -54,7 +54,10 @@ class Call:
     max_schema_bytes: int = MAX_INT
 
     def findings(self, examinations: Sequence[Examination]) -> list[Finding]:
-        """Return the result of each schema examination. Raises NeedsExamination with the examinations yet to run."""
+        """Return the cached result of each schema check.
+
+        Raises NeedsExamination, listing the checks that have not run yet.
+        """
         findings = {examination: self.known_finding(examination) for examination in examinations}
         if missing := [examination for examination, finding in findings.items() if finding is None]:
             raise NeedsExamination(missing)

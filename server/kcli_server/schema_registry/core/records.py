@@ -77,7 +77,10 @@ def of_highest_ids(ids_by_context: Mapping[str, int]) -> Entry:
 
 
 def own_spelling(key: Fields) -> bytes | None:
-    """Re-encode a record key as this registry writes it; None for types that it never tombstones. Raises Malformed."""
+    """Re-encode a `_schemas` record key in this registry's JSON formatting. Raises Malformed.
+
+    Returns None for key types that this registry never deletes with a tombstone.
+    """
     key_type, scope = key.text("keytype"), key.text("subject") or ""
     if key_type == SCHEMA:
         return _version_key(VersionKey(scope, key.required_number("version")))

@@ -157,9 +157,9 @@ def _with_version_property(schema: Schema, number: int, *, is_requested: bool) -
 def _find(
     call: Call, versions: Sequence[Version], schema: Schema, completed: Schema, identity: Style = Style.IDENTITY
 ) -> Version | None:
-    """Return the newest version that has this schema, with its own metadata and rules or those of `completed`.
+    """Return the newest of `versions` that is equal to `schema`, preferring identical text and metadata, or None.
 
-    A version with exactly this text and metadata is preferred.
+    The version's metadata and rules must match either `schema` or `completed`, which includes inherited values.
 
     Equal schemas may have different texts: another registry may have stored them, or an Avro client sends the types of
     its references as part of the schema.

@@ -80,11 +80,11 @@ class RegistryState:
         return READONLY_OVERRIDE if READONLY_OVERRIDE in modes else next(iter(modes), READWRITE)
 
     def completed(self, entries: Sequence[Entry]) -> list[Entry]:
-        """Return a decision's records, plus the records that it needs to survive compaction.
+        """Return the `_schemas` records in `entries`, plus the extra records that deletions need to survive compaction.
 
-        Compaction compares key bytes, so each serialization of a key needs its own tombstone. A record of the highest
-        ids keeps removed ids reserved. It also keeps a batch of tombstones from vanishing, since the next decision's
-        producer id is derived from that batch.
+        Compaction compares key bytes, so each JSON formatting of a deleted key gets a tombstone. A record of the
+        highest schema ids keeps deleted ids reserved. It also keeps compaction from removing the whole batch, from
+        which the next write's producer id is derived.
         """
         removed_keys = [key for key, value in entries if value is None]
         tombstones = [Entry(spelling, None) for key in removed_keys for spelling in self._other_spellings.get(key, ())]

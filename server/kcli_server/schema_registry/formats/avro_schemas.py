@@ -78,10 +78,10 @@ def incompatibilities(reader: Source, writer: Source, *, lenient: bool) -> list[
 
 
 class _DescribingChecker(ReaderWriterCompatibilityChecker):
-    """An Avro compatibility checker that keeps each message together with its location in the schema.
+    """An Avro compatibility checker that records where in the schema each incompatibility is.
 
-    The library's result has messages and locations in separate sets. So each message is described as soon as it is
-    created, and replaced by a label.
+    The `avro` library returns messages and locations in separate sets. So each new message is stored with its location
+    in `described`, and replaced by its key there.
     """
 
     def __init__(self) -> None:
@@ -117,7 +117,7 @@ class _IndexedRecord(RecordSchema):
 
 
 def _describe(reader: Schema, writer: Schema, messages: set[str], path: str) -> Iterator[Incompatibility]:
-    """Convert the library's messages about exactly this pair of schemas to incompatibilities.
+    """Convert the `avro` library's messages for one reader/writer pair to Confluent-style incompatibilities at `path`.
 
     For a missing default, the message is the name of the field.
     """

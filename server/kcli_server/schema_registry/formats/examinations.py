@@ -39,7 +39,9 @@ class Compare(NamedTuple):
 
 
 class Finding(NamedTuple):
-    """The text for a Rewrite, the incompatibilities for a Compare, or why a schema is invalid."""
+    """The result of a schema operation: the rewritten schema text, the incompatibilities found, or why the schema is
+    invalid.
+    """
 
     text: str = ""
     incompatibilities: tuple[Incompatibility, ...] = ()
@@ -57,7 +59,10 @@ class Format(Protocol):
         ...
 
     def validate(self, source: Source, *, is_strict: bool) -> None:
-        """Run the checks for new schemas that `write` omits."""
+        """Check that a schema may be newly registered, which is stricter than for stored schemas.
+
+        Raises InvalidSchema.
+        """
         ...
 
     def incompatibilities(self, reader: Source, writer: Source, *, lenient: bool) -> list[Incompatibility]:

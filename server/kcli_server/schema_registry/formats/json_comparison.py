@@ -170,7 +170,10 @@ class Comparison:
             yield from self._removed("PROPERTY", replacement, removed)
 
     def _removed(self, part: str, replacement: Constraint, removed: Constraint) -> Iterator[Conflict]:
-        """Yield the conflicts of a removed property or item, in whose place the reader allows only `replacement`."""
+        """Yield the incompatibilities caused by a property or array item that only the writer's JSON schema declares.
+
+        `replacement` is what the reader's schema allows in its place.
+        """
         if conflicts := self.conflicts(replacement, removed):
             if replacement.kind == NOTHING:
                 yield Conflict(f"{part}_REMOVED_FROM_CLOSED_CONTENT_MODEL", (), IS_CLOSED)
@@ -228,7 +231,9 @@ class Comparison:
             yield Conflict("ITEM_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", (), STRICTER)
 
     def _remainders(self, reader: Constraint, writer: Constraint, parts: str) -> Iterator[Conflict]:
-        """Compare what is allowed besides the listed parts, which are "Properties" or "Items"."""
+        """Yield incompatibilities in the `additional*` and `unevaluated*` keywords; `parts` is "Properties" or
+        "Items".
+        """
         for keyword in (f"additional{parts}", f"unevaluated{parts}"):
             allowed, previous = _remainder(reader, keyword), _remainder(writer, keyword)
             if allowed is None or (previous is not None and previous.kind == NOTHING):

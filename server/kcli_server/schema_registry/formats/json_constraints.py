@@ -40,11 +40,11 @@ _WITH_NAMED_SCHEMAS = ("properties", "patternProperties", "dependencies", "depen
 
 
 class Constraint:
-    """One constraint that a JSON schema places on a value.
+    """One constraint that a JSON schema places on a value, such as its type or an `enum`.
 
-    kind      a type of JSON, a combination, `enum`, `const`, `not`, `if`, ANYTHING or NOTHING
+    kind      a JSON type, allOf, anyOf, oneOf, `enum`, `const`, `not`, `if`, ANYTHING or NOTHING
     keywords  the keywords of the schema that the constraint is a part of
-    branches  the branches of a combination, without duplicates
+    branches  the subschemas of an allOf, anyOf or oneOf, without duplicates
     """
 
     def __init__(self, kind: str, keywords: Mapping[str, object], scope: "_Scope") -> None:

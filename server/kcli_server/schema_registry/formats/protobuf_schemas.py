@@ -60,9 +60,9 @@ def _compile(source: Source) -> CompiledProto:
 
 
 def _with_maps(compiled: CompiledProto, *, moves_messages: bool = False) -> CompiledProto:
-    """Mark map entry messages so that they are written as `map<K, V>`.
+    """Mark the nested map entry messages of a Protobuf schema, so that they are printed as `map<K, V>` fields.
 
-    moves_messages  do so even where another message follows an entry, and thereby changes its position
+    moves_messages  also mark entries that precede another nested message, which changes that message's index
     """
     entries = set(compiled.implied_entries)
     for name, message in messages_of(compiled.file):
@@ -75,7 +75,9 @@ def _with_maps(compiled: CompiledProto, *, moves_messages: bool = False) -> Comp
 
 
 def _in_order_of_text(compiled: CompiledProto) -> FileDescriptorProto:
-    """Return the descriptor with protoc's map entries last, since records identify messages by position in the text."""
+    """Return a copy of the descriptor with generated map entry messages last, so that message indexes match the .proto
+    text.
+    """
     file = _copy(compiled.file)
     for name, message in messages_of(file):
         _move_to_end(message, name, compiled.implied_entries)

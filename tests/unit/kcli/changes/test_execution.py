@@ -125,7 +125,7 @@ def test_unconfirmed_timeout_keeps_a_journal_entry_with_unknown_outcome(session)
     assert (session.kcli("undo")[2], session.retention) == (0, "1000")
 
 
-def test_repeated_command_keeps_the_previous_values_of_its_unfinished_run(session):
+def test_undo_restores_the_original_offsets_after_a_timed_out_reset_is_repeated(session):
     session.time_out_after_work("alter_group_offsets", stays_silent=True)
     assert [session.kcli(RESET)[2], session.kcli(RESET)[2]] == [1, 0]
     assert session.history() == [("reset-offsets", "done", False)]
@@ -133,7 +133,7 @@ def test_repeated_command_keeps_the_previous_values_of_its_unfinished_run(sessio
     assert session.world.committed["app"]["t", 0].offset == 80
 
 
-def test_one_undo_reverts_a_streams_reset_retried_after_a_failed_deletion(session):
+def test_one_undo_restores_the_offsets_after_a_failed_streams_reset_is_repeated(session):
     reset = "streams-application-reset --application-id app --input-topics t"
     session.script("topic app-totals-changelog 1:1:1")
     session.world.rejections["delete_topics"] = ErrorCode.POLICY_VIOLATION
@@ -197,7 +197,7 @@ def test_an_undo_is_sent_although_a_lagging_broker_reports_the_previous_value(se
     assert session.history() == [("undo", "done", False), ("alter", "done", True)]
 
 
-def test_a_previous_value_that_contradicts_the_journal_is_reported(session):
+def test_config_change_warns_if_the_broker_does_not_yet_report_the_previous_change(session):
     session.lag("describe_configs")
     session.kcli(SET_RETENTION)
     err = session.kcli("configs alter t --add-config retention.ms=60d")[1]
@@ -214,7 +214,7 @@ def test_acl_that_describe_acls_does_not_show_can_be_removed_and_restored(sessio
     assert (session.kcli("undo")[2], {*session.world.acls}) == (0, acls)
 
 
-def test_a_reset_fails_if_the_offsets_may_all_be_hidden(session):
+def test_offset_reset_fails_if_missing_topic_permissions_may_hide_all_group_offsets(session):
     session.world.committed["app"].clear()
     assert session.kcli("groups reset app --to latest")[2] == 0
     session.deny("describe_topics", ErrorCode.TOPIC_AUTHORIZATION_FAILED)
@@ -246,7 +246,7 @@ def test_confirmed_undo_fails_if_the_value_changed_during_the_prompt(session, mo
     assert session.retention == "99"
 
 
-def test_protected_context_deletion_fails_if_topic_is_replaced_at_prompt(session, monkeypatch):
+def test_topic_deletion_fails_if_the_topic_is_recreated_during_the_confirmation_prompt(session, monkeypatch):
     session.kcli("context set prod --bootstrap-server kafka-1:9093 --protected")
     monkeypatch.setattr("sys.stdin", SlowUser("prod\n", session.replace_topic))
     _, err, code = session.kcli("topics delete t --context prod")
@@ -275,7 +275,7 @@ def test_undo_warns_that_a_group_has_consumed_more_since(session):
 
 @pytest.mark.parametrize("method", ["describe_topics", "describe_configs"])
 @pytest.mark.parametrize("code", [ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.UNSUPPORTED_VERSION])
-def test_a_read_that_is_not_allowed_does_not_block_a_change(session, method, code):
+def test_config_change_succeeds_even_if_the_user_may_not_read_the_current_state(session, method, code):
     session.deny(method, code)
     assert (session.kcli(SET_RETENTION)[2], session.retention) == (0, "604800000")
 

@@ -79,7 +79,9 @@ def test_missing_home_directory_gives_a_journal_warning_not_an_error(tmp_path: P
     assert capsys.readouterr().err.startswith("The journal cannot be written. There is no home directory")
 
 
-def test_each_journal_entry_is_listed_in_the_receipts_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_id_of_a_new_journal_entry_is_written_to_the_file_set_in_the_environment(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv(journal.RECEIPTS, str(tmp_path / "receipts"))
     entry = FEATURES.add("c", "upgrade", former={})
     assert (tmp_path / "receipts").read_text() == f"features {entry}\n"

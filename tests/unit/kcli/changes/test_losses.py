@@ -111,7 +111,7 @@ def test_deleting_a_retention_override_prompts_if_default_is_unreadable(world, t
     assert (code, world.configs["rides"]["retention.ms"]) == (1, "-1")
 
 
-def test_preview_warns_that_hidden_groups_may_consume_the_records(world, tmp_path, monkeypatch):
+def test_topic_deletion_warns_of_consumer_groups_that_the_user_cannot_see(world, tmp_path, monkeypatch):
     world.has_denied = True
     Keyboard("n\n", os.getpid(), monkeypatch)
     err = run(["topics", "delete", "rides"], world, tmp_path)[1]
@@ -131,7 +131,7 @@ def test_confirmed_change_fails_if_default_retention_drops_during_prompt(world, 
     assert (code, world.configs["rides"]["retention.ms"]) == (1, "-1")
 
 
-def test_undo_preview_computes_the_loss_from_the_current_default_retention(world, tmp_path):
+def test_undo_dry_run_counts_records_that_the_current_default_retention_would_delete(world, tmp_path):
     run(["configs", "alter", "trips", "--add-config", "retention.ms=-1"], world, tmp_path)
     world.configs["1"]["log.retention.hours"] = "1"
     assert run(["undo", "--dry-run"], world, tmp_path)[0].splitlines()[1:3] == [
@@ -141,7 +141,7 @@ def test_undo_preview_computes_the_loss_from_the_current_default_retention(world
 
 
 @pytest.mark.parametrize("line", LOSSES)
-def test_records_are_not_counted_for_a_script(line, world, tmp_path):
+def test_non_interactive_command_does_not_count_the_records_it_would_delete(line, world, tmp_path):
     assert run(line.split(), world, tmp_path)[2] == 0
     assert "list_offsets" not in world.requests
 
@@ -154,7 +154,7 @@ def test_records_are_not_counted_for_a_script(line, world, tmp_path):
         "configs alter --broker-defaults --add-config log.retention.ms=1h",
     ],
 )
-def test_the_number_of_requests_does_not_grow_with_the_topics(line, tmp_path, monkeypatch):
+def test_counting_records_to_be_deleted_takes_as_many_requests_for_20_topics_as_for_2(line, tmp_path, monkeypatch):
     def requests_for(topics):
         home = tmp_path / str(topics)
         home.mkdir()
@@ -169,7 +169,7 @@ def test_the_number_of_requests_does_not_grow_with_the_topics(line, tmp_path, mo
     assert requests_for(2) == requests_for(20)
 
 
-def test_a_reset_of_a_streams_application_prompts_and_its_undo_lists_the_lost_topic(tmp_path, monkeypatch):
+def test_streams_reset_prompts_and_its_undo_reports_the_deleted_internal_topic(tmp_path, monkeypatch):
     script = Script(tmp_path)
     script(f"{WORLD}\ntopic billing-totals-changelog 1:1:1\nlog billing-totals-changelog 0 0 50")
     world = script.world

@@ -15,7 +15,7 @@ def partition(leader: int | None, replicas: tuple[int, ...], isr: tuple[int, ...
     return Partition(0, leader, replicas, isr)
 
 
-def test_under_replicated_partitions_count_for_their_leaders() -> None:
+def test_cluster_health_counts_under_replicated_partitions_per_leader() -> None:
     partitions = [partition(0, (0, 1), (0, 1)), partition(0, (0, 1), (0,)), partition(None, (1,), ())]
     quorum = Quorum(2, 1, 0, (), (), ())
     assert availability.health(quorum, [Topic("t", "x", tuple(partitions))], {0, 1, 2}) == availability.ClusterHealth(
@@ -23,7 +23,7 @@ def test_under_replicated_partitions_count_for_their_leaders() -> None:
     )
 
 
-def test_partitions_of_a_dead_leader_count_as_without_leader() -> None:
+def test_cluster_health_counts_partitions_with_a_dead_leader_as_leaderless() -> None:
     topic = Topic("t", "x", (partition(0, (0, 1), (0, 1)), partition(1, (0, 1), (0, 1))))
     assert availability.health(None, [topic], {0}) == availability.ClusterHealth(None, {0: 1}, {}, 2, 1)
 
@@ -102,7 +102,7 @@ TWO = (ALONE, LocalNode(1, ("broker",), 9093, None))
         (0, (9, 9), {0, 1}, WITHOUT_7, None),
     ],
 )
-def test_a_node_may_be_stopped_if_all_others_are_up_to_date(
+def test_node_is_safe_to_stop_only_if_all_other_nodes_have_caught_up(
     leader: int, ends: tuple[int, int], alive: set[int], topic: Topic, reason: str | None
 ) -> None:
     quorum = Quorum(leader, 1, 9, (replica(0, ends[0]),), (replica(1, ends[1]),), ())
@@ -110,7 +110,7 @@ def test_a_node_may_be_stopped_if_all_others_are_up_to_date(
     assert availability.reason_to_keep_all(TWO, quorum, 9, reports) == reason
 
 
-def test_partitions_on_nodes_are_counted() -> None:
+def test_partitions_with_replicas_on_the_given_nodes_are_counted() -> None:
     partitions = (partition(0, (0, 1), (0,)), partition(1, (1,), (1,)), partition(0, (0,), (0,)))
     assert availability.partitions_on([Topic("t", "x", partitions)], {1}) == (2, 1)
     assert availability.partitions_on([Topic("t", "x", partitions)], {2}) == (0, 0)

@@ -23,7 +23,7 @@ def connection_to(configs):
     return own_connection(container_node.container_cluster())
 
 
-def test_the_listener_between_brokers_is_preferred() -> None:
+def test_container_node_is_reached_through_its_inter_broker_listener() -> None:
     connection = connection_to(
         {
             "listeners": "CONTROLLER://0.0.0.0:9094, PLAINTEXT://0.0.0.0:9093, broker://0.0.0.0:9092",
@@ -35,7 +35,7 @@ def test_the_listener_between_brokers_is_preferred() -> None:
     assert (connection.bootstrap, connection.configs[ROUTES]) == ((("localhost", 9092),), "kafka:9092=localhost:9092")
 
 
-def test_a_mapped_port_is_reached_at_its_listener() -> None:
+def test_advertised_port_of_a_container_is_routed_to_its_internal_listener_port() -> None:
     connection = connection_to({"listeners": "PLAINTEXT://:9092", "advertised.listeners": "PLAINTEXT://[::1]:32771"})
     assert connection.configs[ROUTES] == "::1:32771=localhost:9092"
 

@@ -22,14 +22,14 @@ def cluster(tmp_path):
 @pytest.mark.parametrize(
     "typed", ["OffsetCommit", "offset-commit", "OFFSET_COMMIT", "OffsetCommitRequest", " offsetcommit"]
 )
-def test_a_request_has_several_spellings(typed) -> None:
+def test_fault_rule_accepts_several_spellings_of_an_api_name(typed) -> None:
     assert fault_plan.request_name(typed) == "OffsetCommit"
 
 
 @pytest.mark.parametrize(
     "typed", ["not-leader-or-follower", "NOT_LEADER_FOR_PARTITION", "NotLeaderOrFollowerException", 6, "6"]
 )
-def test_an_error_has_several_spellings(typed) -> None:
+def test_fault_rule_accepts_several_spellings_of_an_error_code(typed) -> None:
     assert fault_plan.error_name(typed) == "NOT_LEADER_OR_FOLLOWER"
 
 
@@ -106,7 +106,7 @@ def test_a_mistyped_argument_is_a_type_error(cluster) -> None:
         faults.Fault(cluster, "Produce", lost_response=True)
 
 
-def test_fault_context_fails_if_it_never_fired_unless_its_body_raised(cluster) -> None:
+def test_fault_context_manager_raises_on_exit_if_the_fault_never_fired(cluster) -> None:
     message = "The fault never fired: lost response for Produce, topic orders (once)."
     with (
         pytest.raises(AssertionError, match=re.escape(message)),
@@ -118,7 +118,7 @@ def test_fault_context_fails_if_it_never_fired_unless_its_body_raised(cluster) -
     assert faults.list_rules(cluster) == []
 
 
-def test_ids_are_not_used_again_and_removing_one_rule_keeps_the_others(cluster) -> None:
+def test_removing_a_fault_rule_keeps_the_other_rules_and_does_not_free_its_id(cluster) -> None:
     first = faults.Fault(cluster, "Produce", delay=0.5, error=7, after_work=True, skip=2, times=3)
     second = faults.Fault(cluster, (), random=True, seed=7)
     second.clear()
@@ -137,7 +137,7 @@ def test_corrupt_fault_rules_file_is_reported_and_can_be_cleared(cluster, tmp_pa
     assert faults.remove_rules(cluster) == faults.list_rules(cluster) == []
 
 
-def test_only_the_counts_of_the_newest_removed_rules_are_kept(cluster, tmp_path) -> None:
+def test_fire_counts_are_kept_only_for_the_most_recently_removed_fault_rules(cluster, tmp_path) -> None:
     faults.Fault(cluster, "Produce", delay=1)
     (tmp_path / "faults" / "rules.json").write_text('{"last_id": 101, "rules": []}')
     for name in ("1.fired", "2.fired", "2.times"):
@@ -201,7 +201,7 @@ def test_stored_rule_with_an_invalid_value_is_reported_as_corrupt(cluster, tmp_p
     assert faults.remove_rules(cluster) == faults.list_rules(cluster) == []
 
 
-def test_error_about_a_condition_gets_a_notice_unless_for_real_is_set(cluster) -> None:
+def test_injected_unknown_member_id_warns_that_the_member_is_not_really_removed(cluster) -> None:
     def notice(**options):
         return untrue_error_notice(faults.Fault(cluster, "Heartbeat", **options).rule, "--for-real")
 
@@ -212,7 +212,7 @@ def test_error_about_a_condition_gets_a_notice_unless_for_real_is_set(cluster) -
     assert notice(error="UNKNOWN_MEMBER_ID", for_real=True) is notice(error="REQUEST_TIMED_OUT") is None
 
 
-def test_fault_wait_fails_if_impossible_and_warns_on_an_event_loop(cluster, capsys) -> None:
+def test_waiting_for_a_fault_fails_if_it_cannot_fire_and_warns_if_it_blocks_asyncio(cluster, capsys) -> None:
     fault = faults.Fault(cluster, "EndTxn", hold=True, times=1)
     with pytest.raises(Failure, match="at most 1 time"):
         fault.wait(2)

@@ -83,7 +83,7 @@ def test_failed_cluster_creation_leaves_no_directory(tmp_path: Path) -> None:
     assert not os.path.exists(cluster.path)
 
 
-def test_files_of_the_user_are_not_removed(tmp_path: Path) -> None:
+def test_removing_a_local_cluster_keeps_user_files_in_its_directory(tmp_path: Path) -> None:
     cluster = LocalCluster(str(tmp_path / "c"))
     with cluster.locked():
         cluster.directory(0).write_configs({})
@@ -131,7 +131,7 @@ def test_log_dirs_outside_the_cluster_directory_are_not_rewritten(
     assert start(node_directory(LocalCluster(str(tmp_path / "a")), message), monkeypatch) == message
 
 
-def test_a_copy_of_a_running_node_has_no_process(tmp_path: Path) -> None:
+def test_copied_directory_of_a_running_node_is_reported_as_stopped(tmp_path: Path) -> None:
     """A process belongs to its current directory, even after that directory was moved."""
     first = node_directory(LocalCluster(str(tmp_path / "a")))
     with subprocess.Popen(["sleep", "60"], cwd=first.path) as process:
@@ -148,7 +148,7 @@ def test_a_copy_of_a_running_node_has_no_process(tmp_path: Path) -> None:
         assert moved.state() == NodeState("crashed")
 
 
-def test_the_inode_decides_if_the_directory_of_a_process_is_unknown(
+def test_copied_node_directory_is_detected_by_inode_if_the_process_cwd_is_unknown(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """macOS does not show the current directory of a process."""
@@ -223,7 +223,7 @@ def test_node_is_killed_if_its_process_record_cannot_be_written(
     assert all(child in children_of_other_tests for child in processes._children)
 
 
-def test_a_node_that_ends_after_a_stop_request_has_not_crashed(tmp_path: Path) -> None:
+def test_node_that_exits_after_a_stop_request_is_reported_as_stopped_not_crashed(tmp_path: Path) -> None:
     """Ctrl-C in `kcli cluster down`: no command waited for the end."""
     directory = node_directory(LocalCluster(str(tmp_path / "a")))
     ignores_sigterm = "trap '' TERM; echo; while :; do sleep 0.1; done"

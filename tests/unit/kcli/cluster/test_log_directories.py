@@ -61,7 +61,7 @@ def test_log_dirs_inside_the_cluster_directory_follow_a_copy_or_move(
         assert before.load_configs()["log.dirs"] == ",".join(path.format(tmp_path / "a") for path in INSIDE)
 
 
-def test_an_incomplete_copy_does_not_use_directories_of_the_original(tmp_path: Path) -> None:
+def test_copied_cluster_with_a_missing_log_dir_does_not_use_the_original_log_dir(tmp_path: Path) -> None:
     cluster(tmp_path / "a", *INSIDE)
     shutil.copytree(tmp_path / "a", tmp_path / "b")
     shutil.rmtree(tmp_path / "b/node-0/second")
@@ -90,7 +90,7 @@ def test_a_copy_must_not_use_external_directories_of_the_original(tmp_path: Path
     first.prepare_data()
 
 
-def test_a_copy_must_not_use_linked_directories_of_the_original(tmp_path: Path) -> None:
+def test_copied_cluster_is_rejected_if_its_log_dir_is_a_symlink_to_the_original_data(tmp_path: Path) -> None:
     """node-0/data was moved to a larger disk and replaced by a link."""
     directory = cluster(tmp_path / "a", "{}/node-0/data")
     os.rename(directory.data, tmp_path / "large")
@@ -114,7 +114,7 @@ def test_a_moved_cluster_keeps_its_external_directories(tmp_path: Path) -> None:
         node_in(tmp_path / "copy").prepare_data()
 
 
-def test_old_data_is_not_used_if_the_new_disk_is_not_mounted(tmp_path: Path) -> None:
+def test_node_does_not_fall_back_to_an_old_log_dir_if_the_configured_one_is_missing(tmp_path: Path) -> None:
     """node-0/data was copied to a larger disk, and still exists."""
     large = str(tmp_path / "large" / "node-0" / "data")
     directory = cluster(tmp_path / "a", large)

@@ -61,7 +61,7 @@ def test_the_advertised_name_must_resolve_if_there_are_several_brokers(cluster: 
     assert len(membership.add_brokers(cluster, 1, 0, {})) == 1
 
 
-def test_server_of_another_cluster_at_a_nodes_port_is_not_taken_for_it(cluster: LocalCluster) -> None:
+def test_node_does_not_count_as_responding_if_its_port_reports_another_cluster_id(cluster: LocalCluster) -> None:
     """Ports of containers may be published without a listener; on a Mac, one server may hide another."""
     (directory,) = cluster.directories()
     assert local.start_nodes([directory]) == {0}
@@ -70,7 +70,7 @@ def test_server_of_another_cluster_at_a_nodes_port_is_not_taken_for_it(cluster: 
     assert local.responding_nodes([directory]) == []
 
 
-def test_no_broker_is_added_without_a_cluster_id_or_a_count(cluster: LocalCluster) -> None:
+def test_adding_brokers_fails_if_the_cluster_id_is_unknown_or_the_count_is_zero(cluster: LocalCluster) -> None:
     Path(cluster.directory(0).data, "meta.properties").unlink()
     with pytest.raises(Failure, match=r"The cluster id of .* is unknown"):
         membership.add_brokers(cluster, 1, 0, {})

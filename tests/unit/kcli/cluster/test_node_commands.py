@@ -22,14 +22,14 @@ def node(cluster):
     return LocalCluster(str(cluster.dir)).directory(0)
 
 
-def test_changed_control_file_is_in_effect_once_the_node_confirms_reload(cluster, node) -> None:
+def test_node_applies_its_blocked_addresses_before_it_confirms_a_reload_command(cluster, node) -> None:
     node.set_blocked_addresses([("127.0.0.1", 1)])
     assert send_command([node], "reload") == {0: None}
     assert "Cut off from 127.0.0.1:1 " in cluster.log(0)
     assert os.listdir(node.commands) == []
 
 
-def test_a_paused_node_is_not_waited_for_and_reads_the_files_when_it_continues(cluster, node) -> None:
+def test_reload_command_skips_a_paused_node_which_reloads_when_it_resumes(cluster, node) -> None:
     cluster.pause(0)
     node.set_blocked_addresses([("127.0.0.1", 2)])
     assert send_command([node], "reload") == {}
@@ -42,7 +42,7 @@ def test_node_rejects_an_unknown_control_command(node) -> None:
         send_command([node], "dance")
 
 
-def test_a_node_of_an_earlier_release_is_not_waited_for(node) -> None:
+def test_reload_fails_with_advice_for_a_node_started_by_an_older_kcli(node) -> None:
     os.rmdir(node.commands)
     try:
         with pytest.raises(Failure, match="Node 0 was started by an earlier version of kcli") as rejection:

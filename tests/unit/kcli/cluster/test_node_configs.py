@@ -121,7 +121,7 @@ def test_node_is_reconstructed_from_its_server_properties() -> None:
     assert (configs[1]["default.replication.factor"], configs[1]["a"]) == ("2", "b")
 
 
-def test_only_the_requested_addresses_change() -> None:
+def test_assigning_a_new_host_or_port_to_nodes_keeps_their_other_addresses() -> None:
     moved = node_configs.assign_addresses(THREE, NodeAddresses(7000), any_port_is_free)
     assert [(node.port, node.controller_port) for node in moved] == [(7000, 17_000), (7001, None), (None, 17_002)]
     assert node_configs.assign_addresses(THREE, NodeAddresses(host="127.0.0.1"), any_port_is_free) == tuple(
@@ -198,13 +198,15 @@ def test_config_value_may_contain_equals_signs() -> None:
         (None, 3, "--controllers 3: the existing cluster has 2."),
     ],
 )
-def test_nodes_are_not_removed_by_smaller_counts(brokers: int | None, controllers: int | None, words: str) -> None:
+def test_requesting_fewer_nodes_than_the_local_cluster_has_is_rejected(
+    brokers: int | None, controllers: int | None, words: str
+) -> None:
     with pytest.raises(Failure) as rejected:
         node_configs.check_counts(THREE, brokers, controllers)
     assert rejected.value.message == words
 
 
-def test_the_same_or_more_brokers_can_be_requested() -> None:
+def test_requesting_at_least_as_many_brokers_as_the_local_cluster_has_is_accepted() -> None:
     node_configs.check_counts(THREE, 2, 2)
     node_configs.check_counts(THREE, 5, None)
 

@@ -40,7 +40,7 @@ def serve_once(response: bytes) -> int:
     return port
 
 
-def test_a_free_port_has_no_problem() -> None:
+def test_port_check_reports_no_problem_for_a_free_port() -> None:
     assert ports.port_problem("localhost", free_port()) is None
 
 
@@ -62,7 +62,7 @@ def test_a_long_command_is_shortened_to_one_line() -> None:
     assert "\n" not in problem
 
 
-def test_a_port_may_be_in_use_at_another_address() -> None:
+def test_localhost_port_is_reported_in_use_if_a_server_listens_on_all_addresses() -> None:
     """If a server listens at 0.0.0.0, another one cannot listen at localhost."""
     with socket.create_server(("", 0)) as listening:
         assert ports.port_problem("127.0.0.1", listening.getsockname()[1])
@@ -74,7 +74,7 @@ def test_an_occupied_port_is_not_free(occupied: int) -> None:
     assert ports.find_free_port("localhost", frozenset()) != occupied
 
 
-def test_a_free_port_has_no_holder() -> None:
+def test_no_listening_process_is_found_for_a_free_port() -> None:
     assert ports.port_holder(free_port()) is None
 
 

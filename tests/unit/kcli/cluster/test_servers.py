@@ -112,7 +112,7 @@ def test_a_server_runs_with_this_python_and_not_from_the_current_directory() -> 
     assert servers.server_command("c", ["a=b"]) == [sys.executable, "-P", "-m", "kcli_server", "c", "--override", "a=b"]
 
 
-def test_server_pythonpath_keeps_our_order_without_test_runner_directories(monkeypatch) -> None:
+def test_server_inherits_sys_path_in_order_without_the_test_directories(monkeypatch) -> None:
     standard_library = os.path.dirname(os.__file__)
     ours = [str(ROOT), str(ROOT / "server")]
     monkeypatch.setenv("PYTHONPATH", "more")

@@ -64,7 +64,7 @@ def test_cluster_status_summary_reports_unknown_values(
     assert status_text.summary(active, partitions, 1, 2, running) == expected
 
 
-def test_up_shows_how_to_use_a_cluster_that_is_not_the_default() -> None:
+def test_cluster_up_prints_an_export_command_only_for_a_non_default_cluster() -> None:
     text = status_text.up("/c", "localhost:9092", "The cluster is up: 1 node.", dir_option="", is_default=True)
     assert "export" not in text
     text = status_text.up("/c", "localhost:1", "The cluster is up: 1 node.", dir_option=" --dir /c", is_default=False)
@@ -72,7 +72,7 @@ def test_up_shows_how_to_use_a_cluster_that_is_not_the_default() -> None:
     assert text.endswith("  stop     kcli cluster down --dir /c\n")
 
 
-def test_endpoints_of_brokers_have_a_state() -> None:
+def test_list_endpoints_shows_the_fenced_state_for_brokers_but_not_controllers() -> None:
     nodes = [Broker(0, "localhost", 29092), Broker(2, "localhost", 29094, "r1", fenced=True)]
     assert status_text.endpoints(nodes, controllers=False) == (
         "ID         HOST      PORT       RACK       STATE      ENDPOINT_TYPE  \n"
@@ -90,7 +90,7 @@ def test_advice_with_a_long_directory_stays_on_one_line() -> None:
     assert advice in status_text.status(ROWS, "/c", "localhost:9092", advice)
 
 
-def test_an_export_that_is_too_long_for_the_terminal_breaks_between_addresses() -> None:
+def test_long_bootstrap_server_export_command_is_wrapped_between_addresses() -> None:
     bootstrap = ",".join(f"localhost:{port}" for port in range(21000, 21005))
     text = status_text.up("/c", bootstrap, "Up.", dir_option="", is_default=False, columns=80)
     assert text.splitlines()[2:5] == [

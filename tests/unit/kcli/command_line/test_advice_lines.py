@@ -33,13 +33,13 @@ from tests.support.reference import command_contexts
         ("copy --topic orders --to-topic backup", "copy --topic orders --to-topic backup"),
     ],
 )
-def test_a_shortened_line_has_the_same_meaning(long, short):
+def test_suggested_command_is_shortened_to_a_form_that_parses_identically(long, short):
     assert advice_line(shlex.split(long)) == f"kcli {short}"
     assert parse(long).command is not None
     assert parse(short) == parse(long)
 
 
-def test_action_words_table_has_all_actions_of_commands_with_short_forms():
+def test_action_words_constant_lists_exactly_the_actions_that_commands_define():
     actions = {
         action
         for name, context in command_contexts()

@@ -67,7 +67,7 @@ def test_prompt_in_kafkas_wording_is_preceded_by_the_cluster_name(world, tmp_pat
     assert err == f"At prod (kafka-1:9093):\n{out}"  # standard output is not a terminal, so the prompt is repeated
 
 
-def test_a_cluster_without_a_context_is_named_by_its_first_addresses():
+def test_prompt_identifies_a_cluster_without_a_context_by_its_first_three_addresses():
     assert cluster_name(("--bootstrap-server", "a:1"), "a:1") == "a:1"
     assert cluster_name((), "a:1,b:1,c:1,d:1,e:1") == "a:1,b:1,c:1 and 2 more"
 

@@ -72,7 +72,7 @@ def test_json_is_a_flag_wherever_the_output_can_be_json():
     assert [name for name in names if typed(name, "--json") != [("output", "json")]] == []
 
 
-def test_every_action_and_main_option_can_be_a_positional_word():
+def test_action_and_main_option_of_every_command_can_be_given_positionally():
     for name, context in CONTEXTS.items():
         actions = [*context.command.actions, *conventions.ACTION_FLAGS.get(name, ())]
         for action in actions:
@@ -204,7 +204,7 @@ def test_released_abbreviations_keep_their_meaning():
         ),
     ],
 )
-def test_a_short_line_means_the_same_as_the_long_one(short, long):
+def test_short_form_of_a_command_line_parses_the_same_as_its_long_form(short, long):
     assert parse(long).command is not None
     assert parse(short) == parse(long)
 
@@ -221,7 +221,7 @@ def test_a_short_line_means_the_same_as_the_long_one(short, long):
         ("console-producer --topic orders --broker-list a:1", False),
     ],
 )
-def test_a_line_is_a_short_form_unless_it_has_kafkas_syntax(line, is_short):
+def test_command_line_counts_as_short_form_unless_it_uses_the_kafka_tool_syntax(line, is_short):
     name, *words = line.split()
     program = click.Context(cli, info_name="kcli")
     with cli.get_command(program, name).make_context(name, words, program):

@@ -50,7 +50,7 @@ def test_a_dry_run_formats_no_directory(tmp_path):
         ("restart", ["Would stop all nodes at once, and start them again."]),
     ],
 )
-def test_a_dry_run_only_reads_from_the_hosts(action, changes, tmp_path, monkeypatch):
+def test_dry_run_of_the_hosts_command_changes_no_files_on_the_remote_host(action, changes, tmp_path, monkeypatch):
     # This ssh runs its last argument, the agent, on this machine.
     (tmp_path / "ssh").write_text('#!/bin/sh\nfor command; do :; done\nexec sh -c "$command"\n')
     (tmp_path / "ssh").chmod(0o755)

@@ -41,7 +41,7 @@ def read_command(body, **classes):
     return click.command(cls=options.Tool)(declare(options.gathered(**classes)(body)))
 
 
-def test_the_body_gets_instances_and_the_remaining_options():
+def test_command_function_receives_options_grouped_into_namedtuples():
     command = read_command(lambda request, quiet: (request, quiet), offsets=Range, request=ReadRequest)
     arguments = command.main(["--topic", "orders", "--end", "7"], standalone_mode=False)
     assert arguments == (ReadRequest(("orders",), Range(0, 7, 1)), False)

@@ -87,7 +87,7 @@ EARLIEST = "--command-property auto.offset.reset=earliest"
         ("context --json", "context list --json"),
     ],
 )
-def test_guessed_command_line_with_a_clear_meaning_works(guess, line):
+def test_unofficial_spelling_of_a_command_parses_the_same_as_the_official_one(guess, line):
     assert parse(line).command is not None
     assert parse(guess) == parse(line)
 
@@ -105,7 +105,7 @@ def test_guessed_command_line_with_a_clear_meaning_works(guess, line):
         ("consume orders -o 5 -p 0 --format json", {"offset": "5", "format": "json", "output": "text"}),
     ],
 )
-def test_guesses_do_not_change_the_meaning_of_valid_command_lines(line, values):
+def test_accepting_unofficial_spellings_does_not_alter_valid_command_lines(line, values):
     assert values.items() <= parse(line).values.items()
 
 
@@ -142,7 +142,7 @@ def test_guesses_do_not_change_the_meaning_of_valid_command_lines(line, values):
         ("kafka-topics.sh --create --topic orders --rf 3", "Try 'kcli topics --help'."),
     ],
 )
-def test_unsupported_guess_is_rejected_with_the_correct_command_line(guess, advice):
+def test_unsupported_spelling_of_a_command_is_rejected_with_the_correct_spelling(guess, advice):
     parsed = parse(guess)
     assert (parsed.command, parsed.err.splitlines()[-1]) == (None, advice)
 
@@ -151,11 +151,11 @@ def test_unsupported_guess_is_rejected_with_the_correct_command_line(guess, advi
     ("guess", "example"),
     [("reassign list -w", "kcli reassign list --watch"), ("reassign stop --all", "kcli reassign stop")],
 )
-def test_an_unknown_option_of_an_action_without_a_hint_gets_an_example(guess, example):
+def test_unknown_option_error_shows_an_example_if_there_is_no_specific_hint(guess, example):
     assert parse(guess).err.splitlines()[1] == f"For example: {example}"
 
 
-def test_guesses_map_unused_spellings_to_existing_commands_and_options():
+def test_unofficial_spellings_map_to_real_commands_and_options_and_shadow_none():
     for name, guessed in guesses.OPTIONS.items():
         if name != "*":
             options = help_page.options_by_spelling(CONTEXTS[name])
@@ -178,7 +178,7 @@ def test_guesses_map_unused_spellings_to_existing_commands_and_options():
         ("topics --list --colour", "colour is not a recognized option"),
     ],
 )
-def test_terminal_usage_errors_are_uniform_except_in_kafkas_syntax(line, message):
+def test_usage_errors_on_a_terminal_use_kcli_wording_unless_kafka_syntax_was_used(line, message):
     with contextlib.redirect_stderr(TerminalText()) as err:
         assert cli.run(shlex.split(line)) == 1
     assert err.getvalue().splitlines()[0] == message

@@ -33,7 +33,7 @@ def test_top_level_help_fits_a_screen_and_lists_elections_and_perf(tmp_path: Pat
     assert {"leader-election", "perf produce", "perf consume"} <= set(re.findall(r"^  (\w.*?)  ", out, re.MULTILINE))
 
 
-def test_the_programs_help_counts_the_commands_that_do_not_fit() -> None:
+def test_top_level_help_ends_a_long_command_list_with_the_number_omitted() -> None:
     summaries = {"topics": "List topics.", **{f"command-{number:03}": "Do it." for number in range(100)}}
     *_, last_names, _ = help_text.program_overview("A program.", summaries, ["topics"]).splitlines()
     assert last_names == "command-021, command-022, command-023, command-024, command-025 and 74 more"
@@ -46,7 +46,7 @@ def test_help_all_describes_every_command_and_short_name(tmp_path: Path) -> None
     assert max(map(len, out.splitlines())) <= 80
 
 
-def test_a_commands_help_begins_with_examples_and_has_the_connection_in_one_line(tmp_path: Path) -> None:
+def test_command_help_starts_with_examples_and_lists_connection_options_on_one_line(tmp_path: Path) -> None:
     out, err, code = run(["topics", "--help"], None, tmp_path)
     assert (err, code) == ("", 0)
     assert out.splitlines()[:4] == [

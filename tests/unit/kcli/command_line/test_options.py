@@ -126,13 +126,13 @@ def test_usage_errors_mention_the_help(line: list[str], message: str) -> None:
         (["--number", ""], "Cannot parse argument '' of option number"),
     ],
 )
-def test_errors_in_values_have_the_tools_prefix(line: list[str], message: str) -> None:
+def test_invalid_option_value_is_reported_with_the_error_prefix_of_the_command(line: list[str], message: str) -> None:
     with pytest.raises(Failure) as failure:
         parsed(tool, ["--go", *line])
     assert (failure.value.message, failure.value.stdout) == (f"It failed: {message}", True)
 
 
-def test_usage_is_checked_before_values() -> None:
+def test_conflicting_options_are_reported_before_invalid_option_values() -> None:
     with pytest.raises(UsageError, match="can't be used"):
         parsed(tool, ["--go", "--number", "x", "--flag"])
 
@@ -143,7 +143,7 @@ def test_the_error_prefix_is_on_stderr_with_json() -> None:
     assert not failure.value.stdout
 
 
-def test_a_wrong_output_format_has_no_error_prefix() -> None:
+def test_invalid_output_format_is_reported_without_the_error_prefix_of_the_command() -> None:
     with pytest.raises(ConfigurationError, match=r"^Cannot parse argument 'xml' of option output$"):
         parsed(tool, ["--go", "--output", "xml"])
 
@@ -156,11 +156,11 @@ def test_command_failure_gets_the_tools_error_prefix_once() -> None:
 
 
 @pytest.mark.parametrize("spelling", ["go", "--go", "-go"])
-def test_an_action_has_three_spellings(spelling: str) -> None:
+def test_command_action_is_recognized_in_each_of_its_three_spellings(spelling: str) -> None:
     assert parsed(tool, [spelling])["action"] == "go"
 
 
-def test_hyphenated_action_is_passed_with_its_hyphen() -> None:
+def test_action_name_keeps_its_hyphen_when_passed_to_the_command() -> None:
     assert parsed(tool, ["stop-it"])["action"] == "stop-it"
 
 
@@ -203,7 +203,9 @@ def test_command_line_configs_take_precedence_over_the_config_file(
     assert options.connect_to("typed:2", str(config), ["client.id=b"]).bootstrap == (("typed", 2),)
 
 
-def test_without_options_the_current_context_applies(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_current_context_is_used_when_no_connection_options_are_given(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.delenv("KCLI_BOOTSTRAP_SERVER", raising=False)
     monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
     (tmp_path / "prod.properties").write_text("client.id=prod\n")

@@ -144,7 +144,7 @@ def examples(node):
         yield line
 
 
-def test_no_example_of_the_reference_changes_a_read_only_cluster(kcli, node):
+def test_no_example_command_in_the_documentation_changes_a_read_only_cluster(kcli, node):
     Path("order.avsc").write_text(SCHEMA)
     for line in (
         "topics create --topic orders --partitions 5",
@@ -198,7 +198,7 @@ def test_a_dry_run_of_the_producer_checks_its_input(kcli, node):
     assert contents(node) == before
 
 
-def test_the_guard_lets_no_dry_run_change_a_cluster(kcli, node):
+def test_dry_run_fails_instead_of_registering_a_schema(kcli, node):
     before = contents(node)
     # Confluent's producer registers its schema before it reads a line.
     result = kcli(f"avro-console-producer --topic registered --property value.schema='{SCHEMA}' --dry-run")
@@ -361,7 +361,7 @@ def approve(kcli):
         yield lambda context: guard.approve_change(target.connection(None, None, context=context))
 
 
-def test_the_approval_of_one_context_does_not_open_another_protected_cluster(kcli, approve, monkeypatch):
+def test_confirming_one_protected_context_does_not_allow_changes_to_another(kcli, approve, monkeypatch):
     kcli("context set prod --protected")
     kcli(f"context set staging --bootstrap-server {HOST}:{free_port()} --protected")
     monkeypatch.setenv(APPROVED, "staging")
@@ -378,14 +378,14 @@ def test_each_cluster_of_a_command_has_a_separate_protection_level(kcli, approve
         approve("archive")
 
 
-def test_a_registry_is_guarded_by_the_cluster_that_stores_its_schemas(kcli, node):
+def test_schema_registry_change_is_rejected_if_its_backing_cluster_is_read_only(kcli, node):
     kcli("context set prod --read-only")
     other = f"--bootstrap-server {HOST}:{free_port()}"
     url = f"http://{node.properties['schema.registry.listener']}"
     assert kcli(f"schemas compatibility --set NONE --schema-registry {url} {other}") == (1, "", READ_ONLY)
 
 
-def test_connections_of_one_command_line_share_the_cluster_id_pin():
+def test_connections_to_the_same_address_in_one_command_expect_the_same_cluster_id():
     """kcli undo and kcli doctor --fix run other commands, which connect again."""
     with guarding(click.Context(click.Command("kcli"))):
         first, second, other = (use_connection(target.connection(f"{HOST}:{port}", None)) for port in (1, 1, 2))

@@ -15,7 +15,7 @@ def streams(call: str, failure: Failure) -> tuple[str, str]:
     return out, re.sub(r"\[[\d :,-]+\] ", "", err)
 
 
-def test_an_unknown_host_fails_the_creation_of_the_client() -> None:
+def test_unknown_bootstrap_host_prints_kafkas_failed_to_create_admin_client_error() -> None:
     failure = Unreachable("No broker answers at kafka:9092: unknown host")
     failure.__cause__ = socket.gaierror()
     assert streams("kafka-topics.sh --list", failure) == (

@@ -33,7 +33,7 @@ def test_the_examples_of_the_help_parse(tmp_path, monkeypatch):
     assert [line for line, message in rejected(lines).items() if "needs a terminal" not in message] == []
 
 
-def test_the_lines_that_the_golden_tests_print_parse():
+def test_suggested_commands_in_golden_test_output_are_valid_command_lines():
     texts = [re.sub(r"\\\n[! ]*", "", path.read_text()) for path in (ROOT / "tests/golden").glob("*/*.txt")]
     lines = {line for text in texts for line in SUGGESTION.findall(text) if "has no command" not in line}
     assert len(lines) > 50
@@ -59,7 +59,7 @@ def lines_in_code(source):
             yield " ".join(["kcli", *words])
 
 
-def test_the_lines_in_the_code_have_existing_commands_and_options():
+def test_suggested_commands_in_the_source_code_use_existing_commands_and_options():
     sources = [path.read_text() for path in (ROOT / "kcli").rglob("*.py")]
     suggesting = [source for source in sources if re.search(r"""[:'] ?kcli |command=|_command\(|, "--""", source)]
     lines = {line for source in suggesting for line in lines_in_code(source)}

@@ -13,7 +13,9 @@ from kcli.command_line import suggestions
         pytest.param("a.properties", "--bootstrap-server b:1 --command-config a.properties", id="typed"),
     ],
 )
-def test_suggestions_show_the_context_instead_of_private_options(monkeypatch, config: str, cluster: str) -> None:
+def test_suggested_commands_show_the_context_option_instead_of_connection_options(
+    monkeypatch, config: str, cluster: str
+) -> None:
     monkeypatch.setenv(suggestions.SHOWN_OPTIONS, "--context 'my prod'")
     with click.Context(click.Command("kcli")):
         suggestions.use_cluster("b:1", config)

@@ -6,7 +6,7 @@ from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 
 
-def test_errors_are_grouped_by_reason_with_a_few_names_and_a_count() -> None:
+def test_partitions_with_the_same_error_are_reported_as_five_names_and_a_count() -> None:
     failed = {TopicPartition("orders", index): BrokerError(5) for index in range(20_000)} | {
         TopicPartition("gone", 0): BrokerError(3)
     }
@@ -16,7 +16,7 @@ def test_errors_are_grouped_by_reason_with_a_few_names_and_a_count() -> None:
     )
 
 
-def test_errors_are_grouped_by_message_unless_it_mentions_one_item() -> None:
+def test_errors_whose_messages_differ_only_in_the_group_name_are_printed_on_one_line() -> None:
     failed: dict[tuple[str, int] | str, BrokerError] = {
         TopicPartition("t", 0): BrokerError(13, "Broker 2 closed the connection."),
         "g": BrokerError(69, "Group g not found."),
@@ -33,7 +33,7 @@ def test_errors_are_grouped_by_message_unless_it_mentions_one_item() -> None:
     }
 
 
-def test_a_denied_request_is_reported_without_its_java_object() -> None:
+def test_authorization_error_is_printed_without_the_brokers_dump_of_the_request() -> None:
     message = "Request Request(processor={}, listenerName=ListenerName(A), buffer=null) needs DESCRIBE permission."
     failed = {broker: BrokerError(ErrorCode.CLUSTER_AUTHORIZATION_FAILED, message.format(broker)) for broker in (1, 2)}
     assert unknown.error_lines(failed) == ("broker 1, broker 2: The request needs DESCRIBE permission",)

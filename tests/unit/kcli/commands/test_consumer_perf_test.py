@@ -27,7 +27,7 @@ def test_records_and_bytes_are_counted(kcli: Kcli) -> None:
     assert (err, code) == ("", 0)
 
 
-def test_whole_polls_of_500_records_are_counted(kcli: Kcli) -> None:
+def test_consumer_perf_test_rounds_the_record_count_up_to_whole_polls_of_500(kcli: Kcli) -> None:
     for _ in range(120):
         fill(kcli.cluster, *numbers(10))
     for requested, counted in (("15", "500"), ("501", "1000"), ("1001", "1200")):
@@ -102,7 +102,9 @@ def test_the_run_times_out_if_the_brokers_disappear(kcli: Kcli) -> None:
 
 
 @pytest.mark.parametrize(("options", "measured"), [("", "records"), ("--count-only", "count")])
-def test_json_says_whether_records_were_created_or_only_counted(kcli: Kcli, options: str, measured: str) -> None:
+def test_consumer_perf_json_reports_whether_records_were_decoded_or_only_counted(
+    kcli: Kcli, options: str, measured: str
+) -> None:
     fill(kcli.cluster, *numbers(20))
     out, err, code = kcli(f"consumer-perf-test --topic t --num-records 20 --print-metrics --output json {options}")
     document = json.loads(out)

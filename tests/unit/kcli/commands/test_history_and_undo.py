@@ -116,7 +116,7 @@ def test_undo_does_not_skip_an_entry_that_it_cannot_read(kcli, tmp_path):
     assert (len(out["changes"]), code) == (2, 1)
 
 
-def test_undo_rejects_an_ambiguous_id_that_two_tools_journals_share(kcli, tmp_path):
+def test_undo_rejects_an_id_that_exists_in_the_journals_of_two_tools(kcli, tmp_path):
     make_changes(kcli)
     configs, reset, _ = history(kcli)
     path = journal_file(tmp_path, configs)
@@ -182,7 +182,7 @@ def test_undo_does_not_mistake_a_recreated_topic_for_the_deleted_one(kcli):
     assert kcli("history")[0].splitlines()[2].endswith("(partly undone)")
 
 
-def test_a_resumed_manifest_is_newer_than_a_change_between_its_runs(kcli, tmp_path):
+def test_history_orders_a_resumed_manifest_apply_by_the_time_of_its_last_run(kcli, tmp_path):
     (tmp_path / "kafka.yaml").write_text("topics: {refunds: {partitions: 1}}\nacls: {billing: [read refunds]}")
     kcli.script.world.rejections["create_acls"] = ErrorCode.POLICY_VIOLATION
     assert kcli("manifest apply kafka.yaml --yes")[2] == 1

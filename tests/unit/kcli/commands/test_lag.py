@@ -41,7 +41,7 @@ def test_lag_sends_only_the_necessary_requests(world: World, tmp_path: Path) -> 
     assert world.requests == [*poll, "list_offsets", "read_records"]
 
 
-def test_groups_without_lag_need_no_records(world: World, tmp_path: Path) -> None:
+def test_lag_command_fetches_no_records_if_no_group_has_lag(world: World, tmp_path: Path) -> None:
     run(["lag", "--interval", "0", "--topic", "none"], world, tmp_path)
     assert world.requests == ["list_groups", "describe_groups", "list_group_offsets"]
 
@@ -52,7 +52,7 @@ def test_rates_are_computed_from_two_samples(world: World, tmp_path: Path) -> No
     assert (group["recordsInPerSecond"], group["recordsOutPerSecond"], group["catchUpSeconds"]) == (0.0, 0.0, None)
 
 
-def test_groups_with_close_offsets_share_the_records_that_are_read(tmp_path: Path) -> None:
+def test_lag_of_1000_groups_at_adjacent_offsets_needs_only_a_few_fetches(tmp_path: Path) -> None:
     """A thousand groups at different offsets must not cause a thousand requests."""
     script = Script(tmp_path)
     groups = "\n".join(f"group g{at} Classic consumer Empty\ncommit g{at} t 0 {at}" for at in range(1000))
@@ -65,7 +65,7 @@ def test_groups_with_close_offsets_share_the_records_that_are_read(tmp_path: Pat
 
 
 @pytest.mark.slow
-def test_groups_with_distant_offsets_share_requests(tmp_path: Path) -> None:
+def test_lag_of_1000_groups_at_distant_offsets_needs_only_a_few_fetches(tmp_path: Path) -> None:
     script = Script(tmp_path)
     groups = "\n".join(f"group g{at} Classic consumer Empty\ncommit g{at} t 0 {1000 * at + 7}" for at in range(1000))
     script(f"broker 1\ntopic t 1:1:1\nlog t 0 0 1000000 1700000001000 5\nnow 1700006000000\n{groups}")

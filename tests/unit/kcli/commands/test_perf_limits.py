@@ -52,7 +52,9 @@ def test_unknown_latency_fails_the_max_p99_limit() -> None:
 @pytest.mark.parametrize(
     ("report", "exit_code"), [(Report("", {}, failed=True), 0), (Report("", {}, exit_code=130), 130)]
 )
-def test_a_failure_or_a_signal_keeps_its_exit_code(report: Report, exit_code: int) -> None:
+def test_missed_perf_limit_does_not_override_the_exit_code_of_a_failure_or_signal(
+    report: Report, exit_code: int
+) -> None:
     """An exit code of 0 in a failed report becomes 1 later."""
     assert with_checks(report, Limits(None, 1, None).check(LATENCIES, 1, 1, 1.0)).exit_code == exit_code
 
@@ -112,7 +114,7 @@ def test_max_p99_uses_corrected_latency_when_throughput_is_set(kcli: Kcli) -> No
     assert (document["limits"][0]["measured"], code) == (document["corrected_latency_ms"]["p99"], 2)
 
 
-def test_the_limits_leave_out_the_warm_up(kcli: Kcli) -> None:
+def test_max_p99_limit_ignores_the_latencies_of_warmup_records(kcli: Kcli) -> None:
     out, _, _ = kcli("producer-perf-test --topic t --num-records 50 --warmup-records 20 --max-p99 1m --output json")
     document = json.loads(out)
     assert document["limits"][0]["measured"] == document["steady"]["latency_ms"]["p99"]

@@ -101,7 +101,7 @@ def test_daemon_start_returns_without_a_majority_of_controllers(work: Work) -> N
     assert out.startswith("Server 5 has started, and waits until a majority of the controllers runs: process ")
 
 
-def test_migration_advice_turns_three_zookeeper_configs_into_one_cluster(work: Work) -> None:
+def test_following_the_advice_for_zookeeper_configs_yields_a_working_kraft_cluster(work: Work) -> None:
     first_port = free_ports(3)
     configs = {}
     for node in range(3):
@@ -215,7 +215,7 @@ def test_invalid_server_start_and_stop_options_are_rejected(line: str, words: st
     assert err.startswith(words)
 
 
-def test_copied_local_cluster_node_gets_log_dirs_rewritten_to_the_copy(work: Work) -> None:
+def test_server_start_in_a_copied_cluster_directory_points_log_dirs_to_the_copy(work: Work) -> None:
     directory = work.directory / "copy" / "node-5"
     (directory / "data").mkdir(parents=True)
     (directory / "data" / "meta.properties").touch()

@@ -30,7 +30,7 @@ def run_shell(line: str, directory: Path, path: str = "") -> "subprocess.Complet
     return subprocess.run(["sh", "-c", line], cwd=directory, env=environment, capture_output=True, text=True)
 
 
-def test_scripts_run_kcli(tmp_path: Path) -> None:
+def test_installed_kafka_script_wrappers_run_kcli(tmp_path: Path) -> None:
     result = run_shell("'my env/bin/kcli' tools install 'their bin' && 'their bin/kafka-topics.sh' --version", tmp_path)
     place = tmp_path / "their bin"
     assert result.stdout.splitlines() == [
@@ -67,7 +67,7 @@ def test_install_warns_if_an_earlier_path_entry_shadows_the_scripts(tmp_path: Pa
     assert run_shell(line, tmp_path, f"{theirs.parent}:{tmp_path}/new:").stderr.startswith(f"{theirs} comes first on ")
 
 
-def test_existing_files_are_kept_or_renamed(tmp_path: Path) -> None:
+def test_tools_install_replaces_an_existing_script_only_with_force_and_backs_it_up(tmp_path: Path) -> None:
     place = tmp_path / "bin"
     place.mkdir()
     (place / "kafka-topics.sh").write_text("theirs")

@@ -69,11 +69,11 @@ def commands(place, surroundings):
         ({"size": 900_000}, AVRO, "The size of that record is 900.0 kB; its neighbors are about 100 bytes."),
     ],
 )
-def test_unusual_record_is_diagnosed_without_a_watch_interval(change, usual, sentence):
+def test_stuck_group_diagnosis_explains_how_a_record_differs_from_its_neighbors(change, usual, sentence):
     assert explained(PLACE, log({20: change}, usual)) == sentence
 
 
-def test_skipping_an_ordinary_record_is_advised_only_after_a_watch_interval():
+def test_skipping_an_ordinary_record_is_advised_only_after_observing_the_group_stuck():
     assert explained(PLACE, log()).startswith("Group G may be stuck at offset 20")
     assert commands(PLACE, log()) == ["lag --group billing --interval 10"]
     assert explained(WATCHED, log()) == "That record is similar to its neighbors in schema and size."
@@ -83,7 +83,7 @@ def test_skipping_an_ordinary_record_is_advised_only_after_a_watch_interval():
     ]
 
 
-def test_skip_advice_copies_all_records_up_to_a_later_unusual_record():
+def test_advice_for_a_stuck_group_copies_and_skips_through_the_suspect_record():
     surroundings = log({23: {"value": JSON}})
     assert explained(WATCHED, surroundings).startswith("The value of the record at offset 23 has no schema")
     copy, skip = commands(WATCHED, surroundings)
@@ -143,7 +143,7 @@ def test_group_without_members_is_never_advised_to_skip_a_record():
     ]
 
 
-def test_unusual_record_is_inconclusive_if_all_partitions_are_stuck():
+def test_skipping_a_record_is_not_advised_if_the_group_is_stuck_on_all_partitions():
     everywhere = PLACE._replace(ahead=0, standing=5)
     assert explained(everywhere, log()) is None
     assert commands(everywhere, log({20: {"value": JSON}})) == ["lag --group billing --interval 10"]
@@ -158,7 +158,7 @@ def test_only_partitions_without_commit_progress_can_be_stuck():
     ]
 
 
-def test_while_producers_write_partitions_are_compared_by_the_age_of_their_unread_records():
+def test_stuck_partition_is_identified_by_having_much_older_unread_records_than_others():
     fresh, slow, stuck = partitions = [TopicPartition("orders", index) for index in range(3)]
     offsets = GroupOffsets("billing", 1, dict.fromkeys(partitions, 5))
     old_ends = {fresh: (3,), slow: (8, 4), stuck: (9, 9, 9, 9, 0)}
@@ -192,7 +192,7 @@ def live_group(bootstrap, group, topic, values, stuck_at):
     [("no-schema", b"plain"), ("other-schema", b"\0\0\0\3\xe7?"), ("size", b"\0\0\0\0\2" + b"x" * 300_000)],
     ids=lambda value: value if isinstance(value, str) else "",
 )
-def test_commands_advised_by_lag_copy_and_skip_the_blocking_record(cause, value, broker, calls, tmp_path):
+def test_commands_that_kcli_lag_suggests_copy_and_skip_a_poison_record(cause, value, broker, calls, tmp_path):
     topic, group, cluster = f"stuck-{cause}", f"it's {cause}", ("--bootstrap-server", broker.bootstrap)
 
     def kcli(*words, stdin=b"", code=0):

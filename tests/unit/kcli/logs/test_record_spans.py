@@ -26,7 +26,7 @@ def batches(data: bytes) -> list[SegmentBatch]:
 
 
 @pytest.mark.parametrize("seed", seeds(8, thorough=40))
-def test_fast_and_checked_record_readers_agree(seed: int) -> None:
+def test_fast_batch_parser_returns_the_same_records_as_the_validating_parser(seed: int) -> None:
     rng = random.Random(seed)
     (batch,) = batches(build.build([random_record(rng) for _ in range(rng.choice((1, 2, 70)))], base_sequence=5))
     head = batch.head()

@@ -20,11 +20,11 @@ def enums_with(value, schema):
         yield from enums_with(value, child)
 
 
-def test_each_manifest_step_belongs_to_exactly_one_resource_kind():
+def test_each_step_of_applying_a_manifest_belongs_to_exactly_one_resource_kind():
     assert sorted(step for kind in KINDS.values() for step in kind.activities) == [*Step]
 
 
-def test_manifest_schema_has_every_resource_kind_and_manages_key():
+def test_manifest_json_schema_lists_the_same_keys_as_the_code():
     properties = json.loads((SCHEMAS / "manifest.schema.json").read_text())["properties"]
     assert {*properties} == {*KEYS}
     assert {*properties["manages"]["properties"]} == {*SCOPE_KEYS}

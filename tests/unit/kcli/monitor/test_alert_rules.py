@@ -49,7 +49,7 @@ def test_alert_rule_fires_for_values_above_its_limit(
     assert find_conditions([rule], state_after(tmp_path, text, text)) == conditions
 
 
-def test_an_alert_has_the_delay_of_a_group_in_minutes(tmp_path) -> None:
+def test_lag_alert_states_how_far_the_group_is_behind_in_minutes_and_seconds(tmp_path) -> None:
     late = GroupLag("g", "Stable", 1, (PartitionLag("orders", 0, 10, 100, 90, 1_463_000),))
     state = state_after(tmp_path, LATE, LATE)._replace(groups=(late,))
     assert find_conditions([AlertRule("behind", 300)], state) == {Alert("behind", "g"): "g is 24m 23s behind"}

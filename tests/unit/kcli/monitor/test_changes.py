@@ -27,7 +27,7 @@ def test_each_kind_of_cluster_change_is_reported_in_one_line(tmp_path, then: str
     assert all(line.startswith(start) for line, start in zip(text, lines, strict=True)), text
 
 
-def test_recoveries_are_reported_with_the_tone_good(tmp_path) -> None:
+def test_monitor_marks_partition_and_group_recoveries_as_good_changes(tmp_path) -> None:
     trouble = poll(tmp_path, "broker 1 2\ntopic orders -:12:1 1:12:1\ngroup g Classic consumer Empty")
     well = "broker 1 2\ntopic orders 1:12:12 1:12:12\ngroup g Classic consumer Stable\nmember g m orders:0"
     assert [change.text for change in find_changes(trouble, poll(tmp_path, well)) if change.tone == "good"] == [

@@ -65,6 +65,6 @@ def test_truncated_audit_log_line_does_not_corrupt_later_entries(tmp_path: Path)
     assert [entry["user"] for entry in log.commands("cluster")] == ["bob", "ann"]
 
 
-def test_a_carriage_return_replaces_the_current_line() -> None:
+def test_carriage_return_in_command_output_overwrites_the_current_line() -> None:
     output = b"Moving a.\r\n\r\x1b[K[##..] 2 of 4\r\x1b[K[####] 4 of 4\r\x1b[KDone.\r\n"
     assert visible_text(output) == "Moving a.\nDone.\n"

@@ -115,7 +115,9 @@ def test_the_last_state_of_an_unreachable_cluster_is_shown_with_a_note(
     assert fetch("/metrics").status == 503
 
 
-def test_values_are_marked_as_old_while_a_poll_hangs(poll_loop: PollLoop, fetch, monkeypatch) -> None:
+def test_monitor_warns_and_metrics_return_503_while_a_cluster_poll_hangs(
+    poll_loop: PollLoop, fetch, monkeypatch
+) -> None:
     poll_loop.run_once()
     ended_at = time.monotonic()
     monkeypatch.setattr("time.monotonic", lambda: ended_at + 100)
@@ -214,7 +216,9 @@ def as_user(application, role: str | None):
         (Access(True), "editor", "", None),
     ],
 )
-def test_change_endpoints_need_allow_changes_and_a_key_or_role(endpoints, endpoint, access, role, key, advice) -> None:
+def test_monitor_endpoints_that_change_the_cluster_return_403_without_permission(
+    endpoints, endpoint, access, role, key, advice
+) -> None:
     signed_in = as_user(create_application({"x": endpoints}, access), role)
     response = get(signed_in, f"/api/{endpoint}", {}, x_kcli_key=key)
     if advice:
@@ -227,7 +231,9 @@ def test_change_endpoints_need_allow_changes_and_a_key_or_role(endpoints, endpoi
 
 
 @pytest.mark.parametrize(("role", "status"), [("viewer", 401), ("editor", 303)])
-def test_sign_in_prompts_a_viewer_for_another_password(endpoints, role: str, status: int) -> None:
+def test_monitor_sign_in_asks_for_another_password_if_the_user_is_only_a_viewer(
+    endpoints, role: str, status: int
+) -> None:
     application = as_user(create_application({"x": endpoints}, Access(True)), role)
     assert get(application, "/sign-in").status == status
 
@@ -297,7 +303,9 @@ def test_internal_topics_can_be_left_out_and_have_a_warning(poll_loop: PollLoop,
     assert "the schema registry loses all schemas" in fetch("/api/topic?name=_schemas").data["warning"]
 
 
-def test_the_delays_of_all_partitions_of_a_group_are_looked_up(poll_loop: PollLoop, script: Script, fetch) -> None:
+def test_group_delays_endpoint_returns_the_oldest_unread_timestamp_per_partition(
+    poll_loop: PollLoop, script: Script, fetch
+) -> None:
     script("group g Classic consumer Empty\ncommit g orders 0 1\ncommit g orders 1 2")
     poll_loop.run_once()
     rows = fetch("/api/group-delays?name=g").data["rows"]

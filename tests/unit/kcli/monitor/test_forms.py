@@ -91,7 +91,7 @@ def test_incomplete_or_invalid_form_is_rejected(example: str) -> None:
         form_command(fields_of(example))
 
 
-def test_a_capital_m_is_not_taken_for_minutes() -> None:
+def test_duration_with_a_capital_m_is_rejected_instead_of_parsed_as_minutes() -> None:
     assert (milliseconds("6m"), milliseconds("7D")) == (360_000, 604_800_000)
     with pytest.raises(UsageError, match="'6M' is not a duration"):
         milliseconds("6M")
@@ -110,7 +110,7 @@ def test_send_form_command_pipes_the_record_into_console_producer() -> None:
     )
 
 
-def test_only_commands_that_fix_a_finding_are_accepted() -> None:
+def test_monitor_accepts_a_fix_command_only_if_it_belongs_to_a_fixable_problem() -> None:
     findings = [
         Finding("leaders", WARNING, "", commands=(ELECT,), fixable=True),
         Finding("skew", WARNING, "", commands=(MORE,)),

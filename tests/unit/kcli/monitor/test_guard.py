@@ -99,7 +99,7 @@ def test_the_correct_password_is_accepted_during_many_wrong_attempts() -> None:
 
 
 @pytest.mark.usefixtures("cheap_hashes")
-def test_the_password_decides_the_role_and_an_editor_needs_a_name() -> None:
+def test_monitor_password_determines_the_role_and_an_editor_must_give_a_user_name() -> None:
     passwords = Passwords(
         f"# the team\r\n{hash_password('look', 'viewer')}\r\n\r\n {hash_password('touch', 'editor')} "
     )

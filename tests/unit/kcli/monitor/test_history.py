@@ -14,12 +14,12 @@ BEGAN = 1_700_000_000_000 // DAY * DAY
 
 
 @given(st.dictionaries(st.integers(0, 2**31), st.floats(width=32, allow_nan=False)))
-def test_packed_values_can_be_unpacked(values: dict[int, float]) -> None:
+def test_metric_history_values_survive_a_pack_and_unpack_round_trip(values: dict[int, float]) -> None:
     assert unpack(pack(values)) == values
 
 
 @given(st.dictionaries(st.integers(0, 9), st.floats(width=32, allow_nan=False)))
-def test_single_values_can_be_unpacked(values: dict[int, float]) -> None:
+def test_individual_metric_values_can_be_read_by_key_from_a_packed_sample(values: dict[int, float]) -> None:
     keys = [*range(11), None]
     assert pick(pack(values), keys) == [None if key is None else values.get(key) for key in keys]
 

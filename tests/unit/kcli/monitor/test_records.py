@@ -50,7 +50,9 @@ def fill(cluster: LogCluster, rng: random.Random, count: int) -> list[str]:
 @pytest.mark.parametrize("seed", seeds(2, thorough=4))
 @pytest.mark.parametrize("order", ["newest", "oldest"])
 @pytest.mark.parametrize(("text", "count"), [("", 170), ("rare", 1500)])
-def test_pages_have_every_match_once_and_in_order_of_time(cluster, seed: int, order: str, text: str, count) -> None:
+def test_paginated_record_search_returns_every_match_once_in_timestamp_order(
+    cluster, seed: int, order: str, text: str, count
+) -> None:
     expected = [value for value in fill(cluster, random.Random(seed), count) if text in value.lower()]
     shown, progress = [], {"cursor": ""}
     while not shown or progress["cursor"]:
@@ -85,7 +87,7 @@ def test_leaderless_partition_is_reported_and_the_others_are_searched(cluster: L
     assert {record["partition"] for event in events for record in event.get("records", ())} == {0, 2}
 
 
-def test_large_record_is_truncated_unless_it_is_requested_alone(cluster: LogCluster) -> None:
+def test_large_record_is_truncated_in_search_results_but_complete_when_fetched_singly(cluster: LogCluster) -> None:
     cluster.logs["t", 0].append(batch([b"\xff" * 50_000, b"next"]))
     selection = selection_of({"name": "t", "partition": "0", "offset": "0"})
     (cut, _), _ = page(search(cluster, selection))

@@ -60,7 +60,7 @@ def fetch(tmp_path):
 
 
 @pytest.mark.parametrize("paragraph", PARAGRAPHS, ids=lambda paragraph: paragraph[0])
-def test_api_route_returns_exactly_the_recorded_fields(fetch, paragraph: list[str]) -> None:
+def test_monitor_api_route_returns_exactly_the_expected_json_fields(fetch, paragraph: list[str]) -> None:
     route, *fields = paragraph
     response = fetch(route)
     assert response.status == 200

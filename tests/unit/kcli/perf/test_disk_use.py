@@ -41,7 +41,7 @@ def test_run_size_is_estimated_from_duration_and_throughput() -> None:
 
 
 @pytest.mark.parametrize("retention", [{"retention.bytes": "1000000"}, {"retention.ms": "1000"}])
-def test_retention_counts_only_if_the_run_fits_between_retention_checks(retention: dict[str, str]) -> None:
+def test_perf_run_is_rejected_if_it_would_fill_the_disk_between_retention_checks(retention: dict[str, str]) -> None:
     topic = TopicStorage.of(1, 3, {**retention, "segment.bytes": "1048576"})
     assert (
         room(FIVE_MILLION._replace(throughput=1000), GB, topic)

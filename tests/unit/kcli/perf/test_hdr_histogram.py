@@ -31,7 +31,7 @@ def test_decoding_an_invalid_histogram_raises_value_error(text: str) -> None:
         hdr_histogram.decoded(text)
 
 
-def test_a_histogram_with_fewer_digits_is_read_too() -> None:
+def test_hdr_histogram_with_only_two_significant_digits_can_be_decoded() -> None:
     theirs = HdrHistogram(1, 3_600_000_000, 2)
     theirs.record_value(1_000_000, 3)
     ((value, count),) = hdr_histogram.decoded(theirs.encode().decode())
@@ -56,7 +56,7 @@ def test_decoded_values_match_the_hdrhistogram_library(lowest: int, digits: int)
     assert hdr_histogram.decoded(histogram.encode().decode()) == expected
 
 
-def test_the_library_adds_a_histogram_with_much_larger_values() -> None:
+def test_hdrhistogram_library_can_merge_encoded_histograms_of_very_different_ranges() -> None:
     short, long = (HdrHistogram.decode(hdr_histogram.encoded([(us, 2)])) for us in (100, 60_000_000))
     short.add(long)
     assert (short.get_total_count(), round(short.get_max_value(), -5)) == (4, 60_000_000)

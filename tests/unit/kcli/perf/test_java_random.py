@@ -17,7 +17,7 @@ def java_draws(seed: int, count: int) -> list[int]:
     return draws
 
 
-def test_letters_and_numbers_come_from_one_sequence() -> None:
+def test_alternating_random_letters_and_numbers_match_javas_splittable_random() -> None:
     rng = SplittableRandom(42)
     assert [(rng.letters(5), *rng.numbers(1000, 1)) for _ in range(3)] == [
         (b"VOJSB", 71),
@@ -27,7 +27,7 @@ def test_letters_and_numbers_come_from_one_sequence() -> None:
 
 
 @pytest.mark.parametrize("seed", [0, 7, -1, -(1 << 63), (1 << 63) - 1])
-def test_blockwise_random_letters_equal_one_at_a_time_draws(seed: int) -> None:
+def test_random_letters_generated_in_bulk_equal_those_generated_one_at_a_time(seed: int) -> None:
     draws = java_draws(seed, 5 * BLOCK)
     assert SplittableRandom(seed).letters(5 * BLOCK) == bytes(ord("A") + (draw >> 1) % 26 for draw in draws)
 
@@ -42,7 +42,7 @@ def test_all_numbers_below_a_bound_are_equally_likely(bound: int) -> None:
         assert numbers == usable[: len(numbers)]
 
 
-def test_random_draw_above_the_last_multiple_of_26_is_skipped() -> None:
+def test_random_letters_skip_draws_that_would_cause_modulo_bias_as_java_does() -> None:
     """One in 90 million draws is too high; with this seed it is the third. Java prints the same letters."""
     assert java_draws(-7506703762372030305, 3)[2] == 0xFFFFFFF0
     assert SplittableRandom(-7506703762372030305).letters(12) == b"POASRSBMSHLU"

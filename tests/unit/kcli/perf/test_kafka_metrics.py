@@ -77,7 +77,7 @@ def test_connections_count_as_authenticated_only_with_a_secure_protocol(protocol
     assert metrics["producer-metrics:successful-authentication-total:{client-id=me}"] == expected
 
 
-def test_an_operation_is_timed_only_if_there_is_a_meter() -> None:
+def test_transaction_commit_time_is_recorded_only_if_metrics_are_enabled() -> None:
     now = [5.0]
     meter = Meter(lambda: now[0])
     for optional_meter in (meter, None):

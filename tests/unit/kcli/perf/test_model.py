@@ -69,7 +69,7 @@ def test_windows_of_two_processes_add_up() -> None:
     assert first.plus(second) == StatsWindow(0.0, 510.0, 21, 205, 109.0, 9.0)
 
 
-def test_sent_records_sums_the_sizes_of_selected_records() -> None:
+def test_byte_count_of_sent_records_is_the_sum_of_their_sizes() -> None:
     assert SentRecords(0.0, 0, 100).bytes(range(3, 7)) == 400
     assert SentRecords(0.0, 0, [1, 2, 4, 8]).bytes([1, 3]) == 10
     assert SentRecords(0.0, 0, [1, 2, 4, 8]).bytes(range(1, 3)) == 6

@@ -49,7 +49,7 @@ def test_with_a_seed_values_and_keys_are_those_of_kafkas_tool() -> None:
     ]
 
 
-def test_seeded_values_repeat_in_long_runs_but_keys_stay_random(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_seeded_perf_run_reuses_record_values_but_keeps_generating_random_keys(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(payloads, "DRAWN_BYTES", 100)
     drawn = payloads.drawn_letters(18, 1000, 0, 1000)
     assert drawn.keys

@@ -4,7 +4,7 @@ from kcli.perf.model import Latencies
 from kcli.perf.plot import PERCENTILE_TICKS, percentile_curve
 
 
-def test_each_latency_begins_at_the_tick_of_its_percentile():
+def test_latency_plot_places_each_latency_at_its_percentile_on_the_axis():
     curve = percentile_curve(Latencies([(1000, 9000), (5000, 900), (20_000, 90), (400_000, 10)]))
     assert [(PERCENTILE_TICKS[position], latency_ms) for position, latency_ms in curve] == [
         ("0", 1),

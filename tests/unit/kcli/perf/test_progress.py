@@ -38,7 +38,7 @@ def test_warning_repeated_within_a_few_seconds_is_printed_once(capsys: pytest.Ca
     assert capsys.readouterr().err == "gone\nlate\ngone\n"
 
 
-def test_intervals_are_printed_on_standard_output(capsys) -> None:
+def test_perf_statistics_of_each_reporting_interval_are_printed_on_standard_output(capsys) -> None:
     bar = ProgressBar(200)
     bar.window(StatsWindow(0, 1000, 10, 100, 20.0, 3.5), True)
     assert capsys.readouterr().out.splitlines() == [

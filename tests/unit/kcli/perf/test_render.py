@@ -80,7 +80,7 @@ def test_consumer_result_rows_have_kafkas_format() -> None:
         ("K k S z Z X XX XXX", "3 15 7 CET +0100 +01 +0100 +01:00"),
     ],
 )
-def test_dates_as_javas_simple_date_format(pattern: str, text: str) -> None:
+def test_dates_are_formatted_like_javas_simple_date_format(pattern: str, text: str) -> None:
     assert format_date(TIME, pattern) == text
 
 

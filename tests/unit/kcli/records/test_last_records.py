@@ -27,7 +27,7 @@ def printed(consumer: Reader, last: int) -> list[bytes | None]:
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_last_n_finds_exactly_n_records(seed: int) -> None:
+def test_reading_the_last_n_records_returns_exactly_n_despite_markers_and_offset_gaps(seed: int) -> None:
     rng = random.Random(seed)
     with LogCluster({"t": 1}) as cluster, reader(cluster) as consumer:
         log = cluster.logs[T0]

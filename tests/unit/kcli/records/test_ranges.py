@@ -94,7 +94,7 @@ def test_read_fails_if_the_topic_is_recreated() -> None:
             list(reader)
 
 
-def test_following_reads_beyond_the_end_until_it_is_stopped() -> None:
+def test_follow_mode_reads_newly_produced_records_until_it_is_stopped() -> None:
     with LogCluster({"t": 1}) as cluster, opened(cluster) as source:
         reader = source.read(source.resolve([T0]), follow=True)
         cluster.logs[T0].append(batch([b"later"]))
@@ -137,6 +137,6 @@ def test_progress_bar_shows_the_rate_and_the_time_left() -> None:
 
 
 @pytest.mark.parametrize("number", ["1798275395", "1798275395000000"])
-def test_timestamp_not_in_milliseconds_is_rejected_for_changes(number: str) -> None:
+def test_commands_that_change_data_reject_a_numeric_timestamp_not_in_milliseconds(number: str) -> None:
     with pytest.raises(ConfigurationError, match="a number is a time in milliseconds"):
         parse_time(number, changes=True)

@@ -58,7 +58,9 @@ def test_resume_does_not_duplicate_batches_above_the_high_watermark() -> None:
 
 
 @pytest.mark.parametrize(("log_start", "count", "is_known"), [(4, 6, True), (6, 0, False)])
-def test_written_count_is_known_until_the_last_batch_is_deleted(log_start: int, count: int, is_known: bool) -> None:
+def test_resumed_write_can_count_earlier_records_unless_their_last_batch_was_deleted(
+    log_start: int, count: int, is_known: bool
+) -> None:
     with LogCluster({"t": 1}) as cluster, process(cluster) as writer:
         starts = interrupted_write(cluster)
         cluster.log_start[T0] = log_start
@@ -126,7 +128,7 @@ def test_producer_configs_that_disable_idempotence_are_rejected() -> None:
         producer_configs({"acks": "1"})
 
 
-def test_run_journal_lock_excludes_a_second_run_on_the_same_records(
+def test_second_concurrent_copy_of_the_same_records_fails_on_the_journal_lock(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))

@@ -40,7 +40,7 @@ def test_informal_times_get_a_note_with_their_utc_interpretation(text: str, utc:
     assert timestamp_notes(text, parse_timestamp(text, NOW), NOW, 0) == (f"{text} is read as {utc}.",)
 
 
-def test_a_time_of_day_that_ends_a_range_comes_after_its_start() -> None:
+def test_end_time_without_a_date_is_resolved_to_after_the_start_time() -> None:
     start_ms = parse_timestamp("21:00", NOW).ms
     ends = [format_utc(parse_end(text, NOW, start_ms).ms, "minutes") for text in ("22:00", "23:00", "yesterday")]
     assert ends == ["2023-11-14T22:00Z", "2023-11-14T23:00Z", "2023-11-13T00:00Z"]
@@ -159,7 +159,7 @@ def test_timestamp_with_too_many_digits_gets_a_warning(number: int, year: int, a
 
 
 @pytest.mark.parametrize("text", ["-99999999w", "1969-12-31T23:59:59.999", "1970-01-01T00:00+01:00"])
-def test_a_time_before_1970_never_becomes_a_special_value_of_the_protocol(text: str) -> None:
+def test_time_before_1970_is_clamped_to_zero_instead_of_becoming_a_negative_timestamp(text: str) -> None:
     """-1 would mean the end of a log, and delete-records would delete all of it."""
     timestamp = parse_timestamp(text, now_ms=1_798_275_395_000)
     assert timestamp.ms == 0

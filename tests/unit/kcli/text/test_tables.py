@@ -19,7 +19,7 @@ def test_a_column_is_as_wide_as_its_widest_cell() -> None:
     )
 
 
-def test_a_spacious_table_leaves_room_after_its_headings() -> None:
+def test_table_with_the_spacious_option_has_wider_gaps_between_columns() -> None:
     assert table_lines(("ID", "NAME"), [("1", "a")], spacious=True) == ["ID    NAME", "1     a"]
 
 

@@ -136,7 +136,7 @@ def test_zstd_needs_a_newer_version_of_the_request() -> None:
     assert code(plain(codec=batch.ZSTD)) is ErrorCode.NONE
 
 
-def test_stamp_changes_only_base_offset_and_leader_epoch() -> None:
+def test_assigning_base_offset_and_leader_epoch_leaves_the_rest_of_the_batch_unchanged() -> None:
     data = plain()
     before = batch.header(data)
     batch.stamp(data, 0, 1 << 40, 77)

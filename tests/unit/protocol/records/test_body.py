@@ -25,7 +25,7 @@ def test_varints_survive_a_round_trip(value: int) -> None:
     assert body.varint(bytes(out), 1) == (value, len(out))
 
 
-def test_varints_are_zigzag() -> None:
+def test_signed_varints_use_zigzag_encoding() -> None:
     """0, -1, 1, -2 are encoded as 0, 1, 2, 3, with seven bits per byte, lowest bits first."""
     out = bytearray()
     for value in (0, -1, 1, -2, 63, -64, 64, 300):

@@ -19,7 +19,7 @@ def test_compressed_data_survives_a_round_trip(codec: int, data: bytes) -> None:
     assert compression.decompress(codec, compression.compress(codec, data)) == data
 
 
-def test_incompressible_lz4_blocks_are_stored() -> None:
+def test_incompressible_data_survives_an_lz4_round_trip() -> None:
     noise = cramjam.gzip.compress(bytes(range(256)) * 4000, level=9)
     data = bytes(noise) * 3
     packed = compression.compress(LZ4, data)

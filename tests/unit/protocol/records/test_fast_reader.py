@@ -40,7 +40,7 @@ def test_compiled_and_python_readers_return_the_same_records(codec: int) -> None
 
 
 @pytest.mark.parametrize("count", [LIST_SIZE - 1, LIST_SIZE, LIST_SIZE + 1, 2 * LIST_SIZE, 3 * LIST_SIZE + 1])
-def test_a_large_batch_is_returned_in_several_lists(count: int) -> None:
+def test_records_of_a_large_batch_are_returned_in_lists_of_limited_length(count: int) -> None:
     data = build.build([Record(n, NOW + n, b"k", b"") for n in range(count)])
     parts = [len(part) for part in fast_reader.record_lists(body_of(data), batch.header(data))]
     assert (sum(parts), max(parts)) == (count, min(count, LIST_SIZE))
@@ -81,7 +81,7 @@ def test_the_reader_can_be_imported_before_the_rest_of_aiokafka() -> None:
     assert not loaded & {"asyncio", "aiokafka.client"}
 
 
-def test_a_record_without_a_timestamp_has_minus_one() -> None:
+def test_record_without_a_timestamp_is_read_with_timestamp_minus_one() -> None:
     assert read_records(build.build([Record(0, -1, b"k", b"v")])) == [(0, -1, b"k", b"v")]
 
 

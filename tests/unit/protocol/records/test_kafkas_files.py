@@ -32,7 +32,7 @@ def test_every_batch_of_kafka_is_valid_and_can_be_rebuilt(path: Path) -> None:
     assert end == len(data)
 
 
-def test_kafkas_files_have_all_codecs() -> None:
+def test_log_file_written_by_kafka_is_readable_with_every_compression_codec() -> None:
     data = (Path(__file__).parent / "kafka" / "codecs.log").read_bytes()
     assert [head.codec for _, head in batch.headers(data)] == [1, 2, 3, 4, 0]
     values = [record.value for at, _ in batch.headers(data) for record in body.of_batch(data, at)]

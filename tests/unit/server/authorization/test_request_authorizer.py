@@ -95,7 +95,7 @@ def test_only_super_users_are_allowed_before_metadata_is_loaded() -> None:
 
 
 @pytest.mark.parametrize("wanted", [None, ["seen-1", "seen-2", "hidden-1", "hidden-2"]])
-def test_metadata_is_filtered_the_same_whole_or_in_portions(wanted: list[str] | None) -> None:
+def test_acls_filter_a_metadata_response_the_same_way_if_it_is_built_incrementally(wanted: list[str] | None) -> None:
     entry = AccessControlEntryRecord(
         UUID(int=1), Resource.TOPIC, "seen-", Pattern.PREFIXED, "User:ann", "*", Operation.DESCRIBE, Permission.ALLOW
     )

@@ -25,7 +25,7 @@ class Counting(SimLoop):
         super()._run_once()
 
 
-def test_each_event_loop_turn_runs_at_most_one_turn_of_rows() -> None:
+def test_concurrent_tasks_share_one_work_limit_per_event_loop_iteration() -> None:
     async def main() -> None:
         loop_turns, turns = LoopTurns(), list[int]()
 

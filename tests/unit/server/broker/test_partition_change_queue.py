@@ -60,7 +60,7 @@ async def test_closing_the_broker_stops_applying_queued_partition_changes() -> N
     assert opened(p, "a") == PARTITIONS_PER_TURN
 
 
-async def test_urgent_partition_changes_go_first_and_are_reported_when_done() -> None:
+async def test_change_queue_applies_urgent_partitions_first_and_signals_their_completion() -> None:
     finished, events = asyncio.Event(), list[object]()
     backlog = PartitionChangeQueue(
         SimClock(),

@@ -74,7 +74,7 @@ async def test_fast_path_fetch_includes_records_produced_just_before_it() -> Non
     assert after == _bytes(data_plane.connect()(last))
 
 
-async def test_fetch_that_needs_more_than_a_plain_read_uses_the_normal_path() -> None:
+async def test_fetch_fast_path_is_skipped_for_waits_bad_offsets_new_sessions_and_new_epochs() -> None:
     data_plane = _filled()
     reading = ConsumerFetch.of(data_plane.broker, 17, _request())
     assert reading

@@ -105,7 +105,7 @@ LEFT: dict[str, Callable[[Following], tuple[bytes, int, int]]] = {
 
 
 @pytest.mark.parametrize("what", LEFT)
-async def test_unsuitable_fetch_response_leaves_the_follower_state_unchanged(what: str) -> None:
+async def test_fetch_response_that_the_fast_path_declines_leaves_the_follower_unchanged(what: str) -> None:
     f = Following()
     assert f.receive_response(*LEFT[what](f)) is None
     assert f.state == (1, 0, 1, 0)
@@ -122,7 +122,7 @@ async def test_fast_path_treats_gaps_and_bad_batches_like_the_normal_path(record
     assert f.partition.leo == next_offset
 
 
-async def test_after_a_batch_of_a_new_epoch_the_fetcher_makes_the_next_request() -> None:
+async def test_follower_leaves_the_fetch_fast_path_after_a_batch_with_a_new_leader_epoch() -> None:
     """The next Fetch request must have a new last fetched epoch, which the fast path cannot change."""
     f = Following(first_epoch=3)
     assert f.receive_response(bytes(f.batch(1)), hw=0) is None

@@ -96,7 +96,7 @@ OTHERS = {
 
 
 @pytest.mark.parametrize("other", OTHERS)
-def test_fetch_differing_in_other_fields_is_unmatched_and_resets_the_pattern(other: str) -> None:
+def test_fetch_request_that_differs_from_the_cached_byte_pattern_resets_the_cache(other: str) -> None:
     requests = learned(LAST)
     requests.handler = "somebody"
     assert found(requests, frame(OTHERS[other], NEWEST)) is None
@@ -104,7 +104,7 @@ def test_fetch_differing_in_other_fields_is_unmatched_and_resets_the_pattern(oth
 
 
 @pytest.mark.parametrize("first", [OTHERS["nothing"], OTHERS["two topics"], replace(LAST, session_epoch=0)])
-def test_empty_multi_topic_and_full_fetch_requests_are_not_learned(first: FetchRequest) -> None:
+def test_empty_multi_topic_and_full_fetch_requests_are_not_cached_for_the_fast_path(first: FetchRequest) -> None:
     requests = learned(first)
     assert found(requests, frame(first, NEWEST)) is None
     assert not learn(requests, first)

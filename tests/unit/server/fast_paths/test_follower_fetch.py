@@ -6,7 +6,7 @@ from typing import Any
 from kcli_server.fast_paths.follower_fetch import WaitingResponse
 
 
-async def test_the_first_waiter_is_woken_at_once_and_all_others_in_the_next_turn() -> None:
+async def test_delayed_fetch_future_runs_only_its_first_callback_synchronously() -> None:
     response, events = WaitingResponse(loop=asyncio.get_running_loop()), list[str]()
     response.add_done_callback(lambda done: events.append(f"first: {done.result()}"))
     response.add_done_callback(lambda done: events.append("second"))
@@ -18,7 +18,7 @@ async def test_the_first_waiter_is_woken_at_once_and_all_others_in_the_next_turn
     assert events == ["first: [b'answer']", "second"]
 
 
-async def test_exception_in_first_callback_goes_to_the_loop_not_to_set_result() -> None:
+async def test_exception_in_a_delayed_fetch_callback_goes_to_the_event_loop_handler() -> None:
     loop, events = asyncio.get_running_loop(), list[Any]()
     loop.set_exception_handler(lambda _, context: events.append(context["exception"]))
     response, error = WaitingResponse(loop=loop), RuntimeError("closed")

@@ -66,7 +66,7 @@ def records(frame: bytearray) -> bytes | None:
 
 
 @pytest.mark.parametrize("version", VERSIONS)
-def test_produce_pattern_is_learned_from_the_second_similar_request(version: int) -> None:
+def test_produce_request_layout_is_cached_when_it_is_seen_for_the_second_time(version: int) -> None:
     requests = ProduceRequestPatterns[str]()
     first = learn(requests, framed(version))
     second = learn(requests, framed(version, b"x" * 200, correlation_id=99))
@@ -96,7 +96,7 @@ def test_produce_that_differs_in_more_than_its_records_is_not_matched(other: byt
 
 
 @pytest.mark.parametrize("version", VERSIONS)
-def test_requests_without_records_or_for_several_partitions_are_not_learned(version: int) -> None:
+def test_produce_fast_path_skips_requests_without_records_or_with_several_partitions(version: int) -> None:
     for frame in (framed(version, b""), framed(version, partitions=2), framed(version, partitions=0)):
         assert runs(learned(frame), received(frame)) == []
 
@@ -128,7 +128,7 @@ def runs(
 
 
 @pytest.mark.parametrize("version", VERSIONS)
-def test_consecutive_produce_requests_in_one_read_are_matched_as_one_run(version: int) -> None:
+def test_fast_path_parses_consecutive_produce_requests_for_one_partition_together(version: int) -> None:
     sizes = [1, 61, 126, 127, 128, 16_382, 16_383, 16_384, 100_000]
     frames = [framed(version, b"x" * size, correlation_id=size) for size in sizes]
     whole = [(size, b"x" * size) for size in sizes]
@@ -140,7 +140,7 @@ def test_consecutive_produce_requests_in_one_read_are_matched_as_one_run(version
     assert runs(requests, received(framed(version, index=1), *frames)) == []
 
 
-def test_produce_pattern_without_a_handler_is_not_matched() -> None:
+def test_produce_fast_path_skips_a_cached_request_layout_that_has_no_handler() -> None:
     requests = ProduceRequestPatterns[str]()
     for _ in range(2):
         assert runs(requests, received(framed())) == []

@@ -220,7 +220,7 @@ async def test_produce_below_min_isr_falls_back_and_gets_not_enough_replicas() -
     assert p.partition("a").log.append(p.batch(b"y"), 1, 0, origin=AppendOrigin.COORDINATOR).base_offset == 1
 
 
-async def test_fast_path_produce_response_waits_for_the_staged_write() -> None:
+async def test_fast_path_produce_response_waits_until_the_batch_is_written_to_the_log() -> None:
     p = plane(a=1)
     service = p.connect()
     responses: list[ServiceResult] = [service(produce(bytes(p.batch(b"x")))) for _ in range(3)]

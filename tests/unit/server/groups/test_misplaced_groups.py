@@ -75,7 +75,7 @@ def test_only_groups_that_kcli_0_1_put_in_the_wrong_partition_are_found() -> Non
     assert committed(1).key not in grown, "neither rule puts it here: the topic has grown"
 
 
-def test_the_last_record_of_a_key_is_moved_unless_it_is_a_tombstone() -> None:
+def test_latest_offset_commit_in_the_wrong_offsets_partition_is_moved_unless_deleted() -> None:
     log = Log()
     log.put(committed(1), committed(7, AT_HOME), committed(5, partition=1))
     log.put(committed(2))
@@ -109,7 +109,7 @@ def test_misplaced_group_scan_skips_records_that_were_already_moved() -> None:
     assert moved_entries(log.scanned(MisplacedRecordScan(MisplacedGroupKeys(LIES_IN, PARTITIONS), 2))) == [committed(2)]
 
 
-def test_kafka_expiring_a_misplaced_copy_does_not_affect_the_live_group() -> None:
+def test_group_expiry_in_the_wrong_offsets_partition_is_not_copied_to_the_right_one() -> None:
     """Apache Kafka expires the copy in the wrong partition, writing records that are newer than the live group's."""
     log, home = Log(), Log()
     home.put(committed(5), GROUP, at_ms=100)
@@ -119,7 +119,7 @@ def test_kafka_expiring_a_misplaced_copy_does_not_affect_the_live_group() -> Non
     assert moved_entries(scan, home.scanned(MisplacedRecordScan(scan.latest_records))) == []
 
 
-def test_misplaced_offset_is_moved_only_if_newer_than_the_home_offset() -> None:
+def test_commit_in_the_wrong_offsets_partition_is_moved_only_if_it_is_the_newest() -> None:
     log, home = Log(), Log()
     log.put(*(committed(1, partition=index) for index in range(4)), at_ms=100)
     home.put(committed(5), at_ms=99)

@@ -158,7 +158,7 @@ def test_txn_offset_commit_with_a_generation_fails_for_a_missing_group(version: 
         commit_in_transaction(sim, 7, 10, generation=3, version=version)
 
 
-def test_a_tombstone_also_removes_pending_offsets() -> None:
+def test_offset_delete_also_removes_offsets_pending_in_an_open_transaction() -> None:
     sim = ClassicGroupSimulation()
     commit_in_transaction(sim, 7, 10)
     assert delete_offsets(sim) is ErrorCode.NONE
@@ -253,7 +253,7 @@ def test_offsets_expire_when_the_group_was_empty_for_the_retention_time() -> Non
     assert (sim.fetch_offset(), live_keys(sim), sim.shard.list_groups((), ())) == (-1, set(), [])
 
 
-def test_offsets_without_members_expire_after_their_commit_time() -> None:
+def test_offset_retention_counts_from_the_commit_time_if_the_group_never_had_members() -> None:
     sim = ClassicGroupSimulation()
     sim.commit(5)
     sim.advance_ms(5 * DAY_MS)

@@ -82,7 +82,9 @@ async def test_cold_fetch_loads_in_a_thread_without_blocking_other_fetches(
 @pytest.mark.parametrize(
     ("isr", "is_synced", "loads"), [((1, 2), False, 0), ((1, 2), True, 1), ((1,), False, 1)], ids=str
 )
-async def test_only_unflushed_records_for_an_isr_follower_are_assumed_cached(isr, is_synced, loads) -> None:
+async def test_fetch_assumes_a_page_cache_hit_only_for_unflushed_records_and_an_isr_follower(
+    isr, is_synced, loads
+) -> None:
     p = plane(a=1)
     p.publish(p.registration("a", epoch=1, replicas=(1, 2), isr=isr, partition_epoch=1))
     append(p, n=2)

@@ -65,7 +65,7 @@ async def test_long_idle_follower_does_not_count_as_lagging_after_an_append() ->
     assert p.clock.now_ms() >= 60_000
 
 
-async def test_partition_listed_again_by_a_follower_is_returned_after_the_wait() -> None:
+async def test_incremental_follower_fetch_returns_a_requested_partition_without_new_records() -> None:
     """The first check finds nothing new; the second one, after the wait, must not treat the partition as idle."""
 
     p = plane(a=1)

@@ -187,7 +187,7 @@ async def test_removed_acl_stops_records_of_an_idle_fetch_partition():
     assert results == [("b", 0), ("a", ErrorCode.TOPIC_AUTHORIZATION_FAILED)]
 
 
-async def test_waiting_fetch_ignores_a_partition_added_by_a_later_fetch():
+async def test_waiting_fetch_omits_a_partition_that_a_later_fetch_added_to_its_session():
     p = plane(a=1, b=1)
     append(p, "b")
     with_acls(p, "a")
@@ -226,7 +226,7 @@ async def test_preferred_read_replica_is_returned_once_it_has_the_fetch_offset()
 
 
 @pytest.mark.parametrize("selector", [None, LEADER_SELECTOR])
-async def test_rack_id_does_not_keep_partitions_awake_without_a_rack_selector(selector):
+async def test_fetch_session_partition_can_idle_despite_a_rack_id_without_a_rack_selector(selector):
     consumer = await Consumer(leads(rack_aware(selector)), rack_id="west").rest(want(offset=2))
     assert consumer.awake == 0
 

@@ -65,7 +65,7 @@ async def test_large_request_does_not_block_other_clients(key: int) -> None:
     await world.node.stop()
 
 
-async def test_topic_processed_in_pieces_appears_once_in_the_response() -> None:
+async def test_topic_with_many_partitions_appears_once_in_the_delete_records_response() -> None:
     """Clients that store the topics of a response in a map would keep only one entry of each topic."""
 
     world = OneNode()
@@ -90,7 +90,7 @@ async def test_topic_listed_twice_in_metadata_request_is_returned_once() -> None
     await world.node.stop()
 
 
-async def test_topic_listed_after_a_duplicate_can_be_auto_created_again() -> None:
+async def test_duplicate_name_in_auto_creation_does_not_block_recreating_another_topic() -> None:
     world = OneNode()
     node = await world.start()
     topics = CreatableTopic("a", 1, 1), CreatableTopic("a", 1, 1), CreatableTopic("b", 1, 1)

@@ -55,7 +55,7 @@ async def test_list_offsets_resolves_the_special_timestamps() -> None:
     assert await find(p, -6) == NOWHERE
 
 
-async def test_list_offsets_on_an_empty_log() -> None:
+async def test_list_offsets_on_an_empty_log_returns_0_for_earliest_and_latest_only() -> None:
     p = plane(a=1)
     assert await find(p, -1) == (0, -1, 0, 0)
     assert (await find(p, -2))[:3] == (0, -1, 0)

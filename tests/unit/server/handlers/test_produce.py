@@ -375,7 +375,7 @@ async def test_later_sequence_cannot_overtake_a_batch_with_a_retriable_error() -
     assert [(await produce(p, idempotent(7, n))).error_code for n in (40, 41)] == [0, 0]
 
 
-async def test_a_rejected_sequence_is_not_awaited_forever() -> None:
+async def test_producer_may_eventually_skip_the_sequence_number_of_a_rejected_batch() -> None:
     p = plane()
     await produce(p, idempotent(7, 40))
     p.create("a")

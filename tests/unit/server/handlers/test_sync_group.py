@@ -38,7 +38,7 @@ async def group_of_two():
     return world, *await asyncio.gather(join(world), join(world))
 
 
-async def test_a_leader_that_rejoins_at_once_does_not_overtake_a_slower_member():
+async def test_late_sync_group_gets_its_assignment_even_if_the_group_leader_rejoins_at_once():
     world, leader, follower = await group_of_two()
 
     async def sync_and_rejoin():

@@ -42,7 +42,7 @@ async def describe(plane: DataPlane) -> Any:
     return (await plane.call(request, 1)).groups[0]
 
 
-async def test_topology_description_is_requested_once_and_then_described() -> None:
+async def test_broker_requests_a_streams_topology_description_once_and_serves_it_afterwards() -> None:
     plane = await coordinating(lines=2, **KEPT)
     await beat(plane, "a", 0, version=1, **JOIN)
     assert (await beat(plane, "a", 0, version=1, **JOIN)).topology_description_required

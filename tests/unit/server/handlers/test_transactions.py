@@ -105,7 +105,7 @@ async def test_late_transactions_v2_batch_gets_invalid_producer_epoch() -> None:
     assert (await client.send(b"late")).error_code == ErrorCode.INVALID_PRODUCER_EPOCH
 
 
-async def test_marker_during_transaction_verification_invalidates_the_result() -> None:
+async def test_produce_gets_invalid_txn_state_if_the_transaction_aborts_during_verification() -> None:
     """KIP-890: the coordinator's response was about a transaction that has since ended."""
 
     p = coordinating(a=1)

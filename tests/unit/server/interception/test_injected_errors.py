@@ -110,11 +110,11 @@ def test_injected_error_hits_only_the_selected_resources_of_a_request(kind, valu
         ("ApiVersions", set()),
     ],
 )
-def test_selector_kinds_of_an_api_are_derived_from_its_request_schema(name, kinds) -> None:
+def test_resource_types_that_a_fault_can_target_are_derived_from_the_request_schema(name, kinds) -> None:
     assert subject_kinds(CLIENT_APIS[name]) == kinds
 
 
-def test_partition_level_fetch_error_goes_to_partitions_without_a_selector() -> None:
+def test_injected_fetch_error_is_set_per_partition_unless_it_is_a_session_error() -> None:
     request = fetch.FetchRequest(topics=[fetch.FetchTopic("", TOPIC_A, [fetch.FetchPartition(3)])])
     assert injected("Fetch", 17, request, ErrorCode.OFFSET_OUT_OF_RANGE) == {"OFFSET_OUT_OF_RANGE": ["a-3"]}
     assert injected("Fetch", 17, request, ErrorCode.FETCH_SESSION_ID_NOT_FOUND) == {"FETCH_SESSION_ID_NOT_FOUND": []}
@@ -128,7 +128,7 @@ def test_offset_fetch_error_is_set_on_the_group_or_the_selected_partitions() -> 
     assert injected("OffsetFetch", 7, all_topics, ErrorCode.UNSTABLE_OFFSET_COMMIT) == {"UNSTABLE_OFFSET_COMMIT": []}
 
 
-def test_key_or_resource_type_decides_what_a_name_in_a_request_identifies() -> None:
+def test_fault_matching_uses_key_type_or_resource_type_to_classify_requested_names() -> None:
     lookup = find_coordinator.FindCoordinatorRequest(key_type=1, coordinator_keys=["a"])
     assert subjects(api.request_struct(ApiKey.FIND_COORDINATOR, 4), lookup, {}) == [{"transactional_id": "a"}]
     resources = [describe_configs.DescribeConfigsResource(kind, "a") for kind in (2, 4, 32)]
@@ -141,7 +141,7 @@ def test_a_topic_with_an_unknown_id_is_not_selected_by_any_name() -> None:
     assert subjects(api.request_struct(ApiKey.FETCH, 17), request, TOPIC_NAMES) == [{"topic": None, "partition": 0}]
 
 
-def test_injected_metadata_error_replaces_the_served_entry_of_its_topic() -> None:
+def test_injected_metadata_error_affects_only_the_selected_topic() -> None:
     request = metadata.MetadataRequest([metadata.MetadataRequestTopic(name=name) for name in "ab"])
     topics = [metadata.MetadataResponseTopic(name=name, topic_id=topic_id) for topic_id, name in TOPIC_NAMES.items()]
     error = inject_error(ApiKey.METADATA, 12, request, Selector(topic="a"), CODE, TOPIC_NAMES)
@@ -169,7 +169,7 @@ def test_injected_metadata_error_replaces_the_served_entry_of_its_topic() -> Non
         ("SaslHandshake", None, "unknown", False),
     ],
 )
-def test_only_nodes_and_kcli_cluster_are_exempt_from_interception(
+def test_only_cluster_nodes_and_the_kcli_cluster_command_bypass_fault_injection(
     request_name, client_id, software_name, expected
 ) -> None:
     assert is_exempt(CLIENT_APIS[request_name], client_id, software_name) == expected

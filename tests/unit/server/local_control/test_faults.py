@@ -240,14 +240,14 @@ async def test_truncate_fault_cuts_only_the_selected_partitions_last_batch(tmp_p
         assert await failures(world, 1) == "."
 
 
-async def test_for_real_not_enough_replicas_after_append_appends_the_batch(tmp_path) -> None:
+async def test_fault_that_really_causes_not_enough_replicas_after_append_keeps_the_batch(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         world.fault(error="NOT_ENOUGH_REPLICAS_AFTER_APPEND", for_real=True)
         assert await errors(world, ListGroupsRequest()) == {}
         assert (await failures(world, 1), world.end_offset()) == ("x", 1)
 
 
-async def test_for_real_fault_does_not_fire_if_its_condition_is_impossible(tmp_path, caplog) -> None:
+async def test_fault_that_must_really_cause_its_error_is_skipped_if_that_is_impossible(tmp_path, caplog) -> None:
     async with InterceptedNode(tmp_path) as world:
         faults = [world.fault(error=error, for_real=True) for error in ("NOT_LEADER_OR_FOLLOWER", "PRODUCER_FENCED")]
         assert (await failures(world, 2), [fault.fired for fault in faults]) == ("..", [0, 0])
@@ -258,7 +258,7 @@ async def test_for_real_fault_does_not_fire_if_its_condition_is_impossible(tmp_p
     ]
 
 
-async def test_for_real_unknown_member_id_removes_the_share_group_member(tmp_path) -> None:
+async def test_fault_that_really_causes_unknown_member_id_removes_the_share_group_member(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         await world.join()
         world.fault(error="UNKNOWN_MEMBER_ID", for_real=True, times=1)
@@ -266,7 +266,7 @@ async def test_for_real_unknown_member_id_removes_the_share_group_member(tmp_pat
         assert not world.node.broker.group_coordinator.shard_for("workers").core.groups["workers"].members
 
 
-async def test_fault_counters_survive_restart_and_exhaustion_restores_fast_paths(tmp_path) -> None:
+async def test_fault_counts_survive_a_restart_and_fast_paths_resume_after_the_last_fault(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         assert await failures(world, 4) == "...."
         fault = world.fault("Produce", error=REJECTED, skip=2, times=3)
@@ -289,7 +289,7 @@ async def test_probabilistic_fault_with_the_same_seed_hits_the_same_requests(tmp
         assert 6 <= runs[0].count("x") <= 18
 
 
-async def test_faults_fire_in_turn_on_one_topic_and_together_on_different_topics(tmp_path) -> None:
+async def test_faults_for_one_topic_fire_in_sequence_and_for_different_topics_together(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         world.fault("Produce", topic="orders", error=REJECTED, times=1)
         world.fault("Produce", topic="orders", error="KAFKA_STORAGE_ERROR", times=1)
@@ -314,7 +314,7 @@ async def test_fault_for_another_client_topic_or_api_does_not_fire(tmp_path) -> 
         assert [rule.fired for rule in rules] == [0, 0, 0, 0]
 
 
-async def test_fault_matches_incremental_fetch_by_session_and_keeps_the_session(tmp_path) -> None:
+async def test_topic_fault_applies_to_an_incremental_fetch_without_closing_its_session(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         opened = await world.send(world.fetch_request(("orders", 0), ("users", 0), session_epoch=0))
         await world.send(world.produce_request(("orders", 0), ("users", 0)))
@@ -356,7 +356,7 @@ async def test_a_share_fetch_that_fails_neither_acknowledges_nor_acquires(tmp_pa
         assert await share_fetch(3, 0) == (0, 0, [(1, 1)])
 
 
-async def test_metadata_for_a_failed_topic_still_lists_the_brokers(tmp_path) -> None:
+async def test_metadata_response_with_an_injected_topic_error_still_lists_the_brokers(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         world.fault("Metadata", error="LEADER_NOT_AVAILABLE")
         response = await world.send(MetadataRequest([MetadataRequestTopic(name="orders")]))
@@ -396,7 +396,7 @@ async def test_faults_skip_a_connection_whose_api_versions_identifies_a_kcli_nod
         assert await failures(world, 1) == "."
 
 
-async def test_fault_context_keeps_its_fired_count_after_the_rule_is_removed(tmp_path) -> None:
+async def test_fault_still_reports_how_often_it_fired_after_its_rule_is_removed(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         with world.fault("Produce", error=REJECTED) as fault:
             assert await failures(world, 2) == "xx"

@@ -113,7 +113,7 @@ async def test_recording_continues_after_interceptor_restarts(tmp_path) -> None:
         assert len(recording) == 4
 
 
-async def test_a_recording_whose_watcher_was_killed_ends_and_is_removed(tmp_path) -> None:
+async def test_request_recording_is_removed_when_the_process_that_reads_it_has_died(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         with world.recording():
             (watcher,) = tmp_path.rglob("watcher.json")

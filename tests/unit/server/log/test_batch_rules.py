@@ -79,7 +79,7 @@ def leader() -> PartitionLog:
     return log
 
 
-def test_every_rule_has_an_example() -> None:
+def test_every_batch_validation_rule_has_an_example_batch_that_violates_it() -> None:
     assert set(EXAMPLES) == set(Rule)
 
 

@@ -167,7 +167,7 @@ def test_records_younger_than_the_compaction_lag_are_not_compacted() -> None:
     assert compacted(log, now=NOW + 1500) == 2
 
 
-def test_a_young_record_in_the_clean_part_does_not_delay_compaction() -> None:
+def test_min_compaction_lag_ignores_recent_records_before_the_first_dirty_offset() -> None:
     """Kafka's LogCleanerManager.cleanableOffsets looks at segments from the first dirty offset on."""
     young, old = put(("a", "1"), at=NOW + 500), put(("a", "2" * 150))
     log = filled(new_disk(), young, old, min_compaction_lag_ms=1000)
@@ -201,7 +201,7 @@ def test_records_of_aborted_transactions_are_removed() -> None:
     assert [txn.first_offset for txn in log.aborted_transactions(0, 6)] == [1]
 
 
-def test_a_marker_is_removed_later_than_its_transaction() -> None:
+def test_compaction_removes_an_abort_marker_only_after_the_aborted_records_are_gone() -> None:
     log = filled(
         new_disk(),
         put(("a", "2"), producer_id=7, producer_epoch=0, base_sequence=0, transactional=True),
@@ -302,7 +302,7 @@ def test_an_emptied_batch_is_a_bare_header_without_a_codec(codec: int) -> None:
 
 
 @pytest.mark.parametrize("marker_is_in_active_segment", [True, False], ids=["active segment", "young segment"])
-def test_an_aborted_record_supersedes_nothing_if_its_marker_is_after_the_compacted_part(
+def test_compaction_keeps_the_committed_value_if_the_abort_marker_is_in_a_later_segment(
     marker_is_in_active_segment: bool,
 ) -> None:
     transactional = {"producer_id": 7, "producer_epoch": 0, "base_sequence": 0, "transactional": True}
@@ -321,7 +321,7 @@ def test_an_aborted_record_supersedes_nothing_if_its_marker_is_after_the_compact
 
 
 @pytest.mark.parametrize("seed", range(40))
-def test_the_latest_committed_record_of_every_key_survives_rounds_between_transactions(seed: int) -> None:
+def test_compaction_amid_random_transactions_keeps_each_keys_latest_committed_record(seed: int) -> None:
     rng = Random(seed)
     log = open_log(new_disk(), **CONFIGS)
     open_transactions: dict[int, list[tuple[int, str]]] = {}

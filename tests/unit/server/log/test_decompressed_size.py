@@ -23,7 +23,7 @@ def batch_of(*value_sizes: int, codec: int = GZIP) -> bytearray:
     return bytearray(build.build([Record(0, NOW, None, bytes(size)) for size in value_sizes], codec=codec))
 
 
-def test_the_limit_applies_to_each_record_and_not_to_the_batch() -> None:
+def test_max_decompressed_message_bytes_applies_to_each_record_and_not_to_the_batch() -> None:
     assert limited_log().stage(batch_of(LIMIT - OVERHEAD, 900, 900), 0, NOW).base_offset == 1
     with pytest.raises(Rejected) as rejected:
         limited_log().stage(batch_of(900, LIMIT - OVERHEAD + 1), 0, NOW)
@@ -33,7 +33,7 @@ def test_the_limit_applies_to_each_record_and_not_to_the_batch() -> None:
     )
 
 
-def test_uncompressed_batches_have_no_limit() -> None:
+def test_max_decompressed_message_bytes_does_not_apply_to_uncompressed_batches() -> None:
     assert limited_log().stage(batch_of(2 * LIMIT, codec=NONE), 0, NOW).base_offset == 1
 
 

@@ -126,7 +126,7 @@ def test_a_segment_rolls_when_an_offset_is_too_far_from_its_base() -> None:
     assert len(content(log)) == 4 * 88
 
 
-def test_staged_batches_are_written_before_a_roll() -> None:
+def test_buffered_batches_are_written_to_the_old_segment_before_it_rolls() -> None:
     log = open_log(new_disk(), segment_bytes=270)
     for _ in range(5):
         log.stage(records(1), 0, NOW)
@@ -157,7 +157,7 @@ def test_flush_messages_causes_a_flush() -> None:
     assert points == [0, 0, 3, 3]
 
 
-def test_flush_ms_causes_a_flush_at_a_tick() -> None:
+def test_log_is_flushed_once_flush_ms_has_elapsed() -> None:
     log = open_log(new_disk(), flush_ms=100)
     log.append(records(1), 0, NOW)
     log.tick(99, NOW, 1)
@@ -182,7 +182,7 @@ def test_rolled_segments_are_synced_by_a_job_that_moves_the_recovery_point() -> 
     assert log.sync_job() is None
 
 
-def test_a_growing_segment_is_synced_in_pieces_up_to_its_last_record() -> None:
+def test_active_segment_is_synced_in_the_background_every_few_megabytes() -> None:
     disk = new_disk()
     log, points = open_log(disk), []
     for _ in range(10):
@@ -206,7 +206,7 @@ def test_a_sync_that_ends_after_a_truncation_does_not_move_the_recovery_point() 
     assert log.recovery_point == 4
 
 
-def test_a_failed_sync_fences_the_log() -> None:
+def test_failed_background_sync_marks_the_log_as_failed() -> None:
     disk, owner = new_disk(), Recorder()
     log = filled(disk, 7, owner=owner)
     job = log.sync_job()
@@ -369,7 +369,7 @@ def test_the_log_start_moves_forward_only_and_durably() -> None:
     assert rejection.value.code is ErrorCode.OFFSET_OUT_OF_RANGE
 
 
-def test_producers_expire_at_a_tick() -> None:
+def test_producer_state_is_removed_after_producer_id_expiration_ms() -> None:
     log = open_log(new_disk(), producer_id_expiration_ms=1000)
     log.append(idempotent(7, 0), 0, NOW)
     log.tick(0, NOW + 999, 1)

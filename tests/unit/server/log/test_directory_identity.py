@@ -41,7 +41,7 @@ def test_a_node_does_not_start_while_one_of_its_disks_is_not_mounted(unmounted: 
     assert not node.disk.locks
 
 
-def test_a_metadata_log_in_another_directory_is_not_replaced_by_an_empty_one() -> None:
+def test_startup_fails_if_the_metadata_log_is_not_in_the_expected_log_directory() -> None:
     """For example if log.dirs lists the same directories in another order: the first one holds the metadata log."""
     node = Node()
     dirs = node.made()

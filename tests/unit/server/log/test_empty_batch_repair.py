@@ -63,7 +63,7 @@ def test_a_corrupt_empty_batch_gets_no_valid_checksum() -> None:
     assert node.disk.read(SEGMENT) == corrupt_segment
 
 
-def test_empty_batch_repair_skips_a_directory_with_its_marker_file() -> None:
+def test_startup_repair_of_empty_batches_skips_log_dirs_marked_as_already_repaired() -> None:
     batches = [compressed_empty_batch(0, batch.GZIP), full_batch(1)]
     node = stopped_node(batches, is_from_old_version=False)
     start(node)

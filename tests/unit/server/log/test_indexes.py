@@ -32,14 +32,18 @@ def test_offset_searches_agree_with_a_linear_search(entries: list[tuple[int, int
 
 
 @given(steps, st.integers(0, 90_000))
-def test_truncation_removes_the_entries_from_a_position_on(entries: list[tuple[int, int]], position: int) -> None:
+def test_offset_index_truncation_removes_entries_at_or_after_the_file_position(
+    entries: list[tuple[int, int]], position: int
+) -> None:
     index, placed = offset_index_of(entries)
     index.truncate(position)
     assert list(zip(index.offsets, index.positions, strict=True)) == [e for e in placed if e[1] < position]
 
 
 @given(steps, st.integers(0, 30))
-def test_an_offset_index_is_saved_in_parts_and_read_whole(entries: list[tuple[int, int]], first: int) -> None:
+def test_offset_index_writes_only_its_new_entries_and_parses_back_unchanged(
+    entries: list[tuple[int, int]], first: int
+) -> None:
     index, placed = offset_index_of(entries)
     index.saved = min(first, len(placed))
     data = b"".join(o.to_bytes(4, "big") + p.to_bytes(4, "big") for o, p in placed)
@@ -59,7 +63,7 @@ def test_corrupt_offset_index_is_rejected(data: bytes) -> None:
         offset_index.parse(data, 1000)
 
 
-def test_a_time_index_entry_needs_a_larger_timestamp() -> None:
+def test_time_index_ignores_an_entry_whose_timestamp_does_not_increase() -> None:
     index = TimeIndex()
     for timestamp, offset in ((100, 3), (100, 5), (90, 7), (120, 9)):
         index.add(timestamp, offset)

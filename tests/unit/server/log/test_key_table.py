@@ -30,7 +30,7 @@ def test_key_table_keeps_the_highest_record_number_of_each_key(table_class: type
     assert list(table.lacks([b"c", b"d", b""])) == [0, 1, 0]
 
 
-def test_an_empty_table_lacks_every_key(table_class: type[KeyTable]) -> None:
+def test_empty_compaction_key_table_reports_every_key_as_missing(table_class: type[KeyTable]) -> None:
     table = table_class(full=0.6)
     table.put([], [])
     assert (len(table), table.lacks([b"", b"a"]), table.lacks([])) == (0, b"\1\1", b"")
@@ -38,7 +38,7 @@ def test_an_empty_table_lacks_every_key(table_class: type[KeyTable]) -> None:
 
 @pytest.mark.parametrize("full", [0.6, 0.99])
 @pytest.mark.slow
-def test_keys_stay_while_the_table_grows(table_class: type[KeyTable], full: float) -> None:
+def test_compaction_key_table_loses_no_keys_when_it_is_resized(table_class: type[KeyTable], full: float) -> None:
     for seed in seeds(7, thorough=20):
         rng, table, expected, next_number = Random(seed), table_class(full), {}, 0
         all_keys = [b"%d" % number for number in range(rng.choice([10, 300, 50_000]))]

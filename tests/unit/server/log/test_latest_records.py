@@ -8,7 +8,7 @@ from kcli_server.log.latest_records import AT_ONCE, KEPT_BYTES, STAYS, SUPERSEDE
 
 
 @pytest.mark.parametrize("buffer_bytes", [1 << 20, 3 * KEPT_BYTES], ids=["keys are kept", "hashes are"])
-def test_the_latest_record_of_each_key_is_known(buffer_bytes: int) -> None:
+def test_compaction_marks_all_but_the_latest_record_of_each_key_as_superseded(buffer_bytes: int) -> None:
     table = LatestRecords(buffer_bytes)
     table.add([b"a", b"", b"a", b"b", None], bytes([STAYS, STAYS, TOMBSTONE, STAYS, STAYS]))
     table.update_marks()
@@ -22,7 +22,7 @@ def test_the_latest_record_of_each_key_is_known(buffer_bytes: int) -> None:
 
 
 @pytest.mark.parametrize("list_size", [1, 1000])
-def test_marks_of_earlier_records_are_in_order_for_any_batch_size(list_size: int) -> None:
+def test_compaction_finds_superseded_records_in_the_cleaned_log_for_any_batch_size(list_size: int) -> None:
     table, keys = LatestRecords(1 << 20), [b"%d" % number for number in range(3 * AT_ONCE)]
     table.add(keys[::3], bytes([STAYS]) * AT_ONCE)
     table.update_marks()
@@ -38,7 +38,7 @@ def test_first_batch_may_have_more_keys_than_the_buffer_holds() -> None:
     assert list(table.marks) == [SUPERSEDED] * 1000 + [STAYS] * 1000
 
 
-def test_hashed_keys_give_the_same_compaction_marks_as_full_keys() -> None:
+def test_compaction_keeps_the_same_records_with_hashed_keys_as_with_full_keys() -> None:
     for seed in range(50):
         rng, tables = Random(seed), [LatestRecords(1 << 20), LatestRecords(1 << 12)]
         for _ in range(6):
@@ -51,7 +51,7 @@ def test_hashed_keys_give_the_same_compaction_marks_as_full_keys() -> None:
         assert tables[0].marks == tables[1].marks, seed
 
 
-def test_batches_are_accepted_while_they_fit_and_the_first_one_always() -> None:
+def test_dedupe_buffer_accepts_the_first_batch_always_and_later_ones_only_if_they_fit() -> None:
     table = LatestRecords(1 << 20)  # 65,536 cells, of which three fifths are used, and 131,072 marks
     assert table.has_room_for(1_000_000)
     table.add([b"%d" % n for n in range(30_000)], bytes([STAYS]) * 30_000)
@@ -62,14 +62,14 @@ def test_batches_are_accepted_while_they_fit_and_the_first_one_always() -> None:
     assert not table.has_room_for(1_073)
 
 
-def test_a_repeated_key_needs_no_memory() -> None:
+def test_repeated_key_takes_only_one_slot_in_the_compaction_dedupe_buffer() -> None:
     table = LatestRecords(0)  # 38 keys, 64 records
     table.add([b"a"] * 30, bytes([STAYS]) * 30)
     assert table.has_room_for(34)
     assert not table.has_room_for(36)
 
 
-def test_skipped_records_are_numbered_too() -> None:
+def test_records_skipped_by_the_dedupe_buffer_keep_their_position_and_are_discarded() -> None:
     table = LatestRecords(1 << 20)
     table.add([b"a", b"b"], bytes([STAYS, STAYS]))
     table.skip(2)
@@ -78,7 +78,7 @@ def test_skipped_records_are_numbered_too() -> None:
     assert list(table.marks) == [STAYS, SUPERSEDED, SUPERSEDED, SUPERSEDED, STAYS]
 
 
-def test_records_superseded_before_the_switch_to_hashed_keys_are_marked() -> None:
+def test_dedupe_buffer_still_finds_superseded_records_after_it_starts_hashing_keys() -> None:
     table, rng = LatestRecords(1 << 18), Random(1)  # keeps about 1,600 keys
     keys = [b"%d" % rng.randrange(5_000) for _ in range(24_000)]
     for start in range(0, len(keys), 100):

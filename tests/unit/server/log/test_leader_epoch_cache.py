@@ -17,12 +17,12 @@ def test_an_epoch_ends_where_the_next_one_begins_and_the_latest_at_the_leo() -> 
     assert epochs.end_offset_for(6, LEO) == (6, 100)
 
 
-def test_an_unknown_epoch_gives_the_largest_one_below_it() -> None:
+def test_end_offset_lookup_for_an_unknown_leader_epoch_uses_the_next_lower_epoch() -> None:
     """KIP-279: the follower then sends another request with that epoch."""
     assert cache((2, 10), (5, 40)).end_offset_for(4, LEO) == (2, 40)
 
 
-def test_end_offset_for_an_epoch_outside_the_cached_range() -> None:
+def test_epoch_end_offset_is_the_start_for_too_old_and_undefined_for_too_new_epochs() -> None:
     epochs = cache((2, 10), (5, 40))
     assert epochs.end_offset_for(1, LEO) == (1, 10)
     assert epochs.end_offset_for(6, LEO) == UNDEFINED

@@ -32,7 +32,7 @@ def complete_sync(log: PartitionLog) -> None:
     run_sync(log).finish()
 
 
-def test_only_the_first_roll_waits_for_a_sync() -> None:
+def test_segment_rolls_after_the_first_do_not_sync_the_leader_epoch_checkpoint() -> None:
     disk = new_disk()
     log = grown(disk, 4)
     complete_sync(log)
@@ -51,7 +51,7 @@ def test_recovery_point_advances_once_the_epoch_file_rename_is_durable() -> None
     assert (log.recovery_point, log.sync_job()) == (3, None)
 
 
-def test_after_a_roll_during_a_sync_the_next_sync_renames_the_file() -> None:
+def test_leader_epoch_checkpoint_waits_for_the_next_sync_if_a_segment_rolls_mid_sync() -> None:
     disk = new_disk()
     log = grown(disk, 4)
     job = run_sync(log)
@@ -75,7 +75,7 @@ def test_segments_rolled_during_a_sync_are_covered_by_the_next_sync() -> None:
     assert (log.recovery_point, log.sync_job()) == (5, None)
 
 
-def test_a_flush_writes_the_epoch_file_itself() -> None:
+def test_log_flush_persists_the_leader_epoch_checkpoint_despite_a_background_sync() -> None:
     disk = new_disk()
     log = grown(disk, 4)
     job = run_sync(log)

@@ -55,7 +55,7 @@ def test_producer_state_without_a_snapshot_is_restored_in_steps() -> None:
     assert [entry.last_sequence for log in dirs for entry in log.producers.snapshot_entries()] == [3 * TURN_BATCHES - 1]
 
 
-def test_a_stop_before_the_logs_are_loaded_changes_nothing() -> None:
+def test_shutdown_before_the_logs_are_loaded_leaves_all_files_unchanged() -> None:
     """The node was killed before, found no quorum, and is stopped: the next start must not assume a clean stop."""
     node = Node(ONE)
     dirs = node.started()

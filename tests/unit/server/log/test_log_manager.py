@@ -248,7 +248,7 @@ def test_without_an_online_directory_no_log_is_created() -> None:
         dirs.create_log("t", 0, TOPIC, CONFIGS)
 
 
-def test_eager_log_directory_creation_is_limited_per_tick() -> None:
+def test_only_a_limited_number_of_partition_directories_is_created_at_a_time() -> None:
     node = Node(ONE)
     dirs = node.started(directories_per_tick=2)
     before = node.disk.list(ONE)

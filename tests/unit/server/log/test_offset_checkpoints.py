@@ -36,7 +36,7 @@ def begin(files: OffsetCheckpoints, offset: int, done: list[OSError | None]) -> 
     return job
 
 
-def test_a_checkpoint_is_valid_once_the_job_is_finished() -> None:
+def test_background_offset_checkpoint_takes_effect_only_when_its_job_finishes() -> None:
     disk, files, done = world()
     job = begin(files, 2, done)
     job.run()

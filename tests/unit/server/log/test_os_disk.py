@@ -117,7 +117,7 @@ def test_a_full_disk_is_an_error(tmp_path: Path) -> None:
     assert ran.stdout == "27\n"  # EFBIG
 
 
-def test_replace_leaves_the_new_content_and_nothing_else(tmp_path: Path) -> None:
+def test_replacing_a_file_leaves_the_new_content_and_no_temporary_file(tmp_path: Path) -> None:
     disk = OsDisk()
     disk.replace(f"{tmp_path}/f", b"one")
     disk.replace(f"{tmp_path}/f", b"two")

@@ -33,7 +33,7 @@ def test_an_append_gets_the_next_offsets_and_the_leader_epoch() -> None:
     assert (log.leo, log.epochs.entries) == (5, [(4, 0)])
 
 
-def test_staged_batches_have_offsets_but_cannot_be_read() -> None:
+def test_buffered_batches_get_offsets_but_are_unreadable_until_written_to_disk() -> None:
     log = open_log(new_disk())
     log.append(records(1), 0, NOW)
     log.stage(records(1), 0, NOW)
@@ -45,7 +45,7 @@ def test_staged_batches_have_offsets_but_cannot_be_read() -> None:
     assert log.read(0, 1000, log.leo).next_offset == 3
 
 
-def test_staged_batches_are_written_together() -> None:
+def test_buffered_batches_are_written_to_the_segment_in_one_disk_write() -> None:
     disk = new_disk()
     log = open_log(disk)
     writes: list[str] = []
@@ -212,7 +212,7 @@ def test_log_rejects_appends_after_a_failed_sync() -> None:
         log.append(records(1), 0, NOW)
 
 
-def test_a_disk_failure_at_the_first_read_after_a_start_fences_the_log() -> None:
+def test_read_error_on_first_use_after_a_restart_marks_the_log_as_failed() -> None:
     disk = new_disk()
     log = open_log(disk)
     log.append(records(1), 0, NOW)

@@ -61,7 +61,7 @@ def test_sequences_must_be_consecutive() -> None:
     assert appender.append(head_of(5)) is None
 
 
-def test_the_last_five_batches_are_recognized_as_duplicates() -> None:
+def test_retry_of_any_of_a_producers_last_five_batches_is_recognized_as_a_duplicate() -> None:
     appender = appended(*(head_of(2 * n, 2) for n in range(6)))
     for n in range(1, 6):
         duplicate = appender.append(head_of(2 * n, 2))

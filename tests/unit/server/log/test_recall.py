@@ -43,7 +43,7 @@ def test_sixth_last_batch_is_not_deduplicated_after_a_restart() -> None:
     assert again(log, 1, 1) == (1, True)
 
 
-def test_batches_of_an_earlier_epoch_are_not_restored() -> None:
+def test_retry_with_an_old_producer_epoch_is_rejected_after_a_restart() -> None:
     disk = new_disk()
     log = open_log(disk)
     log.append(idempotent(1, 0), 0, NOW)
@@ -102,7 +102,7 @@ def test_batches_with_old_timestamps_are_deduplicated_after_a_restart() -> None:
     assert again(log, 1, 0) == (0, True)
 
 
-def test_log_scan_ends_when_every_producer_has_its_last_batches() -> None:
+def test_producer_state_recovery_stops_reading_once_all_recent_batches_are_found() -> None:
     states = ProducerStateManager()
     heads = [batch.header(idempotent(1, sequence)) for sequence in range(9)]
     heads = [head._replace(base_offset=offset) for offset, head in enumerate(heads)]

@@ -70,7 +70,7 @@ def test_batch_header_gets_the_largest_timestamp_of_its_records(count, codec, co
 
 @pytest.mark.parametrize("count", [3, MAX_RECORDS + 1])
 @pytest.mark.parametrize("codec", [NONE, ZSTD])
-def test_an_old_record_between_new_ones_is_rejected(count, codec):
+def test_one_too_old_record_in_the_middle_of_a_batch_gets_invalid_timestamp(count, codec):
     with pytest.raises(Rejected) as rejection:
         as_stored(with_second_timestamp(NOW - 51, count, codec), message_timestamp_before_max_ms=50)
     assert rejection.value.code is ErrorCode.INVALID_TIMESTAMP

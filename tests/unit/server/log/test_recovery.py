@@ -159,7 +159,9 @@ def test_the_indexes_of_many_segments_are_built_by_one_process() -> None:
 
 
 @pytest.mark.parametrize("left", [0, 1, 1000])
-def test_an_index_that_ends_long_before_its_segment_is_rebuilt(left: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_offset_index_that_lacks_many_trailing_entries_is_rebuilt_at_startup(
+    left: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Without the missing entries, each read past the end of the index would scan every batch."""
     monkeypatch.setattr(log_loader, "UNINDEXED_BYTES", 0)
     monkeypatch.setattr(log_segment, "UNINDEXED_BYTES", 0)
@@ -327,7 +329,7 @@ def test_log_that_ends_before_its_start_offset_is_reset_to_that_offset() -> None
     assert again.epochs.entries == []
 
 
-def test_epochs_from_before_a_truncation_are_ignored() -> None:
+def test_recovery_replaces_stale_leader_epoch_checkpoint_entries_from_the_log() -> None:
     disk = new_disk()
     log = filled(disk)
     overwrite(disk, f"{DIRECTORY}/leader-epoch-checkpoint", b"0\n3\n0 0\n1 1\n5 4\n")
@@ -369,7 +371,7 @@ def test_a_log_of_apache_kafka_is_opened_and_written_back_unchanged(name: str, l
     assert ours == files
 
 
-def test_a_follower_of_apache_kafka_has_the_same_files() -> None:
+def test_replicating_a_kafka_leaders_log_produces_files_identical_to_the_leaders() -> None:
     _, files = kafka_fixture("txn")
     disk = new_disk()
     log = open_log(disk)

@@ -37,7 +37,7 @@ def test_a_transaction_of_v2_begins_with_sequence_zero() -> None:
     assert is_out_of_order(states, head(2))
 
 
-def test_the_first_batch_or_a_marker_ends_a_verification() -> None:
+def test_pending_transaction_verification_ends_when_the_first_batch_is_appended() -> None:
     states = ProducerStateManager()
     verification = states.verifications.add(7, 0, 0)
     assert states.is_verified(7, 0, verification)
@@ -57,7 +57,7 @@ def test_response_to_an_earlier_verification_is_ignored() -> None:
     assert states.is_verified(7, 0, again)
 
 
-def test_the_marker_of_the_last_transaction_does_not_end_the_next_verification() -> None:
+def test_late_marker_of_the_previous_transaction_keeps_the_next_transaction_verified() -> None:
     """KIP-890: a v2 marker carries the producer's next epoch, and may arrive after that epoch's first batch."""
     states = ProducerStateManager()
     states.update(head(0), 0)
@@ -68,7 +68,7 @@ def test_the_marker_of_the_last_transaction_does_not_end_the_next_verification()
     assert states.verifications.pending(7) is None
 
 
-def test_a_late_first_batch_does_not_end_the_next_verification() -> None:
+def test_late_batch_of_an_old_producer_epoch_keeps_the_new_transaction_verified() -> None:
     states = ProducerStateManager()
     states.verifications.add(7, 0, 0, starts_at_zero=True)
     verification = states.verifications.add(7, 1, 0, starts_at_zero=True)

@@ -42,7 +42,7 @@ def cut(disk: MemoryDisk, at: int = 4, **configs: Any) -> tuple[PartitionLog, Ma
     return log, owner
 
 
-def test_truncated_batches_are_unreadable_at_once_and_their_files_are_cut_in_steps() -> None:
+def test_truncated_batches_are_unreadable_at_once_and_removed_from_disk_gradually() -> None:
     disk, offsets = new_disk(), list[int]()
     log, owner = cut(disk)
     assert (log.leo, log.epochs.latest, log.recovery_point, len(content(log))) == (4, 3, 4, 4 * 88)
@@ -60,7 +60,9 @@ def test_truncated_batches_are_unreadable_at_once_and_their_files_are_cut_in_ste
     assert log.epochs.entries[-1] == (9, 4)
 
 
-def test_truncated_entries_do_not_return_from_the_index_file(caplog: pytest.LogCaptureFixture) -> None:
+def test_reloading_an_offset_index_from_disk_does_not_restore_truncated_entries(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
     """A node with many logs closes files, and reads their indexes from disk again."""
     files = OpenFiles(new_disk(), limit=1)
     log, other = (open_log(files.disk, f"/data/{name}-0", files=files, index_interval_bytes=0) for name in "tu")

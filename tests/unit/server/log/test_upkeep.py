@@ -16,7 +16,7 @@ from tests.support.log_dirs import CONFIGS, ONE, TOPIC, Node
 from tests.support.logs import NOW, new_disk, open_log, records
 
 
-def test_a_log_with_nothing_left_to_sync_is_not_ticked() -> None:
+def test_periodic_maintenance_skips_a_log_with_nothing_left_to_sync() -> None:
     node = Node(ONE)
     dirs = node.started()
     log = dirs.create_log("t", 0, TOPIC, LogConfig(segment_bytes=90))
@@ -88,7 +88,7 @@ def test_a_log_that_becomes_compacted_is_checked_at_once() -> None:
     assert dirs.dir_of(log).cleaned_to(log) == 2
 
 
-def test_a_log_that_becomes_compacted_before_it_is_synced_is_checked_after_the_sync() -> None:
+def test_unsynced_log_switched_to_cleanup_policy_compact_is_compacted_after_its_sync() -> None:
     dirs = Node(ONE).started()
     log = dirs.create_log("t", 0, TOPIC, LogConfig(segment_bytes=90))
     dirs.sync()
@@ -153,7 +153,7 @@ def test_retention_waits_for_deleted_files_with_the_same_name() -> None:
         assert [segment.base for segment in log.segments] == bases
 
 
-def test_crash_never_loses_only_the_first_segment_after_a_full_truncation() -> None:
+def test_crash_after_a_full_truncation_never_moves_the_log_start_offset() -> None:
     disk = new_disk()
     open_log(disk).close()
     log = open_log(disk, checkpoint=LogCheckpoint(log_start=5), segment_bytes=90)

@@ -133,7 +133,7 @@ def test_allow_everyone_applies_only_to_resources_without_acls() -> None:
         ("allow write *; deny write a*", True),
     ],
 )
-def test_write_on_any_topic_is_decided_from_the_acls(acls: str, allowed: bool) -> None:
+def test_acls_decide_whether_a_principal_may_write_to_at_least_one_topic(acls: str, allowed: bool) -> None:
     """An idempotent producer without transactions needs write access to at least one topic (KIP-679)."""
     authorizer = StandardAuthorizer([acl(text) for text in acls.split("; ") if text])
     assert authorizer.allows_on_any_resource(ANN, HOST, Operation.WRITE, Resource.TOPIC) is allowed

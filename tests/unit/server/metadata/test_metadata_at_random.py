@@ -121,13 +121,13 @@ def assert_consistent(image: Image, partition: Partition) -> None:
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_each_seed_covers_many_decisions(seed: int) -> None:
+def test_each_random_controller_run_writes_the_basic_metadata_record_types(seed: int) -> None:
     controller = run_controller(seed)
     kinds = {type(record).__name__ for _, records in controller.batches for record in records}
     assert kinds >= {"TopicRecord", "PartitionRecord", "ConfigRecord", "RegisterBrokerRecord"}
 
 
-def test_all_seeds_together_cover_every_decision() -> None:
+def test_random_controller_runs_together_cover_removals_elr_and_unclean_elections() -> None:
     kinds = {
         type(record).__name__ for seed in SEEDS for _, records in run_controller(seed).batches for record in records
     }

@@ -223,7 +223,7 @@ def test_eligible_leader_replicas_are_cleared_for_one_or_all_topics() -> None:
     assert replayed(image, r.ClearElrRecord("audit")).partitions_changed == {}
 
 
-def test_eligible_leader_replicas_of_the_same_delta_are_cleared_too() -> None:
+def test_clear_elr_record_also_clears_an_elr_set_earlier_in_the_same_metadata_delta() -> None:
     change = r.PartitionChangeRecord(0, ORDERS, eligible_leader_replicas=(TWO,))
     image = replayed(apply_records(Image(), topic()), change, r.ClearElrRecord("orders")).image(1, 1, 1)
     partition = image.partition(ORDERS, 0)

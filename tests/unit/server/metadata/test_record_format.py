@@ -81,7 +81,7 @@ def test_the_newest_version_keeps_every_field(record: r.Record) -> None:
 
 
 @pytest.mark.parametrize("record", [record() for record in ALL_TYPES], ids=lambda record: type(record).__name__)
-def test_defaults_survive_in_every_version(record: r.Record) -> None:
+def test_metadata_record_with_default_values_round_trips_in_every_version(record: r.Record) -> None:
     for version in range(len(FORMATS[type(record)][1])):
         assert decode_with_version(encode_as(record, version)) == (record, version)
 
@@ -143,5 +143,5 @@ def test_truncated_records_are_rejected(record: r.Record, data: Any) -> None:
         decode(whole[:cut])
 
 
-def test_formats_are_compiled_once() -> None:
+def test_metadata_record_codec_is_compiled_once_and_cached() -> None:
     assert record_format._codec(2, 0) is record_format._codec(2, 0)

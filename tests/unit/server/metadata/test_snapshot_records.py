@@ -62,7 +62,7 @@ def test_cluster_min_isr_record_is_bootstrapped_only_with_elr_enabled() -> None:
     assert r.ConfigRecord(ResourceType.BROKER, "", "min.insync.replicas", "2") in with_elr
 
 
-def test_old_metadata_versions_start_without_a_transaction() -> None:
+def test_bootstrap_records_are_not_in_a_transaction_for_old_metadata_versions() -> None:
     assert bootstrap.first_records(bootstrap.bootstrap_records(10), "1") == (
         r.FeatureLevelRecord("metadata.version", 10),
     )

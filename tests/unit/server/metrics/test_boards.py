@@ -6,7 +6,7 @@ LINES = (Path(__file__).parent / "boards.txt").read_text().splitlines()
 QUERIED = {name: reason for name, _, reason in (line.partition(" ") for line in LINES if not line.startswith("#"))}
 
 
-def test_public_dashboards_find_their_metrics(names: set[str]) -> None:
+def test_metrics_queried_by_public_kafka_dashboards_are_exported(names: set[str]) -> None:
     assert {name for name, reason in QUERIED.items() if not reason} - names == set()
 
 

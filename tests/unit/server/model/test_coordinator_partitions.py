@@ -26,7 +26,7 @@ def test_java_hash_matches_string_hash_code(text: str, number: int) -> None:
     assert java_hash(text) == number
 
 
-def test_kcli_0_1_coordinator_partition_is_the_same_or_its_counterpart() -> None:
+def test_kcli_0_1_coordinator_partition_differs_from_kafkas_only_for_negative_hashes() -> None:
     rng = Random(0)
     names = [
         "",

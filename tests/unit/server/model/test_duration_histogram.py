@@ -3,7 +3,7 @@
 from kcli_server.model.duration_histogram import EXACT_MS, PERIOD_MS, DurationHistogram
 
 
-def test_unrecorded_events_count_as_zero_duration() -> None:
+def test_histogram_counts_events_without_a_recorded_duration_as_zero_ms() -> None:
     times = DurationHistogram()
     times.add(5, 10)
     summary = times.summary(100, 0)
@@ -14,7 +14,7 @@ def test_without_events_there_are_no_quantiles() -> None:
     assert DurationHistogram().summary(0, 0).quantiles is None
 
 
-def test_durations_are_dropped_after_two_periods() -> None:
+def test_histogram_forgets_durations_after_two_sampling_periods() -> None:
     times = DurationHistogram()
     times.summary(0, 0)
     times.add(9)

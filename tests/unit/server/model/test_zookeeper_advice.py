@@ -44,7 +44,7 @@ def follow_advice(configs):
         ),
     ],
 )
-def test_kraft_configs_advised_for_zookeeper_broker_are_valid_and_keep_listeners(configs, listeners, voter) -> None:
+def test_kraft_configs_suggested_for_a_zookeeper_broker_are_valid_and_keep_listeners(configs, listeners, voter) -> None:
     node = follow_advice(ZOOKEEPER | configs)
     assert " ".join(map(str, node.listeners)) == listeners
     assert (node.node_id, node.voters, node.warnings) == (2, (config.Voter(2, *voter),), ())
@@ -72,7 +72,7 @@ def test_advised_controller_listener_avoids_an_existing_listener_name() -> None:
     assert follow_advice(configs).controller_listener_names == ("QUORUM",)
 
 
-def test_zookeeper_advice_covers_generated_broker_id_and_trailing_comment() -> None:
+def test_kraft_migration_advice_mentions_a_generated_broker_id_and_an_inline_comment() -> None:
     advice = advice_for(ZOOKEEPER | {"broker.id": "-1", "num.partitions": "3 # enough"})
     assert "Give each node a different id" in advice
     assert "Move the comment after num.partitions to its own line" in advice

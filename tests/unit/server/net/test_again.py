@@ -45,14 +45,14 @@ def connect(world: World) -> Wire:
     return Wire(Connection(ConnectionOptions(world.registry, lambda peer: Repeater(world), world.flush)))
 
 
-async def test_repeated_requests_are_flushed_to_the_log_before_the_response() -> None:
+async def test_fast_path_flushes_the_log_once_before_responding_to_pipelined_requests() -> None:
     world = World()
     wire = connect(world)
     wire.send(frame(b"r") * 3)
     assert (world.events, wire.writes) == (["r 3", "flush", "settle"], [b"R;R;R;"])
 
 
-async def test_frames_after_repeated_requests_are_served_in_the_same_loop_turn() -> None:
+async def test_mixed_fast_path_and_normal_requests_get_ordered_responses_in_one_write() -> None:
     world = World()
     wire = connect(world)
     wire.send(frame(b"r") * 2 + frame(b"x") + frame(b"r") + frame(b"r")[:3])
@@ -61,7 +61,7 @@ async def test_frames_after_repeated_requests_are_served_in_the_same_loop_turn()
     assert wire.sent == b"R;R;X;R;R;Y;"
 
 
-async def test_responses_to_repeated_requests_wait_for_earlier_responses() -> None:
+async def test_fast_path_responses_are_not_sent_before_earlier_pending_responses() -> None:
     world = World()
     wire = connect(world)
     wire.send(frame(b"w") * 2)
@@ -72,7 +72,7 @@ async def test_responses_to_repeated_requests_wait_for_earlier_responses() -> No
     assert wire.sent == b"W;W;R;R;"
 
 
-async def test_repeated_requests_count_toward_the_pipelined_response_limit() -> None:
+async def test_fast_path_requests_count_toward_the_limit_on_pending_responses() -> None:
     world = World()
     wire = connect(world)
     for _ in range(connection_limits.PIPELINED_RESPONSES + 3):
@@ -80,7 +80,7 @@ async def test_repeated_requests_count_toward_the_pipelined_response_limit() -> 
     assert world.events.count("w 1") == connection_limits.PIPELINED_RESPONSES
 
 
-async def test_too_large_frames_are_not_served_as_repeated_requests() -> None:
+async def test_fast_path_is_disabled_if_socket_request_max_bytes_is_below_the_read_buffer() -> None:
     world = World(socket_request_max_bytes=connection_limits.READ_MAX_BYTES - 1)
     wire = connect(world)
     wire.send(frame(b"r") * 2)

@@ -122,7 +122,7 @@ async def test_serving_stops_when_the_client_stops_reading() -> None:
     assert world.events.count("big") == 2
 
 
-async def test_only_one_buffer_is_read_while_a_response_is_pending() -> None:
+async def test_connection_stops_reading_after_one_buffer_while_a_response_is_pending() -> None:
     world = World()
     world.responses["w"] = world.wait("w")
     wire = world.connect()

@@ -206,7 +206,7 @@ class Counting:
         return None if count == self.last else self.frame[:8] + correlation_id.to_bytes(4) + self.frame[12:]
 
 
-async def test_request_is_repeated_until_its_handler_stops_and_last_response_returned() -> None:
+async def test_polling_resends_a_request_until_its_callback_stops_and_returns_last_response() -> None:
     count = iter(range(100))
 
     async def slowly() -> ListGroupsResponse:
@@ -222,7 +222,7 @@ async def test_request_is_repeated_until_its_handler_stops_and_last_response_ret
     assert (await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 500)).throttle_time_ms == 11
 
 
-async def test_each_repeated_request_has_its_own_timeout() -> None:
+async def test_node_client_applies_the_timeout_to_each_request_of_a_polling_loop() -> None:
     responses = iter([groups(0), groups(1), groups(2), asyncio.sleep(1000)])
     world = World(lambda *_: next(responses))
     await world.up()
@@ -233,7 +233,7 @@ async def test_each_repeated_request_has_its_own_timeout() -> None:
     assert again.heard_of == [1, 2]
 
 
-async def test_errors_of_a_repeated_request_reach_the_caller() -> None:
+async def test_error_in_a_polling_loop_reaches_the_caller_and_leaves_the_client_usable() -> None:
     responses = iter([groups(0), groups(1), groups(99), groups(3)])
     world = World(lambda *_: next(responses))
     await world.up()

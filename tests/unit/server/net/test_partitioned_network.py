@@ -104,7 +104,7 @@ async def wait_for_possible_echo(caller: Caller) -> None:
     other.transport.abort()
 
 
-def test_a_partitioned_connection_is_silent_and_continues_afterwards() -> None:
+def test_data_sent_during_a_network_partition_arrives_only_after_it_heals() -> None:
     async def scene(world: World, port: int) -> None:
         caller = await world.cuts.dial(Caller, HOST, port)
         caller.transport.write(b"one ")

@@ -89,7 +89,7 @@ def hello() -> bytes:
     return outgoing.read()
 
 
-def test_each_turn_of_the_loop_starts_one_tls_handshake(tmp_path: Path) -> None:
+def test_at_most_one_tls_handshake_starts_per_event_loop_iteration(tmp_path: Path) -> None:
     """Each handshake costs a signature, which takes a millisecond in which no other client is served."""
     begun = list[int]()
     (tmp_path / "node.pem").write_text(certificate_authority.issue(OURS, "node", [HOST]))

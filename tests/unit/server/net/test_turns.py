@@ -30,7 +30,7 @@ class TurnTaker:
         return self.turns[-1]
 
 
-async def test_deferred_frame_delays_later_frames_but_not_other_connections() -> None:
+async def test_postponed_request_delays_later_requests_only_on_its_own_connection() -> None:
     service = TurnTaker()
     waiting, other = service.connect(), service.connect()
     waiting.send(frame(b"a") + frame(b"t") + frame(b"b"))
@@ -43,7 +43,7 @@ async def test_deferred_frame_delays_later_frames_but_not_other_connections() ->
     assert waiting.sent == b"A;T;B;C;"
 
 
-async def test_each_deferred_frame_reserves_exactly_one_event_loop_turn() -> None:
+async def test_request_postponed_to_a_later_event_loop_iteration_is_scheduled_only_once() -> None:
     service = TurnTaker()
     wire = service.connect()
     wire.send(frame(b"t") * 2)
@@ -54,7 +54,7 @@ async def test_each_deferred_frame_reserves_exactly_one_event_loop_turn() -> Non
     assert len(service.turns) == 2
 
 
-async def test_disconnect_cancels_the_reserved_turn_of_a_deferred_frame() -> None:
+async def test_postponed_request_is_canceled_when_its_client_disconnects() -> None:
     service = TurnTaker()
     wire = service.connect()
     wire.send(frame(b"t"))
@@ -64,7 +64,7 @@ async def test_disconnect_cancels_the_reserved_turn_of_a_deferred_frame() -> Non
     assert "t" not in service.world.events
 
 
-async def test_deferred_frame_is_not_served_while_a_quota_mutes_the_connection() -> None:
+async def test_postponed_request_is_not_served_while_a_quota_mutes_the_connection() -> None:
     service = TurnTaker()
     wire = service.connect()
     wire.send(frame(b"t"))

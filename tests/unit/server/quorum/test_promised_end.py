@@ -8,7 +8,7 @@ from tests.sim.disk import MemoryDisk
 from tests.unit.server.raft.nodes import at
 
 
-def test_promised_end_is_read_back_after_durable_and_plain_writes() -> None:
+def test_file_with_the_acknowledged_metadata_log_end_round_trips_with_or_without_sync() -> None:
     disk = MemoryDisk()
     disk.make_dirs("/log")
     file = PromisedEnd(disk, "/log")
@@ -21,5 +21,5 @@ def test_promised_end_is_read_back_after_durable_and_plain_writes() -> None:
 
 
 @pytest.mark.parametrize("torn", [b"", b"\n", format_end(at(99, 5))[:20], format_end(at(99, 5)).replace(b"9", b"8", 1)])
-def test_a_corrupt_promised_end_line_is_ignored(torn: bytes) -> None:
+def test_corrupt_file_with_the_acknowledged_metadata_log_end_is_ignored(torn: bytes) -> None:
     assert parse(torn) == NOTHING

@@ -39,7 +39,7 @@ def test_waiting_does_not_count_as_processing_time():
     assert work.seconds == 6
 
 
-def test_errors_and_cancellations_reach_the_caller_and_the_measured_coroutine():
+def test_measuring_a_requests_processing_time_propagates_errors_and_cancellation():
     work, errors = ProcessingTime(ManualClock()), []
 
     async def request(future):

@@ -51,7 +51,7 @@ SIZES = st.builds(Windows, st.integers(1, 12), st.sampled_from([1, 500, 1000, 30
 
 
 @given(SIZES, STEPS, st.integers(1, 5000))
-def test_a_rate_matches_the_ring_of_samples_of_apache_kafka(windows, steps, most):
+def test_throttle_time_matches_that_of_kafkas_sampled_rate_algorithm(windows, steps, most):
     rate, ring, now = Rate(windows), Ring(windows), 50_000
     for later, value in steps:
         now += later
@@ -95,7 +95,7 @@ def test_a_token_bucket_holds_the_quota_of_all_windows(amount, wait_ms):
 
 
 @given(st.lists(st.tuples(st.integers(0, 5000), st.integers(0, 200)), max_size=40), st.integers(1, 50))
-def test_a_token_bucket_never_gives_more_than_it_received(steps, most):
+def test_token_bucket_never_grants_more_than_its_burst_plus_its_refill(steps, most):
     bucket, now, taken = TokenBucket(WINDOWS), 0, 0
     for later, amount in steps:
         now += later

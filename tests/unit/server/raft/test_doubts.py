@@ -79,7 +79,7 @@ def test_voter_with_a_corrupt_log_is_no_candidate_until_it_catches_up() -> None:
     assert len(sent(raft.step(Ticked(), 2 * LATER), VoteRequest)) == 2
 
 
-def test_truncation_by_a_later_leader_lowers_the_promised_log_end() -> None:
+def test_raft_follower_lowers_its_acknowledged_log_end_before_it_truncates() -> None:
     raft = started(persisted=state(7, leader=2), log=corrupt())
     (request,) = sent(raft.step(Ticked(), CONFIGS.request_timeout_ms), FetchRequest)
     response = FetchResponse(NONE, RaftEpoch(7), NodeId(2), 40, diverging=at(40, 5))
@@ -92,7 +92,7 @@ def test_a_single_voter_becomes_leader_despite_a_corrupt_log() -> None:
     assert of(effects, Lead) == [Lead(RaftEpoch(6), 50)]
 
 
-def test_leader_records_its_promised_log_end_before_it_commits() -> None:
+def test_raft_leader_persists_its_log_end_before_it_advances_the_high_watermark() -> None:
     raft = elected(log=log_of((1, 4)), epoch=1)
     effects = raft.step(RequestReceived("fetch", fetch(raft, 2, 5, 2)), ELECTION_MS)
     assert [type(effect).__name__ for effect in effects] == ["Promise", "HwAdvanced", "Respond"]
@@ -144,7 +144,7 @@ def test_static_voters_do_not_vote_for_an_unconfigured_candidate() -> None:
     assert votes(raft, (9, 5))
 
 
-def test_a_leader_is_not_deposed_by_a_node_that_elected_itself() -> None:
+def test_raft_leader_steps_down_only_when_a_second_voter_reports_a_later_epoch() -> None:
     raft = elected()
     begin = BeginEpochRequest(raft.epoch, NodeId(1), key(3), (endpoint(1),))
     rejection = BeginEpochResponse(ErrorCode.FENCED_LEADER_EPOCH, RaftEpoch(8), NodeId(3), peer(3))

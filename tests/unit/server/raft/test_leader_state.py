@@ -21,7 +21,7 @@ def on_fetch(leader: LeaderState, replica: ReplicaKey, offset: int, now_ms: int)
     return leader.committed_offset(CONFIGURED, 10)
 
 
-def test_fetches_of_a_duplicate_voter_id_do_not_advance_the_commit() -> None:
+def test_fetch_by_a_second_node_with_a_voters_id_does_not_advance_the_high_watermark() -> None:
     leader = new_leader_state()
     assert on_fetch(leader, key(2), 4, 0) == 4
     assert on_fetch(leader, TWIN, 10, SILENCE_MS) == 4
@@ -30,14 +30,14 @@ def test_fetches_of_a_duplicate_voter_id_do_not_advance_the_commit() -> None:
     assert leader.is_observer(TWIN)
 
 
-def test_voter_may_return_with_a_new_disk_once_the_old_one_is_silent() -> None:
+def test_new_directory_id_counts_as_the_voter_once_the_old_one_has_stopped_fetching() -> None:
     leader = new_leader_state()
     assert on_fetch(leader, key(2), 4, 0) == 4
     assert on_fetch(leader, TWIN, 8, SILENCE_MS + 1) == 8
     assert on_fetch(leader, key(2), 10, SILENCE_MS + 2) == 8, "it is the twin now"
 
 
-def test_first_fetcher_counts_as_the_voter_if_its_directory_is_unknown() -> None:
+def test_first_fetch_with_a_voters_node_id_counts_if_no_directory_id_is_known_for_it() -> None:
     leader = new_leader_state()
     leader.voters_changed(CONFIGURED)
     assert on_fetch(leader, TWIN, 8, 0) == 8

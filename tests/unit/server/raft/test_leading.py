@@ -139,7 +139,7 @@ def test_fetch_from_a_follower_gets_not_leader_and_the_current_leader() -> None:
 
 
 @pytest.mark.parametrize(("offset", "last_epoch"), [(-1, 0), (0, -1), (0, 9)])
-def test_a_fetch_with_impossible_values_is_invalid(offset: int, last_epoch: int) -> None:
+def test_raft_fetch_with_an_impossible_offset_or_epoch_gets_invalid_request(offset: int, last_epoch: int) -> None:
     raft = elected()
     assert fetch_response(raft, fetch(raft, 2, offset, last_epoch)).error is ErrorCode.INVALID_REQUEST
 
@@ -153,7 +153,9 @@ def test_stopping_node_rejects_fetches_with_broker_not_available() -> None:
 @pytest.mark.parametrize(
     ("offset", "last_epoch", "end"), [(6, 2, (4, 1)), (9, 1, (4, 1)), (7, 3, (6, 3)), (99, 4, (7, 4))]
 )
-def test_a_diverging_log_gets_the_point_of_divergence(offset: int, last_epoch: int, end: tuple[int, int]) -> None:
+def test_raft_fetch_from_a_diverged_follower_returns_the_diverging_epoch_and_offset(
+    offset: int, last_epoch: int, end: tuple[int, int]
+) -> None:
     raft = elected(log=log_of((1, 4), (3, 2)), epoch=3)
     response = fetch_response(raft, fetch(raft, 2, offset, last_epoch))
     assert (response.diverging, response.read_from) == (at(*end), -1)
@@ -224,7 +226,7 @@ def test_resigned_leader_fetches_only_after_flushing_its_last_records() -> None:
     assert request.offset == 4
 
 
-def test_a_flush_after_the_end_of_the_leadership_commits_nothing() -> None:
+def test_raft_leader_ignores_append_and_flush_completions_after_it_resigns() -> None:
     raft = elected()
     raft.step(Resign(), NOW)
     assert raft.step(Flushed(99), NOW) == ()
@@ -301,7 +303,7 @@ def test_a_leader_describes_the_progress_of_the_replicas() -> None:
     assert started(persisted=state(3, leader=2)).describe(1) is None
 
 
-def test_last_caught_up_time_is_that_of_the_previous_fetch() -> None:
+def test_voter_reaching_the_previous_log_end_was_last_caught_up_at_its_previous_fetch() -> None:
     raft = elected()
     raft.step(Appended(5), NOW)
     send_fetch(raft, fetch(raft, 2, 1, 1), NOW + 10)

@@ -8,19 +8,19 @@ from kcli_server.raft.rpc import FetchedBatch
 from tests.unit.server.raft.nodes import at, log_of
 
 
-def test_an_epoch_ends_where_the_next_begins() -> None:
+def test_end_offset_of_a_raft_epoch_is_the_start_offset_of_the_next_epoch() -> None:
     log = log_of((1, 3), (3, 4), (4, 1))
     ends = [log.end_of(RaftEpoch(epoch)) for epoch in range(6)]
     assert ends == [at(0, 0), at(3, 1), at(3, 1), at(7, 3), at(8, 4), at(8, 4)]
     assert log.last == at(8, 4)
 
 
-def test_an_empty_log_ends_in_epoch_0() -> None:
+def test_empty_raft_log_ends_at_offset_0_and_epoch_0() -> None:
     assert log_of().last == at(0, 0)
     assert log_of().has_prefix(at(0, 0))
 
 
-def test_a_log_that_begins_with_a_snapshot_ends_in_its_epoch() -> None:
+def test_raft_log_with_only_a_snapshot_ends_at_the_snapshots_offset_and_epoch() -> None:
     log = log_of(start=10, snapshots=[at(10, 5)])
     assert log.last == at(10, 5)
     assert log.high_watermark == 10
@@ -28,7 +28,7 @@ def test_a_log_that_begins_with_a_snapshot_ends_in_its_epoch() -> None:
     assert not log.is_cut_before(at(10, 5))
 
 
-def test_positions_before_the_log_start_need_a_snapshot() -> None:
+def test_fetch_offset_or_epoch_before_the_raft_log_start_requires_a_snapshot() -> None:
     log = log_of((5, 2), (7, 2), start=10, snapshots=[at(10, 5), at(12, 5)])
     cut = {
         place: log.is_cut_before(at(*place)) for place in ((9, 5), (10, 4), (10, 5), (12, 4), (12, 5), (12, 6), (13, 7))
@@ -45,7 +45,7 @@ def test_positions_before_the_log_start_need_a_snapshot() -> None:
     assert not log_of((5, 2)).is_cut_before(at(0, 0))
 
 
-def test_the_snapshots_epoch_applies_before_the_first_log_record() -> None:
+def test_end_offset_lookup_for_an_epoch_older_than_all_records_returns_the_snapshot() -> None:
     log = log_of((7, 2), start=10, snapshots=[at(10, 5)])
     assert log.end_of(RaftEpoch(6)) == at(10, 5)
     assert log.has_prefix(at(10, 5))

@@ -177,7 +177,7 @@ def test_only_a_leader_changes_voters(request_: Request) -> None:
     assert codes(raft, request_) == [ErrorCode.NOT_LEADER_OR_FOLLOWER]
 
 
-def test_a_voter_is_removed_once_the_remaining_ones_have_the_record() -> None:
+def test_remove_voter_completes_once_the_remaining_voters_have_replicated_the_change() -> None:
     raft = leader()
     effects = raft.step(RequestReceived("remove", RemoveVoterRequest(key(3))), NOW)
     assert responses(effects) == []
@@ -259,7 +259,7 @@ def configured() -> RaftNode:
     return raft
 
 
-def test_the_voters_are_written_to_the_log_once_all_have_reported_their_directories() -> None:
+def test_upgrade_to_kraft_version_1_requires_every_voter_to_report_its_directory_id() -> None:
     raft = configured()
     rejection = "Invalid upgrade of kraft.version to 1 because not all of the voters support it"
     assert raft.upgrade_rejection(1) == rejection
@@ -272,7 +272,7 @@ def test_the_voters_are_written_to_the_log_once_all_have_reported_their_director
     assert (raft.history.kraft_version, raft.voters) == (1, VoterSet(map(voter, (1, 2, 3))))
 
 
-def test_a_configured_voter_may_return_with_another_disk() -> None:
+def test_voter_of_a_static_quorum_stays_a_voter_with_a_new_directory_id() -> None:
     raft = configured()
     send_voter_updates(raft, 2)
     assert key(2)._replace(directory_id=key(9).directory_id) in raft.voters

@@ -64,7 +64,7 @@ def test_a_snapshot_replaces_the_voter_set_history() -> None:
     assert (history.latest, history.kraft_version) == (set_of(1), 0)
 
 
-def test_node_may_be_a_voter_if_in_any_possibly_committed_voter_set() -> None:
+def test_removed_node_counts_as_a_possible_voter_until_its_removal_is_committed() -> None:
     history = VoterHistory(set_of(1))
     history.add(4, set_of(2).record())
     history.add(9, set_of(3).record())

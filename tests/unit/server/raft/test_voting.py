@@ -230,7 +230,7 @@ def test_a_leader_grants_no_pre_vote_and_accepts_a_higher_epoch() -> None:
     assert (response, raft.role) == (VoteResponse(NONE, RaftEpoch(2), None, True), "unattached")
 
 
-def test_an_epoch_with_a_leader_gets_no_more_votes() -> None:
+def test_vote_is_not_granted_in_an_epoch_that_already_has_a_leader() -> None:
     raft = started(persisted=state(3, leader=2))
     assert response_to(raft, vote(3, 3), 1) == VoteResponse(NONE, RaftEpoch(3), NodeId(2), False, peer(2))
 
@@ -273,7 +273,7 @@ def test_invalid_begin_quorum_epoch_does_not_change_the_leader(
     assert response_to(raft, begin, 1) == BeginEpochResponse(error, RaftEpoch(2), NodeId(2), peer(2))
 
 
-def test_successors_stand_for_election_one_after_another() -> None:
+def test_end_quorum_epoch_staggers_elections_in_the_order_of_preferred_successors() -> None:
     waits = []
     for me in (2, 3, 4):
         raft = started(me=me, voters=5, persisted=state(2, leader=1))
@@ -357,7 +357,7 @@ def test_failed_fetch_from_a_slow_leader_does_not_start_an_election() -> None:
     assert raft.role == "follower"
 
 
-def test_a_stopped_node_that_does_not_lead_causes_no_election() -> None:
+def test_connection_refused_by_a_node_other_than_the_leader_starts_no_election() -> None:
     raft = started(persisted=state(3, leader=2))
     raft.step(RequestFailed(peer(3), FetchRequest(RaftEpoch(3), key(1), 0, RaftEpoch(0)), rejected=True), 10)
     assert raft.role == "follower"

@@ -68,7 +68,7 @@ def test_later_requests_contain_only_changes() -> None:
     assert session.request() == (77, 2, [], [])
 
 
-def test_a_partition_that_is_forgotten_and_added_again_is_sent_as_changed() -> None:
+def test_partition_removed_and_readded_between_fetches_is_not_sent_as_forgotten() -> None:
     session = established_session((ONE, at(0, 5)), (ONE, at(1, 5)))
     session.forget((ONE, 0))
     session.add_partition(ONE, at(0, 5))
@@ -98,7 +98,7 @@ def test_fetch_session_id_not_found_restarts_the_session_at_epoch_0() -> None:
     assert session.request().session_epoch == 0
 
 
-def test_a_response_is_stale_once_the_partition_has_changed() -> None:
+def test_fetch_response_for_a_partition_is_stale_if_its_fetch_offset_changed_meanwhile() -> None:
     session = established_session((ONE, at(0, 5)))
     session.request()
     assert session.requested((ONE, 0)) == at(0, 5)
@@ -107,7 +107,7 @@ def test_a_response_is_stale_once_the_partition_has_changed() -> None:
     assert session.requested((TWO, 0)) is None
 
 
-def test_both_sides_of_a_session_agree_on_what_is_fetched() -> None:
+def test_follower_and_leader_agree_on_the_partitions_and_offsets_of_a_fetch_session() -> None:
     ours, theirs = FetchSessionHandler(), FetchSessions(10)
 
     def fetch() -> dict[tuple[UUID, int], int]:

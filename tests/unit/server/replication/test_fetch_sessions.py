@@ -115,7 +115,7 @@ def test_incremental_fetch_repeats_an_error_and_reports_recovery_once() -> None:
     assert response_partitions(client.fetch(), partition_data()) == []
 
 
-def test_results_sent_with_a_diverging_epoch_are_sent_again() -> None:
+def test_incremental_fetch_repeats_the_high_watermark_after_a_diverging_epoch_response() -> None:
     """The follower truncates its log, and ignores the rest of the response. `make sim SEED=10 WORLD=replicated`."""
     client = Client(FetchSessions(10), follower=True).begin(("a", 0))
     assert response_partitions(
@@ -125,7 +125,7 @@ def test_results_sent_with_a_diverging_epoch_are_sent_again() -> None:
     assert response_partitions(client.fetch(), partition_data(high_watermark=7)) == []
 
 
-def test_partition_that_a_follower_lists_again_is_returned_again() -> None:
+def test_incremental_fetch_returns_an_unchanged_partition_if_the_follower_lists_it() -> None:
     """The follower had changed its offset before the response arrived. `make sim SEED=254 WORLD=reassign`."""
     client = Client(FetchSessions(10), follower=True).begin(("a", 0), ("b", 1))
     assert response_partitions(
@@ -140,14 +140,14 @@ def test_partition_that_a_follower_lists_again_is_returned_again() -> None:
     )
 
 
-def test_a_request_changes_adds_and_forgets_partitions() -> None:
+def test_incremental_fetch_can_update_add_and_remove_partitions_of_its_session() -> None:
     client = Client(FetchSessions(10)).begin(("a", 0), ("b", 1))
     plan = client.fetch(("a", 0), ("c", 2), offset=9, forget=(("b", 1),))
     assert planned_partitions(plan) == [("a", 0), ("c", 2)]
     assert [partition.want.fetch_offset for partition in plan.partitions] == [9, 9]
 
 
-def test_a_partition_that_returned_records_moves_to_the_end() -> None:
+def test_partition_that_returned_records_is_read_last_in_the_next_incremental_fetch() -> None:
     """KIP-227: so that each partition gets its turn when responses are full."""
     client = Client(FetchSessions(10)).begin(("a", 0), ("b", 1), ("c", 2))
     response_partitions(client.fetch(), partition_data(0, records=b"x"), partition_data(1), partition_data(2))

@@ -37,7 +37,7 @@ def diverging(epoch: int, end: int, hw: int = 0) -> PartitionData:
     return PartitionData(0, 0, hw, diverging_epoch=EpochEndOffset(epoch, end), records=b"")
 
 
-def test_a_fetch_has_the_end_of_the_log_and_the_epoch_of_the_last_record() -> None:
+def test_follower_fetches_from_its_log_end_offset_with_the_epoch_of_its_last_record() -> None:
     assert follower(Log(10, (3, 0), (5, 8))).position == Position(7, 10, 5)
     assert follower(Log()).position == Position(7, 0, -1)
 
@@ -70,13 +70,13 @@ def test_a_response_to_an_earlier_fetch_changes_nothing() -> None:
     assert f.on_fetch_response(position._replace(leader_epoch=6, offset=11), partition_data(b"batches")) == ()
 
 
-def test_a_diverging_log_is_truncated_where_the_leader_has_the_same_epoch() -> None:
+def test_follower_truncates_to_the_leaders_end_offset_of_the_diverging_epoch() -> None:
     """KIP-101: epoch 5 ends at 9 on the leader, and at 12 here."""
     f = follower(Log(12, (3, 0), (5, 6)))
     assert f.on_fetch_response(f.position, diverging(5, 9)) == (Truncate(9),)
 
 
-def test_a_log_without_the_leaders_epoch_is_truncated_to_the_epoch_before_it() -> None:
+def test_follower_that_lacks_the_diverging_epoch_truncates_to_its_next_older_epoch() -> None:
     """KIP-279: the leader has epoch 4, this log has 3 and 5: epoch 5 is removed, and the next fetch has epoch 3."""
     f = follower(Log(12, (3, 0), (5, 6)))
     assert f.on_fetch_response(f.position, diverging(4, 8)) == (Truncate(6),)
@@ -111,7 +111,7 @@ def test_the_high_watermark_decreases_when_an_unclean_election_loses_records() -
     assert (f.hw, f.position) == (6, Position(7, 6, 3))
 
 
-def test_a_diverging_epoch_where_the_logs_agree_causes_a_backoff() -> None:
+def test_follower_backs_off_if_a_diverging_epoch_leaves_nothing_to_truncate() -> None:
     f = follower(Log(12, (3, 0)))
     assert f.on_fetch_response(f.position, diverging(3, 12)) == (BackOff(),)
 
@@ -143,14 +143,14 @@ def test_a_log_longer_than_the_leaders_is_truncated_to_its_end() -> None:
     assert f.located(f.position, 5, 20) == (Truncate(20),)
 
 
-def test_offset_out_of_range_within_the_leaders_range_drops_the_last_epoch() -> None:
+def test_follower_truncates_its_last_epoch_if_a_valid_offset_gets_offset_out_of_range() -> None:
     """The leader does not know the follower's last epoch; the logs may agree before that epoch."""
     f = follower(Log(30, (1, 0), (4, 20)))
     assert f.located(f.position, 5, 50) == (Truncate(20),)
     assert follower(Log()).located(Position(7, 0, -1), 0, 5) == (BackOff(),)
 
 
-def test_the_leaders_offsets_are_ignored_once_the_log_has_changed() -> None:
+def test_follower_ignores_the_leaders_offset_range_if_its_own_log_changed_meanwhile() -> None:
     log = Log(3, (1, 0))
     f = follower(log)
     position = f.position
@@ -158,7 +158,7 @@ def test_the_leaders_offsets_are_ignored_once_the_log_has_changed() -> None:
     assert f.located(position, 100, 120) == ()
 
 
-def test_the_log_start_follows_the_leaders_but_not_beyond_the_end_of_the_log() -> None:
+def test_follower_adopts_the_leaders_log_start_offset_up_to_its_own_log_end_offset() -> None:
     f = follower(Log(10, (3, 0)), hw=4)
     assert f.on_fetch_response(f.position, partition_data(hw=10, start=6)) == (HwAdvanced(10), LogStartAdvanced(6))
     f = follower(Log(10, (3, 0)), hw=10)

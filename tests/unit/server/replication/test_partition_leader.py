@@ -23,7 +23,7 @@ def leader(
     return PartitionLeader(ONE, LeaderEpoch(5), replicas, frozenset(isr), leo=leo, hw=hw, **options)
 
 
-def test_a_single_replica_commits_when_it_writes() -> None:
+def test_high_watermark_advances_on_append_if_the_leader_is_the_only_replica() -> None:
     assert leader({ONE}, (ONE,)).appended(10) == (HwAdvanced(10),)
 
 

@@ -23,7 +23,7 @@ def test_without_a_rate_nothing_is_throttled() -> None:
     assert (free.unlimited, free.allowance(0), free.wait_ms(0)) == (True, UNLIMITED, 0)
 
 
-def test_the_allowance_begins_at_zero_and_grows_with_time() -> None:
+def test_bytes_allowed_by_a_replication_throttle_start_at_zero_and_grow_with_time() -> None:
     t = throttle(1000)
     assert (t.allowance(10_000), t.wait_ms(10_000)) == (0, LEAST_MS + 1)
     assert (t.allowance(10_049), t.wait_ms(10_049)) == (0, 2)
@@ -31,7 +31,7 @@ def test_the_allowance_begins_at_zero_and_grows_with_time() -> None:
     assert t.allowance(10_300) == 300
 
 
-def test_idle_throttle_accumulates_allowance_only_up_to_its_burst_credit() -> None:
+def test_idle_replication_throttle_allows_only_a_limited_burst() -> None:
     assert throttle(1000).allowance(1_000_000) == 500
 
 
@@ -43,7 +43,7 @@ def test_exceeding_the_throttle_delays_the_next_transfer() -> None:
     assert t.allowance(11_250) == 50
 
 
-def test_a_wait_is_short_enough_to_notice_a_new_rate() -> None:
+def test_replication_throttle_delay_is_capped_so_that_a_rate_change_applies_soon() -> None:
     t = throttle(10)
     t.record_bytes(1_000_000, 10_000)
     assert t.wait_ms(10_000) == MAX_WAIT_MS
@@ -51,7 +51,7 @@ def test_a_wait_is_short_enough_to_notice_a_new_rate() -> None:
     assert (stopped.allowance(10**9), stopped.wait_ms(10**9)) == (0, MAX_WAIT_MS)
 
 
-def test_changing_the_throttle_rate_keeps_debt_and_drops_unused_credit() -> None:
+def test_throttle_rate_change_still_counts_excess_bytes_but_discards_unused_quota() -> None:
     t = throttle(1000)
     t.record_bytes(2000, 10_000)
     t.set_rate(10_000, 10_000)
@@ -80,7 +80,7 @@ def test_throttled_transfer_never_exceeds_the_rate_by_more_than_one_batch(
 
 
 @given(st.integers(1000, 10**8), st.integers(1, 40))
-def test_waiting_as_requested_gives_the_full_rate(rate: int, chunk_ms: int) -> None:
+def test_fetcher_that_obeys_the_throttle_delays_reaches_the_configured_rate(rate: int, chunk_ms: int) -> None:
     """Calls are late by up to 40 ms, and batches are as large as half a second's allowance."""
     t, now, transferred = throttle(rate), 10_000, 0
     while now < 30_000:

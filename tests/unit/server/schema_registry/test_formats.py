@@ -66,7 +66,7 @@ def test_avro_schema_change_reports_the_expected_incompatibilities(old, new, exp
     assert kinds(source(AVRO, old), source(AVRO, new)) == expected
 
 
-def test_avro_is_written_as_by_its_java_library() -> None:
+def test_canonical_avro_schema_is_formatted_as_by_the_java_avro_library() -> None:
     text = """\ufeff/* Licence */ {"owner": "x", "aliases": ["shop.Old"], "name": "shop.Order", "type": "record",
         "fields": [
         {"default": "//", "order": "ascending", "type": {"type": "string"}, "name": "a", "doc": "Größe"}, // one
@@ -288,7 +288,7 @@ def test_protobuf_package_and_required_field_changes_are_incompatible() -> None:
     assert kinds(old, new) == "PACKAGE_CHANGED REQUIRED_FIELD_REMOVED REQUIRED_FIELD_ADDED"
 
 
-def test_nested_messages_have_the_same_positions_in_a_descriptor_as_in_the_text() -> None:
+def test_protobuf_descriptor_lists_declared_nested_messages_before_map_entry_types() -> None:
     schema = source(PROTOBUF, "syntax = 'proto3'; message M { map<string, N> b = 2; message N {} int32 a = 1; }")
     file = FileDescriptorProto.FromString(base64.b64decode(examine(Rewrite(schema, Style.SERIALIZED)).text))
     assert [nested.name for nested in file.message_type[0].nested_type] == ["N", "BEntry"]

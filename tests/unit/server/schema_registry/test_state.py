@@ -82,7 +82,7 @@ def test_highest_schema_ids_are_read_from_the_noop_key_of_earlier_releases() -> 
     assert call(state, "POST", "/subjects/b/versions", schema='"long"').response["id"] == 8
 
 
-def test_a_key_that_another_registry_spells_differently_stays_deleted_after_compaction() -> None:
+def test_deleted_subject_stays_deleted_after_compaction_if_its_json_key_order_differs() -> None:
     entries = [version("a", 1, 1, '"int"'), record({"subject": "a", "keytype": "MODE"}, {"mode": "READWRITE"})]
     state = replayed(*entries)
     entries += call(state, "DELETE", "/subjects/a").records
@@ -90,7 +90,7 @@ def test_a_key_that_another_registry_spells_differently_stays_deleted_after_comp
     assert (compacted(*entries).subjects(), compacted(*entries).modes) == ([], {})
 
 
-def test_record_reusing_a_schema_id_is_rejected_unless_confirmed() -> None:
+def test_unconfirmed_schemas_topic_record_cannot_reuse_the_id_of_another_schema() -> None:
     state = replayed(version("a", 1, 1, '"int"'), version("same", 1, 1, '"int"'))
     with pytest.raises(ValueError, match="The id 1 stands for another schema: version 1 of a"):
         state.replay(version("foreign", 1, 1, '"long"'), 0)
@@ -173,12 +173,12 @@ def test_normalized_protobuf_keeps_the_message_indexes_of_the_sender() -> None:
     ],
     ids=["map", "group", "export"],
 )
-def test_protobuf_lookup_matches_inexactly_until_an_exact_version_exists(stored, sent, query):
+def test_protobuf_lookup_returns_an_equivalent_schema_until_the_exact_one_is_registered(stored, sent, query):
     state = replayed(version("a", 1, 9, stored, schemaType="PROTOBUF"))
     assert [send_proto(state, f"a{path}{query}", sent)["id"] for path in ("", "/versions", "")] == [9, 10, 10]
 
 
-def test_protobuf_options_need_no_definitions() -> None:
+def test_protobuf_schema_with_undefined_custom_options_can_be_registered() -> None:
     first = "syntax = 'proto3'; import 'acme.proto'; message M { string a = 1 [(acme.pii) = true]; }"
     second = first.replace("}", "int32 b = 2; }")
     state = replayed(version("a", 1, 9, first, schemaType="PROTOBUF"))
@@ -198,7 +198,7 @@ def test_schema_guid_from_a_stored_record_is_preserved() -> None:
     "entry",
     [Entry(b"key", b"{}"), Entry(b"[]", None), version("a", 1, "one", ""), version("a", 1, 1, "", references=[{}])],
 )
-def test_a_malformed_record_changes_nothing(entry: Entry) -> None:
+def test_malformed_schemas_topic_record_is_rejected_and_leaves_the_registry_unchanged(entry: Entry) -> None:
     state = replayed(version("a", 1, 1, '"int"'))
     with pytest.raises(ValueError, match=r"not JSON|must be"):
         state.replay(entry, 0)

@@ -84,7 +84,9 @@ def test_old_string_types_are_formatted_as_in_java(kind: _ASN1Type, name: str, t
         (r"RULE:^CN=(?:(a)|b)$/<$1>/", "CN=b", "<>"),
     ],
 )
-def test_the_first_matching_rule_determines_the_name(rules: str, name: str, principal: str | None) -> None:
+def test_first_matching_ssl_principal_mapping_rule_determines_the_principal(
+    rules: str, name: str, principal: str | None
+) -> None:
     """KIP-371; Apache Kafka's SslPrincipalMapper gave the same results."""
     assert certificate_names.PrincipalRules(rules).principal(name) == principal
 

@@ -38,7 +38,9 @@ OLD = chain("node", "localhost", "node")
         (chain("other", "other"), {"ssl.allow.san.changes": "true"}, "DistinguishedName"),
     ],
 )
-def test_a_new_certificate_must_have_the_old_names(new: str, configs: dict[str, str], complaint: str | None) -> None:
+def test_renewed_listener_certificate_must_keep_its_subject_and_alternative_names(
+    new: str, configs: dict[str, str], complaint: str | None
+) -> None:
     if complaint is None:
         certificate_renewal.check(OLD, new, configs)
     else:

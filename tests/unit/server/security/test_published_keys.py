@@ -37,7 +37,7 @@ def fails() -> KeySet:
     raise SecurityError("no keys")
 
 
-def test_concurrent_checks_share_one_refresh(server: AuthorizationServer) -> None:
+def test_concurrent_token_validations_share_one_jwks_request(server: AuthorizationServer) -> None:
     reader = Reader(lambda: KeySet(server.keys()))
 
     async def main() -> None:
@@ -48,7 +48,7 @@ def test_concurrent_checks_share_one_refresh(server: AuthorizationServer) -> Non
     assert reader.readings == 1
 
 
-def test_an_unknown_key_causes_a_refresh(server: AuthorizationServer) -> None:
+def test_token_signed_with_an_unknown_key_triggers_a_jwks_refresh(server: AuthorizationServer) -> None:
     reader = Reader(lambda: KeySet(b'{"keys": []}'), lambda: KeySet(server.keys()))
 
     async def main() -> None:
@@ -59,7 +59,7 @@ def test_an_unknown_key_causes_a_refresh(server: AuthorizationServer) -> None:
     asyncio.run(main())
 
 
-def test_unknown_keys_do_not_cause_repeated_refreshes(server: AuthorizationServer) -> None:
+def test_tokens_signed_with_unknown_keys_do_not_trigger_repeated_jwks_refreshes(server: AuthorizationServer) -> None:
     reader = Reader(lambda: KeySet(b'{"keys": []}'))
 
     async def main() -> None:
@@ -70,7 +70,7 @@ def test_unknown_keys_do_not_cause_repeated_refreshes(server: AuthorizationServe
     assert reader.readings == 1
 
 
-def test_known_keys_stay_valid_while_the_server_fails(server: AuthorizationServer) -> None:
+def test_cached_jwks_keys_stay_valid_while_the_authorization_server_is_failing(server: AuthorizationServer) -> None:
     """Only the first token check waits for the authorization server."""
     may_end = Event()
 

@@ -44,7 +44,7 @@ def test_each_record_goes_to_one_member():
     assert acquire(deliveries, "b", 10, 14) == [AcquiredRecords(10, 14, 1)]
 
 
-def test_accepted_records_at_the_start_are_dropped_from_the_state():
+def test_accepting_the_oldest_records_advances_the_share_partition_start_offset():
     deliveries = RecordDeliveries(0)
     acquire(deliveries, "a", 0, 9)
     change = acknowledge(deliveries, "a", 0, 4, ACCEPT)
@@ -157,7 +157,7 @@ def test_whole_batches_are_delivered_unless_the_limit_is_strict():
     assert ranges == [AcquiredRecords(0, 3, 1), AcquiredRecords(4, 7, 1), AcquiredRecords(8, 11, 1)]
 
 
-def test_compacted_records_count_as_done():
+def test_share_partition_start_offset_skips_released_records_removed_by_compaction():
     deliveries = RecordDeliveries(0)
     acquire(deliveries, "a", 0, 9)
     acknowledge(deliveries, "a", 0, 9, RELEASE)
@@ -187,7 +187,7 @@ def test_new_share_partition_leader_keeps_acknowledgements_and_delivers_the_rest
     ]
 
 
-def test_deleted_records_are_dropped_from_the_state():
+def test_share_partition_start_offset_advances_with_the_log_start_offset():
     deliveries = RecordDeliveries(0)
     acquire(deliveries, "a", 0, 9)
     deliveries.on_log_start_moved(5)
@@ -278,7 +278,7 @@ def test_rolled_back_rejection_produces_no_dead_letter_record():
     assert change.dead_records == []
 
 
-def test_new_leader_finds_unfinished_dead_letter_writes_in_the_state():
+def test_new_share_partition_leader_finds_the_records_still_to_be_dead_lettered():
     state = [StateBatch(0, 1, RecordState.ARCHIVING, 1), StateBatch(2, 2, RecordState.ARCHIVING, 2)]
     deliveries = RecordDeliveries(0, state)
     expected = [DeadRecords(0, 1, 1, rejected=True), DeadRecords(2, 2, 2, rejected=False)]

@@ -105,7 +105,7 @@ def test_a_write_with_an_old_state_epoch_is_rejected():
     assert coordinator.read().start_offset == 0
 
 
-def test_a_repeated_initialization_keeps_the_state():
+def test_initializing_a_share_partition_again_keeps_its_start_offset():
     coordinator = ShardWithLog()
     coordinator.initialize()
     coordinator.write(7)
@@ -139,7 +139,7 @@ def test_deleted_share_state_must_be_initialized_before_writes():
 
 
 @pytest.mark.parametrize("updates", [0, 3])
-def test_a_snapshot_after_some_updates_allows_deleting_older_records(updates):
+def test_share_coordinator_deletes_the_state_records_that_precede_a_snapshot(updates):
     coordinator = ShardWithLog(updates=updates)
     coordinator.initialize()
     for offset in range(10):

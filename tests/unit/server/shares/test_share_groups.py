@@ -125,7 +125,7 @@ def test_created_topics_and_added_partitions_are_assigned():
         assert group.assignments() == {"a": [*range(partitions)]}
 
 
-def test_partitions_are_assigned_after_their_state_is_initialized_once():
+def test_share_group_assigns_a_partition_only_after_its_share_state_is_initialized():
     group = ShareGroupSimulation({"t": 2})
     epoch = group.heartbeat("a", 0, "t", initialize_states=False).member_epoch
     assert group.assignments() == {"a": []}

@@ -35,7 +35,7 @@ def txn(state: TransactionState) -> TransactionMetadata:
     )
 
 
-def test_record_v1_has_previous_and_next_producer_id_and_client_version() -> None:
+def test_transaction_log_record_v1_encodes_the_tagged_fields_of_kip_890() -> None:
     """KIP-890: tagged fields."""
     key, value = transaction_log_records.transaction_record("t", txn(TransactionState.ONGOING), transaction_version=2)
     assert key.hex() == "0000000174"
@@ -66,14 +66,16 @@ def test_an_empty_transaction_has_a_null_partition_list() -> None:
 
 
 @given(st.text(max_size=10), TXNS)
-def test_records_survive_a_round_trip(id_: str, written: TransactionMetadata) -> None:
+def test_transaction_state_records_round_trip_through_encoding_and_decoding(
+    id_: str, written: TransactionMetadata
+) -> None:
     expected = replace(written, partitions=frozenset()) if written.state is TransactionState.EMPTY else written
     assert transaction_log_records.read_transaction_record(
         transaction_log_records.transaction_record(id_, written, transaction_version=1)
     ) == (id_, expected)
 
 
-def test_a_tombstone_is_decoded() -> None:
+def test_transaction_state_tombstone_decodes_to_its_transactional_id_and_none() -> None:
     assert transaction_log_records.read_transaction_record(
         transaction_log_records.transaction_record("t", None, transaction_version=2)
     ) == ("t", None)

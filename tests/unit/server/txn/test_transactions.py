@@ -8,7 +8,7 @@ def run_script(text: str, *, level: int = 2, config: TransactionConfig | None = 
     TransactionScript(level, config).run(text)
 
 
-def test_a_transaction_is_committed() -> None:
+def test_transaction_goes_from_ongoing_through_prepare_to_complete_on_commit_or_abort() -> None:
     """KIP-98: the Prepare state decides the outcome. Complete only means that the markers are written."""
     run_script("""
         init t                      -> 1000/0
@@ -177,7 +177,7 @@ def test_transaction_v2_ending_at_the_last_epoch_gets_a_new_producer_id() -> Non
     """)
 
 
-def test_a_producer_with_a_new_id_waits_until_its_transaction_has_completed() -> None:
+def test_producer_id_issued_at_epoch_overflow_is_usable_only_after_the_commit_completes() -> None:
     run_script("""
         init t                      -> 1000/0
         epoch t 32766               -> ok
@@ -243,7 +243,7 @@ def test_a_transaction_is_aborted_after_its_timeout() -> None:
     """)
 
 
-def test_transactional_id_of_another_coordinator_is_aborted_and_removed() -> None:
+def test_coordinator_aborts_and_expires_transactional_ids_that_map_to_another_partition() -> None:
     """Its client uses another coordinator, which does not have this transaction and cannot end it."""
     run_script("""
         init t                      -> 1000/0
@@ -344,7 +344,7 @@ def test_brokers_can_verify_that_a_partition_is_in_the_transaction() -> None:
     """)
 
 
-def test_v1_producers_are_fenced_below_transaction_version_2() -> None:
+def test_init_producer_id_fences_the_old_producer_at_transaction_version_0() -> None:
     run_script(
         """
         init t                      -> 1000/0

@@ -14,7 +14,9 @@ def _path(cluster_id: str) -> str:
 
 
 def former_home(cluster_id: str) -> str | None:
-    """Return the cluster's directory at its last start here, or None if none of its nodes has started on this host."""
+    """Return the installation directory from which this host last started the cluster's nodes, or None if it never
+    did.
+    """
     return read_text(_path(cluster_id))
 
 

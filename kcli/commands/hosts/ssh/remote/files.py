@@ -30,7 +30,10 @@ def read_text(path: str) -> str | None:
 
 @contextlib.contextmanager
 def locked(home: str) -> Iterator[None]:
-    """Hold the lock on the files in `home`, waiting for any other session: a session may outlast its client."""
+    """Hold an exclusive file lock on the directory `home`.
+
+    Waits for other ssh sessions, which may still be running after their client has disconnected.
+    """
     os.makedirs(home, exist_ok=True)
     with open(os.path.join(home, ".lock"), "a") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)

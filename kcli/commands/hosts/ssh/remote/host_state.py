@@ -76,7 +76,7 @@ def _user_exists(user: str) -> bool:
 
 
 def _nearest_existing(path: str) -> str:
-    """The path, or the nearest directory above it that exists."""
+    """Return `path` if it exists, otherwise its nearest existing ancestor."""
     while not os.path.exists(path):
         path = os.path.dirname(path)
     return path

@@ -94,7 +94,7 @@ def retire(request: Request) -> Response:
 
 
 def failure(request: Request) -> Response:
-    """Return the reason if a node that this agent started has since exited; otherwise the reason is None."""
+    """Return {"reason": ...} with the reason why a Kafka node started in this session has exited, or with None."""
     for home, node, log_end in _started:
         if any(line.startswith(FAILED) for line in _log_lines(_log(node), log_end)):
             return {"reason": _exit_reason(home, node, log_end)}

@@ -37,14 +37,16 @@ def _is_within(latency_ms: float | None, limit_ms: float) -> bool:
 
 
 def is_clear_miss(measurement: Measurement, p99_limit_ms: float) -> bool:
-    """Whether a step has missed the limit by more than a short disturbance explains."""
+    """Return whether a benchmark step clearly missed the p99 limit: it was abandoned, or even its median is above
+    it.
+    """
     return measurement.has_given_up or measurement.latencies.percentiles((0.5,))[0] > p99_limit_ms
 
 
 def _keeps_growing(delays_ms: Sequence[float], measured_ms: float, noise_ms: float = NOISE_MS) -> bool:
-    """Whether the shortest delay has risen from the first quarter of a step to the last, and not only at its end.
+    """Return whether latency grew steadily during a benchmark step, judged by the minimum delay in each quarter.
 
-    A pause from which a step recovers does not change the shortest delays.
+    The minimum is used because a temporary pause does not change it.
     """
     count = len(delays_ms) // 4
     if not count:

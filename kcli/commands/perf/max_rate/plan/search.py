@@ -83,7 +83,7 @@ class Search:
 
     @property
     def highest_met(self) -> int | None:
-        """The highest rate that a step has met, and that later steps have not put in doubt."""
+        """Return the highest rate that met the latency limit and is below the lowest rate that missed it, or None."""
         return max((rate for rate in self._met_rates if not self.missed or rate < self.missed.plan.rate), default=None)
 
     @property
@@ -99,7 +99,10 @@ class Search:
         self.is_finished = True
 
     def _confirm(self, rate: int | None) -> bool:
-        """Confirm `rate` or a lower rate, if that improves the result. Returns whether `rate` itself was met."""
+        """Verify `rate` with a long benchmark step, and try lower rates while they would still improve the result.
+
+        Return whether `rate` itself met the latency limit.
+        """
         first_rate = rate
         cuts = iter(CUTS)
         while rate and rate > (self.confirmed.plan.rate if self.confirmed else 0):
@@ -113,7 +116,9 @@ class Search:
         return False
 
     def _has_become_faster(self) -> bool:
-        """Whether a rate well above the lowest miss is met now."""
+        """Run a step well above the lowest rate that missed the latency limit, and return whether it meets the limit
+        now.
+        """
         if self.missed is None or self.missed.outcome is Outcome.THROTTLED:
             return False
         rate = int(min(RECHECKED * self.missed.plan.rate, self.goal.max_rate, self.fitting_rate))
@@ -180,7 +185,10 @@ class Search:
         return self._outlast_lag(self._run_step(phase, rate, self._producers))
 
     def _outlast_lag(self, step: Step) -> Step:
-        """Return `step`; or, if it is the first step whose consumer lag grew, a longer repetition of it."""
+        """The first time that consumer lag grows during a step, repeat the step for longer, in case the lag levels off.
+
+        Return the last repetition, or `step` if it was not repeated.
+        """
         if step.outcome is not Outcome.LAGGING or self._has_tried_longer_steps:
             return step
         self._has_tried_longer_steps = True

@@ -24,7 +24,7 @@ def _ends_ms(plan: StepPlan, parts: int) -> list[float]:
 
 
 class Arrivals:
-    """How many records were acknowledged or read in the warm-up, and between two samples of the lag."""
+    """Counts the records acknowledged or consumed in each interval of a benchmark step, to compute consumer lag."""
 
     def __init__(self, plan: StepPlan) -> None:
         self.ends_ms = _ends_ms(plan, LAG_SAMPLES)
@@ -42,7 +42,10 @@ class Arrivals:
 
 
 class Timeline:
-    """The records of one producer, by the slice in which they were due. `latencies[0]` is the warm-up."""
+    """The latencies of one benchmark producer, grouped into time slices by each record's scheduled send time.
+
+    `latencies[0]` covers the warm-up.
+    """
 
     def __init__(self, plan: StepPlan) -> None:
         self.pace = Pace(plan.rate / plan.producers)
@@ -58,7 +61,9 @@ class Timeline:
         return elapsed_ms - self.pace.moment_ms(self.arrivals.records)
 
     def acknowledge(self, first: int, indexes: Sequence[int], elapsed_ms: float) -> None:
-        """Count records by their ascending indexes in a chunk that begins with the record `first`."""
+        """Record the latencies of acknowledged records, whose numbers are `first` plus each of the ascending
+        `indexes`.
+        """
         self.arrivals.add(len(indexes), elapsed_ms)
         while indexes:
             slice_index = bisect_right(self._firsts, first + indexes[0]) - 1
@@ -97,9 +102,7 @@ class ProducerReport(NamedTuple):
         return self.written == self.timeline.planned
 
     def delayed_share(self, delay_ms: float) -> float:
-        """Return the share of the measured records that were delayed by at least `delay_ms` while the producer
-        paused.
-        """
+        """Return the fraction of measured records that pauses of the producer delayed by at least `delay_ms`."""
         measured_ms = max(self.elapsed_ms - self.timeline.arrivals.ends_ms[0], 1.0)
         return min(sum(max(pause_ms - delay_ms, 0.0) for pause_ms in self.pauses_ms) / measured_ms, 1.0)
 
@@ -114,7 +117,10 @@ class ConsumerReport(NamedTuple):
 
 
 def add_end_to_end(latencies: Latencies, batch: Header, read_ms: float) -> None:
-    """Count the records of a batch that was read at this wall-clock time, as if they were due at an even pace."""
+    """Add the end-to-end latency of each record in a batch that was consumed at the wall-clock time `read_ms`.
+
+    The records' timestamps are assumed to be evenly spaced within the batch.
+    """
     span_ms = batch.max_timestamp - batch.base_timestamp
     if span_ms > 0 and batch.count > 1:
         latencies.add_paced(read_ms - batch.base_timestamp, span_ms / (batch.count - 1), range(batch.count))

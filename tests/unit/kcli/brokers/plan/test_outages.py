@@ -22,7 +22,7 @@ def wins_a_vote(votes):
 
 
 @pytest.mark.parametrize("size", range(1, 7))
-def test_a_quorum_survives_if_more_voters_work_than_do_not(size):
+def test_quorum_is_predicted_to_survive_only_with_a_majority_of_working_voters(size):
     for states in product(("working", "stopped", "dead", "behind"), repeat=size):
         if states[LEADER] in ("dead", "behind"):
             continue
@@ -34,7 +34,7 @@ def test_a_quorum_survives_if_more_voters_work_than_do_not(size):
         assert outage.can_recover == wins_a_vote([state != "stopped" for state in states]), states
 
 
-def test_voter_counts_as_alive_only_after_two_more_fetches():
+def test_voter_counts_as_alive_only_after_its_last_fetch_time_advances_twice():
     quorums = [quorum_with(times) for times in ([5, 5, 5, 5], [6, 6, 6, 5], [7, 7, 6, 5])]
     assert [silent_voters(quorums[:count]) for count in (1, 2, 3)] == [{1, 2, 3}, {1, 2, 3}, {2, 3}]
 

@@ -18,6 +18,6 @@ def parameters_of(of: Any) -> list[tuple[str, Any, Any]]:
 
 
 @pytest.mark.parametrize("call", sorted({*CALLS} - KEPT))
-def test_each_method_has_the_parameters_and_defaults_of_the_interface(call: str) -> None:
+def test_kafka_admin_methods_have_the_same_parameters_as_the_admin_interface(call: str) -> None:
     function = vars(kafka_admin.KafkaAdmin)[call].load_function()
     assert (function.__name__, parameters_of(function)) == (call, parameters_of(getattr(admin_interface.Admin, call)))

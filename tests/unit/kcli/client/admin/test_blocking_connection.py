@@ -5,7 +5,7 @@ from tests.support.hasty import Hasty
 from tests.support.sasl_frames import DONE, VERSIONS, WELCOME, broker, plain
 
 
-def test_connection_is_unusable_before_its_sasl_session_expires() -> None:
+def test_connection_is_not_reused_shortly_before_its_sasl_session_expires() -> None:
     """KIP-368: a broker closes the connection on a request after the session expires, leaving a change's outcome
     unknown.
     """

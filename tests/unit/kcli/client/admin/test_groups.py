@@ -99,7 +99,9 @@ def coordinated(broker: ScriptedBroker) -> dict[str, object]:
 
 
 @pytest.mark.parametrize(("leader", "seconds"), [(-1, ELECTION_S), (1, FAILOVER_S)])
-def test_wait_for_a_coordinator_is_limited_to_election_or_failover_time(leader: int, seconds: float) -> None:
+def test_offset_fetch_waits_for_a_missing_coordinator_only_as_long_as_failover_takes(
+    leader: int, seconds: float
+) -> None:
     """If the __consumer_offsets partition has no leader, the client waits as long as an election takes."""
 
     def find_coordinator(request: finding.FindCoordinatorRequest) -> finding.FindCoordinatorResponse:
@@ -181,7 +183,7 @@ def test_an_unreadable_assignment_has_no_partitions(data: bytes) -> None:
     assert groups.read_classic_assignment(data) == ()
 
 
-def test_committed_offsets_are_returned_by_name() -> None:
+def test_list_group_offsets_returns_committed_offsets_or_an_error_for_each_group() -> None:
     partitions = (
         fetching.OffsetFetchResponsePartitions(0, 5, 2, "note"),
         fetching.OffsetFetchResponsePartitions(1, -1),

@@ -20,7 +20,7 @@ def errors_of(results: Mapping[tuple[str, int], BrokerError | None]) -> dict[tup
     return {partition: None if error is None else (error.code, error.message) for partition, error in results.items()}
 
 
-def test_leaders_are_elected_by_topic() -> None:
+def test_elect_leaders_groups_partitions_by_topic_and_returns_a_result_for_each() -> None:
     partitions = (electing.PartitionResult(0), electing.PartitionResult(1, 84, None))
     response = electing.ElectLeadersResponse(
         replica_election_results=(electing.ReplicaElectionResult("orders", partitions),),
@@ -129,7 +129,7 @@ def test_describe_log_dirs_is_retried_on_the_same_broker_after_a_disconnect() ->
     assert [name for name, _, _ in second.requests].count("DescribeLogDirs") == 2
 
 
-def test_replicas_move_between_directories() -> None:
+def test_alter_replica_log_dirs_returns_a_result_for_each_partition() -> None:
     results = (
         placing.AlterReplicaLogDirTopicResult("orders", (placing.AlterReplicaLogDirPartitionResult(0),)),
         placing.AlterReplicaLogDirTopicResult("audit", (placing.AlterReplicaLogDirPartitionResult(1, 57),)),

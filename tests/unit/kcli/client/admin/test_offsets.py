@@ -164,7 +164,7 @@ def test_a_silent_broker_holds_up_only_its_own_partitions() -> None:
     assert "did not answer ListOffsets" in offsets["t", 1].message
 
 
-def test_unreachable_advertised_address_is_attributed_to_its_broker() -> None:
+def test_error_for_an_unreachable_advertised_address_says_which_broker_has_it() -> None:
     with ScriptedBroker({}) as gone:
         pass
     with (
@@ -220,7 +220,7 @@ def test_records_are_deleted_at_leaders() -> None:
     assert [(r.partition_index, r.offset) for r in leader.requests[-1][2].topics[0].partitions] == [(0, 4), (1, 9)]
 
 
-def test_retried_deletion_of_all_records_reuses_the_original_end_offset() -> None:
+def test_delete_records_retry_does_not_delete_records_written_since_the_first_try() -> None:
     """Records that were written after the first request are not included."""
     result = deleting.DeleteRecordsPartitionResult(0, 7, 0)
     replies = [HANG_UP, deleting.DeleteRecordsResponse(topics=(deleting.DeleteRecordsTopicResult("t", (result,)),))]

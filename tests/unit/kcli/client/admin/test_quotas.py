@@ -5,7 +5,7 @@ from tests.support.scripted import ScriptedBroker
 from tests.support.scripted_admin import admin
 
 
-def test_the_user_of_an_entity_comes_first_even_if_the_broker_reports_it_last() -> None:
+def test_describe_client_quotas_orders_user_before_client_id() -> None:
     entry = EntryData(
         [EntityData("client-id", "batch"), EntityData("user", "ann")], [ValueData("producer_byte_rate", 5.0)]
     )

@@ -88,7 +88,7 @@ def test_a_transaction_is_described_by_its_coordinator() -> None:
     }
 
 
-def test_producers_are_returned_by_the_leader_or_by_a_replica() -> None:
+def test_describe_producers_works_with_the_leader_or_an_explicit_broker_id() -> None:
     states = (producing.ProducerState(8, 1, 2, 3000, 4, 5), producing.ProducerState(7, 1, 2, 3000, 4, -1))
     partitions = (producing.PartitionResponse(0, 0, None, states),)
     response = producing.DescribeProducersResponse(topics=(producing.TopicResponse("t", partitions),))

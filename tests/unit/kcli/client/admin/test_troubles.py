@@ -244,7 +244,7 @@ def test_malformed_response_is_reported_as_unreadable(body: bytes) -> None:
         kafka.list_topics()
 
 
-def test_a_time_out_must_be_a_number() -> None:
+def test_non_numeric_request_timeout_ms_is_rejected() -> None:
     with pytest.raises(
         ConfigurationError, match=r"Invalid value soon for configuration request\.timeout\.ms: Not a number of type INT"
     ):
@@ -265,13 +265,15 @@ def test_disconnect_after_api_versions_suggests_that_sasl_is_required() -> None:
         ("request.timeout.ms", "5000;", "Put each config on its own line, with nothing after its value."),
     ],
 )
-def test_a_value_in_the_syntax_of_another_format_is_explained(name: str, value: str, advice: str) -> None:
+def test_config_value_written_in_non_properties_syntax_is_rejected_with_advice(
+    name: str, value: str, advice: str
+) -> None:
     with ScriptedBroker({}) as broker, pytest.raises(ConfigurationError) as raised:
         admin_client.connect(Connection((broker.address,), {name: value})).list_topics()
     assert raised.value.advice == advice
 
 
-def test_change_over_the_quota_waits_with_a_notice_or_fails_on_request(capsys) -> None:
+def test_delete_topics_waits_for_the_mutation_quota_unless_configured_to_fail(capsys) -> None:
     codes = [89, 0, 89, 0]
 
     def delete(_):

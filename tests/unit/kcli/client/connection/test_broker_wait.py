@@ -50,7 +50,7 @@ def test_broker_wait_timeout_is_spent_only_once_per_command() -> None:
         assert (broker.now_s, failure.value.waited_ms) == (10.1, 10_100)
 
 
-def test_an_unknown_host_is_waited_for_only_on_request() -> None:
+def test_unresolvable_bootstrap_host_is_retried_only_if_waiting_for_dns_is_enabled() -> None:
     broker = StartingBroker(5, socket.gaierror())
     with pytest.raises(Unreachable):
         broker.wait(60_000).until_connected(broker.connect)

@@ -78,7 +78,7 @@ def test_concurrently_added_contexts_are_all_saved(config: Path) -> None:
 WHOLE = 'current = "b"\n\n[contexts.a]\nbootstrap-server = "a:1"\n\n[contexts."b c"]\ncommand-config = "/b"\n'
 
 
-def test_the_readable_contexts_of_a_corrupt_file_are_kept(config: Path) -> None:
+def test_repairing_a_corrupt_contexts_file_keeps_its_readable_contexts(config: Path) -> None:
     """Two writers at once left such a file."""
     text = f'current = "b c"\n{WHOLE.partition(chr(10))[2]}[contexts.a]\nbootstrap-server = "x:1"\ncommand-conf'
     config.write_text(text)

@@ -17,20 +17,20 @@ def fail_if_called():
     pytest.fail("the cluster was asked for its id")
 
 
-def test_cluster_id_is_requested_only_if_it_decides_which_mark_applies():
+def test_read_only_check_requests_the_cluster_id_only_when_it_is_needed():
     assert applicable_mark([], None, [ADDRESS], fail_if_called) is None
     assert applicable_mark([PROD], "prod", [ADDRESS], fail_if_called) == PROD
     assert applicable_mark([PROD._replace(cluster_id=None)], None, [OTHER_ADDRESS], fail_if_called) is None
 
 
-def test_mark_precedence_is_environment_then_chosen_context_then_strictest():
+def test_read_only_env_var_beats_the_selected_context_which_beats_other_contexts():
     variable = Mark(READ_ONLY, None)
     assert applicable_mark([ADMIN, PROD, variable], "admin", [ADDRESS], fail_if_called) == variable
     assert applicable_mark([ADMIN, PROD], "admin", [ADDRESS], fail_if_called) == ADMIN
     assert applicable_mark([ADMIN, PROD], "unmarked", [OTHER_ADDRESS], lambda: "id-1") == PROD
 
 
-def test_another_cluster_at_the_same_address_is_not_marked():
+def test_read_only_context_does_not_apply_to_another_cluster_id_at_its_address():
     assert applicable_mark([PROD], None, [ADDRESS], lambda: "id-2") is None
     assert applicable_mark([PROD], None, [ADDRESS], lambda: None) == PROD
 
@@ -66,12 +66,12 @@ REGISTRY = PROD._replace(registries=frozenset({"http://127.0.0.1:80", "https://r
         ("https://registry.invalid/test", None, None),
     ],
 )
-def test_a_registry_is_recognized_by_its_address_or_its_cluster(url, cluster_id, mark):
+def test_schema_registry_is_matched_to_a_read_only_context_by_url_or_cluster_id(url, cluster_id, mark):
     registry = RegistryIdentity((url,), lambda: cluster_id)
     assert applicable_mark([REGISTRY], "dev", [OTHER_ADDRESS], lambda: "id-2", registry) == mark
 
 
-def test_only_a_context_of_the_same_cluster_can_relax_the_mark_of_a_registry():
+def test_only_a_context_of_the_same_cluster_can_override_a_read_only_schema_registry():
     registry = RegistryIdentity(("http://127.0.0.1",), lambda: None)
     staging = Mark(PROTECTED, "staging", "id-2", (OTHER_ADDRESS,))
     assert applicable_mark([staging, ADMIN, REGISTRY], "staging", [OTHER_ADDRESS], fail_if_called, registry) == REGISTRY

@@ -22,7 +22,7 @@ def test_a_file_that_cannot_be_read_is_reported(tmp_path: Path) -> None:
         properties.load("")
 
 
-def test_a_line_that_cannot_be_read_is_reported(tmp_path: Path) -> None:
+def test_malformed_unicode_escape_in_a_properties_file_is_reported_with_its_line(tmp_path: Path) -> None:
     path = tmp_path / "x"
     path.write_text("a=1\nssl.truststore.location=C:\\users\\me.pem\n")
     with pytest.raises(ConfigurationError, match=r"x:2: Malformed \\uxxxx encoding") as caught:
@@ -53,7 +53,7 @@ def test_an_encoding_that_was_guessed_is_reported_once(tmp_path: Path, capsys: p
     assert capsys.readouterr().err.startswith(f"{path}:1: password is read as UTF-8")
 
 
-def test_pairs_split_at_the_first_equals_sign() -> None:
+def test_key_value_arguments_are_split_at_the_first_equals_sign() -> None:
     """The cases are from Kafka's CommandLineUtilsTest."""
     texts = ["first.property==first", "second.property=second=", "third.property=thi=rd", "my.empty.property"]
     assert properties.parse_pairs(texts) == {
@@ -135,5 +135,5 @@ def test_a_file_with_a_secret_may_be_in_any_unicode_encoding(encoding: str, tmp_
         ("ssl.keystore.password", "ssl.keystore.password"),
     ],
 )
-def test_a_line_is_shown_without_its_secrets(typed: str, shown: str) -> None:
+def test_hide_secrets_masks_the_values_of_secret_properties(typed: str, shown: str) -> None:
     assert properties.hide_secrets(typed) == shown

@@ -49,7 +49,7 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Home:
     return home
 
 
-def test_most_specific_source_provides_both_address_and_credentials(home: Home) -> None:
+def test_bootstrap_address_and_credentials_are_taken_from_the_same_source(home: Home) -> None:
     assert home.where() == ("prod:1", "prod")
     assert home.where(context="dev") == ("dev:1", "nobody")
     assert home.where("typed:1") == ("typed:1", "nobody")
@@ -74,13 +74,13 @@ def test_kcli_context_env_var_overrides_the_current_context(home: Home) -> None:
         home.where()
 
 
-def test_leads_to_checks_whether_an_address_is_the_default_cluster(home: Home) -> None:
+def test_only_the_address_of_the_current_context_counts_as_the_default_cluster(home: Home) -> None:
     assert [contexts.leads_to(address) for address in ("prod:1", "dev:1")] == [True, False]
     home.variables(KCLI_CONTEXT="gone")
     assert not contexts.leads_to("prod:1")
 
 
-def test_credentials_file_needs_an_explicit_context_to_override_its_own(home: Home) -> None:
+def test_credentials_file_that_conflicts_with_the_current_context_needs_context_option(home: Home) -> None:
     other = home.file("other", f"{CREDENTIALS}other")
     with pytest.raises(
         ConfigurationError,
@@ -154,7 +154,7 @@ def test_env_config_provider_resolves_passwords_and_addresses(home: Home) -> Non
         target.connection("a:1", file, ["sasl.jaas.config=${env:NO}"])
 
 
-def test_suggested_options_identify_the_same_cluster_in_any_shell(home: Home) -> None:
+def test_suggested_commands_specify_the_cluster_without_relying_on_env_vars(home: Home) -> None:
     credentials_file = home.file("ann.properties", f"{CREDENTIALS}ann")
     assert target.options(None, None) == ("--context", "prod")
     assert target.options(None, credentials_file, context="dev") == (
@@ -205,5 +205,5 @@ def test_schema_registry_credentials_are_not_sent_to_another_registry(home: Home
     "pair",
     ["schema.registry.url=https://ann:hunter2@a", "bearer.auth.token=hunter2", "bearer.auth.client.secret=hunter2"],
 )
-def test_printed_command_lines_have_no_secret_of_a_registry(pair: str) -> None:
+def test_schema_registry_passwords_are_hidden_in_printed_command_lines(pair: str) -> None:
     assert "hunter2" not in properties.hide_secrets(pair)

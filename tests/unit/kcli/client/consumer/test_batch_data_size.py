@@ -37,7 +37,7 @@ def random_records(rng: random.Random) -> list[bytes]:
 
 
 @pytest.mark.parametrize("seed", seeds(12, thorough=60))
-def test_counting_and_decoding_give_the_same_size_even_after_a_bit_flip(seed: int) -> None:
+def test_batch_data_size_is_the_same_with_and_without_decoding_even_if_corrupt(seed: int) -> None:
     rng = random.Random(seed)
     records = random_records(rng)
     data, count = b"".join(records), len(records)
@@ -47,7 +47,7 @@ def test_counting_and_decoding_give_the_same_size_even_after_a_bit_flip(seed: in
     assert data_size(bytes(corrupt), count) == data_size(bytes(corrupt), count, record_bytes)
 
 
-def test_data_size_of_a_batch_layout_seen_twice_is_cached() -> None:
+def test_data_size_is_cached_for_batches_whose_records_have_the_same_field_lengths() -> None:
     first, second, third = (
         b"".join(record(index, 0, b"k", fill * 7, ()) for index in range(77)) for fill in (b"a", b"b", b"\n")
     )
@@ -59,7 +59,7 @@ def test_batch_with_wrong_record_count_is_corrupt() -> None:
     assert [data_size(records, count) for count in (10, 10, 9, 11)] == [10, 10, None, None]
 
 
-def test_a_batch_of_the_same_size_and_count_may_have_another_layout() -> None:
+def test_cached_data_size_is_not_reused_for_an_equally_long_batch_with_headers() -> None:
     plain = b"".join(record(index, 0, None, b"x" * 14, ()) for index in range(100))
     headed = b"".join(record(index, 0, None, b"x" * 10, [("h", b"v")]) for index in range(100))
     assert len(plain) == len(headed)

@@ -72,7 +72,9 @@ def _sum(batches: list[list[tuple[int, int]]]) -> FetchedCount:
 @pytest.mark.parametrize("receive", [None, record_bytes], ids=["counted", "created"])
 @pytest.mark.parametrize("committed", [True, False])
 @pytest.mark.parametrize("seed", seeds(8, thorough=40))
-def test_visible_records_are_counted(seed: int, committed: bool, receive: Receive | None) -> None:
+def test_record_count_of_a_fetch_includes_only_records_that_a_consumer_would_see(
+    seed: int, committed: bool, receive: Receive | None
+) -> None:
     rng = random.Random(seed)
     log, aborted = _log(rng)
     cut = rng.choice([0, 1, 50])  # brokers may truncate the last batch

@@ -68,6 +68,6 @@ def test_flipped_bit_in_a_legacy_message_raises_corrupt() -> None:
 
 
 @pytest.mark.parametrize("data", [messages(0, NONE)[:27], messages(1, GZIP), messages(0, NONE)])
-def test_last_header_raises_old_message_format_for_legacy_messages(data: bytes) -> None:
+def test_reading_the_last_batch_header_fails_for_the_legacy_message_format(data: bytes) -> None:
     with pytest.raises(OldMessageFormat):
         decoding.last_header(memoryview(data))

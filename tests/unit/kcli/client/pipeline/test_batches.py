@@ -96,7 +96,9 @@ def test_an_encoded_batch_is_decoded_to_the_same_records(given: list[RecordField
 @given(
     st.lists(st.binary(max_size=70), min_size=1, max_size=300), st.integers(0, 3), st.sampled_from([0, 1, 200, 10**7])
 )
-def test_add_values_encodes_the_same_bytes_as_single_adds(values: list[bytes], cut: int, later: int) -> None:
+def test_adding_values_in_bulk_encodes_the_same_batch_as_adding_them_one_by_one(
+    values: list[bytes], cut: int, later: int
+) -> None:
     """Even if the values come in several calls, and across offset 64, where the varint grows by a byte."""
     slow, fast = OpenBatch(START_MS), OpenBatch(START_MS)
     for value in values:
@@ -109,7 +111,7 @@ def test_add_values_encodes_the_same_bytes_as_single_adds(values: list[bytes], c
 
 @pytest.mark.parametrize("later", [0, 200])
 @pytest.mark.parametrize(("count", "size"), [(1, 0), (15, 1000), (70, 64), (1024, 63), (1025, 9)])
-def test_equal_size_values_encode_the_same_bytes_as_single_adds(count: int, size: int, later: int) -> None:
+def test_equal_size_values_encode_the_same_batch_in_bulk_as_one_by_one(count: int, size: int, later: int) -> None:
     """Small batches take a faster path. The test runs twice, because cached data must not change."""
     for turn in range(2):
         slow, fast = OpenBatch(START_MS), OpenBatch(START_MS)
@@ -121,7 +123,7 @@ def test_equal_size_values_encode_the_same_bytes_as_single_adds(count: int, size
         assert raw(fast.close(0)) == raw(slow.close(0))
 
 
-def test_marks_between_returns_the_marks_of_a_record_range() -> None:
+def test_slice_of_a_batch_keeps_the_delivery_report_tags_of_only_its_records() -> None:
     marks = [("a", range(3)), ("b", [2]), ("c", [0, 4, 5, 9])]
     assert encoding.marks_between(marks, 0, 8) == marks
     assert encoding.marks_between(marks, 2, 6) == [("a", range(2, 3)), ("b", [2]), ("c", [0, 4])]
@@ -138,7 +140,7 @@ def test_runs_of_equal_size_values_are_decoded(count: int, size: int) -> None:
 
 @pytest.mark.parametrize(("first", "later"), [(0, 0), (0, 200), (64, 0), (64, 100_000), (8192, 0)])
 @pytest.mark.parametrize("size", [0, 7, 100])
-def test_run_of_equal_size_records_is_decoded_in_one_step(first: int, later: int, size: int) -> None:
+def test_consecutive_records_of_equal_size_are_decoded_in_one_step(first: int, later: int, size: int) -> None:
     """A run extends up to the first record whose offset delta needs one more byte, which makes counting fast."""
     value = b"v" * size
     record = encode_record(first, later, None, value, ())
@@ -152,12 +154,12 @@ def test_run_of_equal_size_records_is_decoded_in_one_step(first: int, later: int
 
 
 @given(st.lists(st.tuples(st.integers(0, 66), st.integers(1, 12)), min_size=1, max_size=12))
-def test_values_in_runs_of_many_sizes_are_read(runs: list[tuple[int, int]]) -> None:
+def test_batch_with_sequences_of_equal_size_values_decodes_to_the_original_values(runs: list[tuple[int, int]]) -> None:
     values = [bytes([65 + index % 26]) * size for size, count in runs for index in range(count)]
     assert block(raw(values_batch(values))).values() == values
 
 
-def test_equal_size_records_with_different_layouts_are_decoded_singly() -> None:
+def test_equal_size_records_decode_correctly_if_their_keys_or_headers_differ() -> None:
     """Values that hold the bytes of records, nulls and keys between records of the same size."""
     entries: list[RecordFields] = [(None, b"abcdefg", (), 0)] * 5
     entries += [(b"x", b"abcdef", (), 0), (None, None, (), 0)] + [(None, b"abcdef", (("", b""),), 0)] * 3
@@ -288,7 +290,9 @@ def test_max_encoded_size_is_an_upper_bound(given: list[RecordFields]) -> None:
 
 
 @given(st.lists(st.binary(max_size=300), min_size=1), st.integers(0, 1 << 40))
-def test_the_overhead_of_values_is_an_upper_bound(values: list[bytes], delta_ms: int) -> None:
+def test_encoded_record_never_exceeds_its_value_size_plus_the_estimated_overhead(
+    values: list[bytes], delta_ms: int
+) -> None:
     largest = max(map(len, values))
     overhead = encoding.value_overhead(largest, delta_ms)
     for value in values:
@@ -319,7 +323,7 @@ def test_encode_values_matches_a_batch_built_incrementally(values: list[bytes], 
     assert encoding.encode_values(values, list(map(len, values)), START_MS, codec, None) == batch.close(codec)
 
 
-def test_merge_marks_combines_the_records_of_each_chunk() -> None:
+def test_record_indexes_with_the_same_delivery_report_tag_are_merged() -> None:
     marks = [("a", range(3)), ("b", [0, 7]), ("a", [4]), ("c", [1, 3]), ("b", range(2, 4)), ("a", [3, 5])]
     assert list(encoding.merge_marks(marks)) == [("a", range(6)), ("b", [0, 2, 3, 7]), ("c", [1, 3])]
     assert list(encoding.merge_marks([])) == []

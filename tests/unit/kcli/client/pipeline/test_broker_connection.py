@@ -97,7 +97,7 @@ def test_many_small_responses_are_reassembled_from_any_reads(piece: int) -> None
         assert responses == bodies
 
 
-def test_a_response_that_is_still_in_use_is_not_overwritten() -> None:
+def test_receive_buffer_is_not_reused_while_an_earlier_response_references_it() -> None:
     """Consecutive large responses reuse the same buffer."""
     held: list[memoryview] = []
     bodies = [bytes([number]) * 100_000 for number in range(6)]

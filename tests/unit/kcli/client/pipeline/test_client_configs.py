@@ -52,7 +52,7 @@ def test_unknown_config_is_reported_with_a_suggested_name(name: str, meant: str 
     assert known_configs.unknown_configs([name]) == [known_configs.UnknownConfig(name, meant, decisive)]
 
 
-def test_foreign_bootstrap_config_is_harmless_if_an_address_is_given() -> None:
+def test_bootstrap_config_name_of_another_tool_is_harmless_if_an_address_is_given() -> None:
     """MirrorMaker and Spark have such names in files that they share with Kafka's tools."""
     for name in ("source.bootstrap.servers", "kafka.bootstrap.servers", "metadata.broker.list"):
         assert known_configs.unknown_configs([name]) == [known_configs.UnknownConfig(name, "bootstrap.servers", True)]
@@ -93,7 +93,7 @@ def test_configs_of_other_kafka_clients_are_not_reported_as_unknown() -> None:
         ("metric.reporters", "org.apache.kafka.common.metrics.JmxReporter", "x.Reporter"),
     ],
 )
-def test_a_fixed_config_accepts_only_the_value_that_the_client_implements(name: str, same: str, other: str) -> None:
+def test_config_of_an_unsupported_feature_accepts_only_the_implemented_value(name: str, same: str, other: str) -> None:
     for configs in (ProducerConfig, FetchConfig):
         assert configs.of({name: same}) == configs()
         with pytest.raises(Failure, match=f"{name}={other} is not supported: this client does not support "):

@@ -21,7 +21,7 @@ def pipe() -> Iterator[tuple[int, int]]:
             assert end == ends[0], "one test closes it"
 
 
-def test_a_full_pipe_takes_no_more_and_holds_whole_lines(pipe: tuple[int, int]) -> None:
+def test_nonblocking_write_to_a_full_pipe_stops_at_the_end_of_a_line(pipe: tuple[int, int]) -> None:
     outlet, data = NonblockingOutput(pipe[1]), memoryview(b"a line that a pipe has no even number of\n" * 10_000)
     out = outlet.write(data, 0)
     assert 0 < out < len(data)
@@ -41,7 +41,7 @@ def test_closed_read_end_of_the_pipe_is_detected(pipe: tuple[int, int]) -> None:
         outlet.write(memoryview(b"x"), 0)
 
 
-def test_write_rest_gives_up_when_the_reader_stops_reading(pipe: tuple[int, int]) -> None:
+def test_writing_the_remaining_output_times_out_if_nothing_reads_the_pipe(pipe: tuple[int, int]) -> None:
     clock = iter(range(0, 1 << 20, 600))
     data = b"x" * (1 << 20)
     out = write_rest(NonblockingOutput(pipe[1]), data, lambda: float(next(clock)))

@@ -213,7 +213,7 @@ def test_a_broker_without_a_common_version_is_reported() -> None:
             link.version(key)
 
 
-def test_request_field_counts_match_what_the_pipeline_handles() -> None:
+def test_produce_fetch_and_list_offsets_schemas_have_no_unhandled_new_fields() -> None:
     """New fields in a newer schema must be handled in the code."""
     counts = {kind: len(dataclasses.fields(kind)) for kind in (ProduceRequest, FetchRequest, ListOffsetsRequest)}
     assert counts == {ProduceRequest: 4, FetchRequest: 12, ListOffsetsRequest: 4}

@@ -9,7 +9,7 @@ from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_sig
 
 
 @pytest.mark.parametrize(("number", "code"), [(signal.SIGHUP, 129), (signal.SIGINT, 130), (signal.SIGTERM, 143)])
-def test_a_signal_raises_with_the_exit_code_of_its_kind(number: int, code: int) -> None:
+def test_each_stop_signal_raises_stopped_with_its_own_exit_code(number: int, code: int) -> None:
     with stop_on_signals(), pytest.raises(Stopped) as stopped:
         signal.raise_signal(number)
     assert stopped.value.exit_code == code
@@ -42,7 +42,7 @@ def test_second_sighup_does_not_interrupt_cleanup() -> None:
     assert tidied
 
 
-def test_deferred_stop_holds_first_signal_but_not_a_different_one() -> None:
+def test_repeated_sighup_is_deferred_but_a_following_sigterm_stops_at_once() -> None:
     woken = []
     with stop_on_signals(), suppress(Stopped), DeferredStop(lambda: woken.append(True)) as hold:
         signal.raise_signal(signal.SIGHUP)

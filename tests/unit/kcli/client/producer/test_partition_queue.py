@@ -97,7 +97,7 @@ def test_batch_fails_when_retries_are_exhausted() -> None:
     assert queue.is_empty
 
 
-def test_out_of_order_error_behind_a_failed_batch_uses_no_retry() -> None:
+def test_out_of_order_error_caused_by_an_earlier_batch_does_not_count_as_a_retry() -> None:
     queue = outbox(1, 1, config=CONFIGS._replace(retries=3))
     for now in (0, 1000, 2000, 3000):
         first, second = taken(queue, now)
@@ -118,7 +118,7 @@ def test_batches_behind_a_rejected_batch_get_a_new_epoch_and_sequence() -> None:
     assert numbers([second, third]) == [(1, 0), (1, 1)]
 
 
-def test_a_batch_in_doubt_keeps_its_sequence_behind_a_rejected_batch() -> None:
+def test_possibly_written_batch_keeps_its_sequence_if_an_earlier_batch_is_rejected() -> None:
     """A broker accepts any sequence number from an unknown producer, so the second batch may be in the log."""
     queue = outbox(1, 1, 1)
     first, second, third = taken(queue)
@@ -136,7 +136,7 @@ def test_a_batch_in_doubt_keeps_its_sequence_behind_a_rejected_batch() -> None:
     assert numbers([third]) == [(1, 0)]
 
 
-def test_nothing_new_is_sent_behind_a_batch_in_doubt() -> None:
+def test_no_new_batch_is_sent_while_the_outcome_of_an_earlier_batch_is_unknown() -> None:
     """Brokers remember five batches of a producer; a repeated batch must be among them."""
     queue = outbox(1, 1, 1)
     queue._config = CONFIGS._replace(in_flight=2)
@@ -218,7 +218,7 @@ def test_too_large_batch_is_split_and_keeps_its_sequence_numbers() -> None:
     ]
 
 
-def test_halves_of_a_possibly_written_batch_are_never_resequenced() -> None:
+def test_splitting_a_possibly_written_batch_never_assigns_new_sequence_numbers() -> None:
     queue = outbox(4)
     for now_ms, error in ((0, ErrorCode.NETWORK_EXCEPTION), (100, ErrorCode.MESSAGE_TOO_LARGE)):
         (whole,) = taken(queue, now_ms)
@@ -266,7 +266,7 @@ def test_the_bytes_of_undelivered_batches_are_counted() -> None:
     assert buffer_use.held_bytes == second.encoded.size
 
 
-def test_batches_have_their_full_size_after_compression() -> None:
+def test_uncompressed_batch_size_limit_grows_when_earlier_batches_compressed_well() -> None:
     """A batch may take more records if the last batches compressed well, within a limit."""
     queue = outbox(config=CONFIGS._replace(codec=4, batch_size=1000))
     rooms = [queue.target_size]

@@ -138,7 +138,7 @@ def test_leader_with_a_long_queue_gets_fewer_unkeyed_records() -> None:
 
 @pytest.mark.parametrize("acks", ["all", "1"])
 @pytest.mark.parametrize(("troubles", "tick_ms"), [([], 0.001), ([None, STALL], 1)])
-def test_reduce_backlog_drains_the_buffer_unless_the_broker_stalls(
+def test_producer_waits_for_its_backlog_to_shrink_unless_the_broker_stalls(
     troubles: list[Any], tick_ms: float, acks: str
 ) -> None:
     """The producer does not wait for a silent broker while its buffer has room. Each reading of the clock takes
@@ -155,7 +155,7 @@ def test_reduce_backlog_drains_the_buffer_unless_the_broker_stalls(
             assert (sender.producer.held_bytes > AMPLE_BYTES) == bool(troubles)
 
 
-def test_reduce_backlog_does_not_wait_for_batches_within_max_in_flight() -> None:
+def test_producer_does_not_wait_for_a_backlog_that_fits_within_max_in_flight() -> None:
     """The broker does not respond while its lock is held. Each reading of the clock takes a millisecond."""
     configs, ticks = {"batch.size": "10000", "acks": "1", "max.in.flight.requests.per.connection": "100"}, count()
     with LogCluster({"t": 1}) as cluster:
@@ -258,7 +258,7 @@ def test_keyed_records_go_to_the_partition_of_their_key_hash() -> None:
 
 
 @pytest.mark.parametrize("seed", seeds(6, thorough=60))
-def test_the_records_of_chunks_reach_their_partitions_whole_and_in_order(seed: int) -> None:
+def test_records_sent_in_bulk_reach_their_partitions_unchanged_and_in_order(seed: int) -> None:
     """The chunks have random combinations of optional fields. A record's value ends with its sequence number."""
     rng, numbers = random.Random(seed), count()
     expected: list[tuple[int | None, tuple[Any, ...]]] = []
@@ -302,7 +302,7 @@ def test_null_and_empty_values_stay_distinct() -> None:
         assert cluster.values() == [b"a", b"", None, b"", b"b"]
 
 
-def test_reducing_the_backlog_leaves_open_batches_for_the_next_chunk() -> None:
+def test_reducing_the_producer_backlog_does_not_send_partly_filled_batches() -> None:
     """Each reading of the clock takes a millisecond, so that linger.ms is over."""
     ticks = count()
     with LogCluster({"t": 3}) as cluster:
@@ -418,7 +418,7 @@ def test_flush_returns_if_the_last_batch_expires_just_before_it_waits() -> None:
 
 
 @pytest.mark.parametrize("linger_ms", range(25, 125, 10))
-def test_a_batch_that_becomes_due_just_before_a_wait_is_sent(linger_ms: int) -> None:
+def test_batch_is_sent_if_linger_ms_expires_just_before_the_producer_blocks_in_poll(linger_ms: int) -> None:
     """The clock moves by 10 ms at every reading, sometimes between sending and waiting."""
     jumps = count()
     with LogCluster({"t": 1}) as cluster:
@@ -441,7 +441,7 @@ def test_full_buffer_fails_a_send_after_max_block_ms() -> None:
         producer.producer.send_chunk("t", RecordChunk(VALUES))
 
 
-def test_records_that_share_a_large_header_are_encoded_only_as_the_buffer_has_room() -> None:
+def test_producer_memory_stays_bounded_when_many_records_share_a_large_header() -> None:
     configs = {"buffer_memory": "200000", "max_block_ms": "50", "request_timeout_ms": "100", "linger_ms": "0"}
     chunk = RecordChunk(VALUES, headers=[[("h", bytes(100_000))]] * len(VALUES))
     with LogCluster({"t": 1}, troubles=[STALL] * 1000) as cluster, sender(cluster, **configs) as producer:
@@ -480,7 +480,7 @@ def test_producer_raises_unreachable_if_no_broker_listens() -> None:
     assert "kcli cluster up" in (unreachable.value.advice or "")
 
 
-def test_delivery_reports_carry_the_mark_and_indexes_of_their_chunk() -> None:
+def test_delivery_reports_identify_each_record_by_the_callers_tag_and_its_index() -> None:
     """This holds even if a batch had to be split, or the records of one call went into several batches."""
     with LogCluster({"t": 1}, max_message_bytes=150) as cluster, sender(cluster, batch_size="400") as producer:
         producer.producer.send_chunk("t", RecordChunk(VALUES[:100]), mark="bulk")

@@ -69,5 +69,5 @@ def test_response_that_arrives_byte_by_byte_times_out_at_the_deadline(
 @pytest.mark.parametrize(
     ("seconds", "words"), [(29.6622, "30 s"), (10, "10 s"), (2.5, "2.5 s"), (0.3, "0.3 s"), (9.96, "10 s")]
 )
-def test_waits_are_reported_in_round_numbers(seconds: float, words: str) -> None:
+def test_timeouts_in_messages_are_shown_as_rounded_seconds(seconds: float, words: str) -> None:
     assert in_seconds(seconds) == words

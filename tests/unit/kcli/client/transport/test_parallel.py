@@ -26,13 +26,13 @@ def failing(error: Exception) -> Callable[[], Closeable]:
     return attempt
 
 
-def test_first_success_tries_the_next_attempt_after_a_failure() -> None:
+def test_next_parallel_attempt_is_used_when_the_first_attempt_fails() -> None:
     thing = Closeable()
     assert parallel.first_success([failing(Unreachable("a")), lambda: thing], pytest.fail) is thing
     assert not thing.closed.is_set()
 
 
-def test_a_result_that_arrives_after_the_first_is_closed() -> None:
+def test_result_of_a_slower_parallel_attempt_is_closed_after_another_succeeded() -> None:
     late, gate = Closeable(), threading.Event()
 
     def slow() -> Closeable:

@@ -103,7 +103,7 @@ def user(calls: Calls, tmp_path: Path) -> Iterator[User]:
         user("kill", "0")
 
 
-def test_all_commands_from_up_to_wipe(user: User) -> None:
+def test_local_cluster_can_be_started_paused_killed_restarted_stopped_and_wiped(user: User) -> None:
     up = user.up()
     assert up.splitlines()[0] == "The cluster is up: 1 node."
     assert f"export KCLI_BOOTSTRAP_SERVER=localhost:{user.port}" in up
@@ -161,7 +161,7 @@ def test_doctor_reports_the_dead_node_at_the_given_address(user: User) -> None:
     user("kill", "1")
 
 
-def test_a_paused_node_reports_nothing_and_can_be_stopped(user: User) -> None:
+def test_paused_node_has_no_partition_counts_in_status_and_can_be_stopped(user: User) -> None:
     user.up()
     status = user.node()
     assert (status["leaders"], status["underReplicated"], status["activeController"]) == (0, 0, True)
@@ -365,7 +365,7 @@ def test_start_lists_the_stopped_controllers_that_a_node_waits_for(user: User) -
     user("down")
 
 
-def test_status_names_the_cluster_that_other_commands_use(user: User) -> None:
+def test_cluster_status_warns_if_kcli_bootstrap_server_points_to_another_cluster(user: User) -> None:
     elsewhere = "localhost:1 (KCLI_BOOTSTRAP_SERVER). To list its brokers: kcli brokers\n"
     _, err, code = user("status", KCLI_BOOTSTRAP_SERVER="localhost:1")
     assert (err.splitlines()[0], code) == (f"There is no cluster in {user.default}.", 1)
@@ -520,7 +520,7 @@ def test_a_deprecated_option_prints_a_warning(tmp_path: Path) -> None:
     )
 
 
-def test_a_cluster_keeps_its_api_versions_until_it_is_started_with_others(user: User) -> None:
+def test_api_versions_option_persists_and_can_only_change_while_the_cluster_is_down(user: User) -> None:
     notice = "Clients get only the API versions of Apache Kafka 2.8.\n"
     assert user.up("--api-versions", "2.8.1").endswith(notice)
     assert "Produce(0): 0 to 9 " in user("api-versions", "--bootstrap-server", f"localhost:{user.port}")[0]

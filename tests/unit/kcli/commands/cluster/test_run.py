@@ -40,7 +40,7 @@ def start(tmp_path):
     assert not [*temporary.iterdir()]
 
 
-def test_failing_command_gets_the_error_report_and_unused_fault_warning(start, tmp_path) -> None:
+def test_cluster_run_reports_failed_requests_and_unused_faults_if_its_command_fails(start, tmp_path) -> None:
     (tmp_path / "kafka.yaml").write_text("topics: {orders: {partitions: 1}}")
     script = """
     test "$KAFKA_BOOTSTRAP_SERVERS" = "$KCLI_BOOTSTRAP_SERVER" || exit
@@ -102,7 +102,7 @@ def test_run_fails_if_an_explicitly_chosen_port_is_in_use(start) -> None:
     assert (run.returncode, out, port in err) == (1, "", True)
 
 
-def test_the_command_runs_on_a_clone_with_the_topics_of_a_manifest(start, tmp_path) -> None:
+def test_cluster_run_provides_both_cloned_topics_and_topics_from_a_manifest(start, tmp_path) -> None:
     (tmp_path / "kafka.yaml").write_text("topics: {invoices: {partitions: 1}}")
     with Cluster(tmp_path / "source") as source:
         source.producer().send("orders", b"book").get(SECONDS)

@@ -40,7 +40,7 @@ def test_json_output_marks_the_topics_that_were_created(encoding: str, tmp_path:
     assert ([len(world.topics[name].partitions) for name in ("offset", "status")], code) == ([25, 5], 0)
 
 
-def test_without_create_permission_only_real_topics_are_shown_as_existing(tmp_path: Path) -> None:
+def test_topic_whose_creation_is_denied_is_not_reported_as_already_existing(tmp_path: Path) -> None:
     world = WithoutRightToCreate()
     world.add("offset", [])
     out, err, code = create(world, tmp_path)

@@ -202,12 +202,12 @@ def test_records_are_filtered_by_key(kcli: Kcli, options: str, values: list[byte
     assert err.splitlines()[0] == f"Processed a total of {len(values)} messages"
 
 
-def test_only_matching_records_count_for_the_limit(kcli: Kcli) -> None:
+def test_max_messages_counts_only_records_that_match_the_key_filter(kcli: Kcli) -> None:
     fill(kcli.cluster, (b"a", b"1"), (b"b", b"2"), (b"a", b"3"), (b"a", b"4"))
     assert kcli.consume("--from-beginning --max-messages 2 --key a")[0] == b"1\n3\n"
 
 
-def test_an_unprintable_record_stops_reading_after_the_total(kcli: Kcli) -> None:
+def test_deserialization_error_stops_the_consumer_and_is_printed_after_the_total(kcli: Kcli) -> None:
     fill(kcli.cluster, (None, b"1234"), (None, b"1"), (None, b"4321"))
     options = "--from-beginning --until latest --value-deserializer IntegerDeserializer"
     out, err, code = kcli.consume(options)

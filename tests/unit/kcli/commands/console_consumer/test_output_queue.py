@@ -28,7 +28,7 @@ def waiting() -> OutputQueue:
     return queue
 
 
-def test_a_record_counts_after_its_last_byte_is_written() -> None:
+def test_output_queue_advances_the_offset_only_after_a_records_last_byte_is_written() -> None:
     text = waiting()
     assert text.mark_written(1) == {}
     assert (text.partial_record, text.partial_keys) == (b"\n", {T0})

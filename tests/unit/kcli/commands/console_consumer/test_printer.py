@@ -74,7 +74,7 @@ def random_log(rng):
 
 
 @pytest.mark.parametrize("seed", range(24))
-def test_chunks_are_printed_as_their_committed_records(seed, capfdbinary):
+def test_printer_prints_exactly_the_committed_records_in_the_offset_range(seed, capfdbinary):
     rng = Random(seed)
     batches, aborted, committed = random_log(rng)
     start, end, limit = rng.randrange(10), rng.randrange(100, 250), rng.choice([ALL, rng.randrange(1, 100)])
@@ -90,7 +90,7 @@ def test_chunks_are_printed_as_their_committed_records(seed, capfdbinary):
     assert printer.remaining == limit - len(expected)
 
 
-def test_small_batches_form_chunks_of_a_limited_size():
+def test_small_record_batches_are_grouped_for_printing_up_to_a_size_limit():
     batches = single_batches([b"v" * 950] * 200)
     per_chunk = -(-CHUNK_BYTES // len(batches[0]))
     assert [chunk.stored_count for chunk in chunks_of(batches)] == [per_chunk] * 3 + [200 - 3 * per_chunk]
@@ -107,7 +107,7 @@ def test_a_wrong_crc_is_found_in_the_middle_of_a_chunk():
     assert [batch.head.base_offset for batch, _ in corrupt] == [1]
 
 
-def test_the_batches_before_an_unreadable_record_are_printed(capfdbinary):
+def test_records_that_precede_a_corrupt_record_are_still_printed(capfdbinary):
     batches = single_batches([b"a", b"b", b"c"])
     batches[1] = build.assemble(header(batches[1]), batches[1][HEADER_SIZE:-1])
     printer = busy(Printer(Text({}), RecordFilter(), ALL, skip=False))
@@ -150,7 +150,7 @@ def group_printer(formatter, limit, room, read_offsets):
     return busy(printer)
 
 
-def test_a_member_marks_only_the_records_within_the_limit_as_read():
+def test_group_consumer_position_does_not_advance_past_the_message_limit():
     read_offsets = {}
     printer = group_printer(Text({}), 3, ALL, read_offsets)
     printer.print_chunk(*chunks_of(single_batches([b"abc"] * 10)))
@@ -158,7 +158,7 @@ def test_a_member_marks_only_the_records_within_the_limit_as_read():
     assert read_offsets == {("t", 0): 3}
 
 
-def test_a_member_marks_only_the_records_that_were_written_completely_as_read():
+def test_group_consumer_position_excludes_a_record_cut_off_by_a_broken_pipe():
     read_offsets = {}
     printer = group_printer(Text({}), ALL, len(b"abc\nabc\nab"), read_offsets)
     printer.print_chunk(*chunks_of(single_batches([b"abc"] * 10)))

@@ -14,7 +14,7 @@ from tests.support.log_broker import OUT_OF_RANGE
 SECOND = "with timestamps from 1970-01-01T00:00:01Z to 1970-01-01T00:00:01Z"
 
 
-def test_the_partition_of_a_key_is_read_first_and_the_others_afterwards(kcli):
+def test_key_search_reads_the_partition_that_the_key_hashes_to_before_the_others(kcli):
     kcli.cluster.add_topic("many", 4)
     expected = partition_for_key(b"ann", 4)
     for partition in range(4):
@@ -27,7 +27,7 @@ def test_the_partition_of_a_key_is_read_first_and_the_others_afterwards(kcli):
     )
 
 
-def test_an_empty_partition_of_the_key_does_not_end_the_search(kcli):
+def test_key_search_continues_if_the_partition_that_the_key_hashes_to_is_empty(kcli):
     fill(kcli.cluster, (b"ann", b"elsewhere"), topic="two", partition=1 - partition_for_key(b"ann", 2))
     for start in ("--from-beginning", "--offset -5", "--since 0"):
         assert kcli(f"console-consumer --topic two {start} --until latest --key ann")[::2] == (b"elsewhere\n", 0)
@@ -90,7 +90,7 @@ def test_the_newest_matches_of_all_partitions_are_printed_in_the_order_of_their_
     assert kcli("consume two --newest 2")[0] == b"298\n299\n"
 
 
-def test_newest_reads_only_the_end_of_a_long_partition(kcli):
+def test_newest_option_reads_only_the_end_of_a_long_partition(kcli):
     for first_ms in range(1000, 11_000, 1000):
         fill(kcli.cluster, *numbers(100), first_ms=first_ms)
     out, err, code = kcli.consume("--grep 97 --newest 1")
@@ -100,12 +100,12 @@ def test_newest_reads_only_the_end_of_a_long_partition(kcli):
     )
 
 
-def test_newest_reports_no_unsearched_records_after_a_full_scan(kcli):
+def test_newest_option_does_not_warn_of_unsearched_records_if_it_read_them_all(kcli):
     fill(kcli.cluster, *numbers(10))
     assert kcli.consume("--grep 3 --newest 1")[1].endswith(": 1 record matches.\n")
 
 
-def test_last_suggests_newest_if_its_filter_matches_nothing(kcli):
+def test_last_option_without_a_match_suggests_the_newest_option(kcli):
     fill(kcli.cluster, (b"d7", b"a"), (b"d8", b"b"))
     out, err, code = kcli.consume("--key d7 --last 1")
     assert (out, code) == (b"", 0)
@@ -159,7 +159,7 @@ def test_newest_skips_uncommitted_records_unless_they_are_requested(kcli):
         ("--from-beginning --max-messages 2", False),
     ],
 )
-def test_a_range_warns_if_it_prints_records_that_may_be_aborted(kcli, options, warns):
+def test_consumer_warns_if_it_prints_transactional_records_that_may_be_aborted(kcli, options, warns):
     fill(kcli.cluster, (b"bob", b"plain"))
     record = Record(0, 1000, b"ann", b"aborted")
     transaction = build([record], transactional=True, producer_id=7, producer_epoch=0, base_sequence=0)

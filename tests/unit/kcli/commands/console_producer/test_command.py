@@ -184,7 +184,7 @@ def test_error_line_numbers_are_counted_across_input_chunks(
     assert kcli.cluster.values() == [b"%099d" % number for number in range(6000)]
 
 
-def test_json_from_a_consumer_is_not_sent_as_values_by_accident(kcli: Kcli) -> None:
+def test_producer_detects_consumer_json_output_that_would_be_sent_as_plain_values(kcli: Kcli) -> None:
     fill(kcli.cluster, (b"k", b"a"), (None, None))
     printed, _, _ = kcli.consume("--from-beginning --until latest --output json")
     out, err, code = kcli.produce("--output json", printed)
@@ -389,7 +389,7 @@ def test_a_tombstone_goes_to_the_partitions_that_have_the_key(users, with_key, o
     assert (tombstone_partitions(users.cluster, "users"), err, code) == (expected, notice if places else "", 0)
 
 
-def test_tombstone_also_goes_to_javas_partition_if_key_search_is_incomplete(users):
+def test_tombstone_also_goes_to_the_murmur2_partition_if_any_partition_is_offline(users):
     fill(users.cluster, (b"u7", b"value"), topic="users", partition=1)
     users.cluster.leaders["users", 0] = -1
     _, err, code = users("produce users --key u7 --null")

@@ -39,7 +39,7 @@ def packed(batch: FetchedBatch, key: str | None = None) -> list[tuple]:
     return contents(own_records(result))
 
 
-def test_a_compressed_transactional_batch_keeps_its_bytes_and_loses_its_producer() -> None:
+def test_copy_reuses_the_compressed_records_of_a_batch_but_replaces_its_producer_id() -> None:
     data = build(RECORDS, codec=GZIP, level=1, producer_id=7, producer_epoch=0, base_sequence=3, transactional=True)
     (result,) = pack([fetched(data)], SAME, RecordFilter()).batches["b", 0]
     front, body = result.pieces((9, 0, 0))
@@ -74,7 +74,7 @@ def test_a_batch_that_is_too_large_for_the_target_is_split() -> None:
     assert contents([record for part in parts for record in own_records(part)]) == contents(RECORDS)
 
 
-def test_the_order_in_which_partitions_arrive_does_not_change_the_batches() -> None:
+def test_copy_builds_the_same_batches_regardless_of_the_order_of_source_partitions() -> None:
     """An interrupted copy round is packed again, and must result in the same batches."""
     batches = [fetched(build(RECORDS[partition::2]), partition=partition) for partition in (0, 1)]
     routes = {"a": Route("a", "b", 2, 3)}
@@ -82,7 +82,7 @@ def test_the_order_in_which_partitions_arrive_does_not_change_the_batches() -> N
 
 
 @pytest.mark.parametrize("count", [0, 3, 10, 14, 20, 25])
-def test_without_first_skips_records_even_inside_a_batch(count: int) -> None:
+def test_dropping_the_first_n_records_works_in_the_middle_of_a_batch(count: int) -> None:
     batches = pack([fetched(build(RECORDS))] * 2, SAME, RecordFilter()).batches["b", 0]
     rest = [record for batch in without_first(batches, count) for record in own_records(batch)]
     assert contents(rest) == contents((RECORDS * 2)[count:])
@@ -122,7 +122,7 @@ def test_resumed_copy_has_no_gap_and_repeated_copy_has_no_duplicates(
     assert ranges == [OffsetRange("a", 0, *expected), chosen[1]]
 
 
-def test_resume_after_source_deletions_loses_nothing_and_bounds_duplicates() -> None:
+def test_copy_resumed_after_source_records_were_deleted_skips_no_uncopied_record() -> None:
     planned = 5
     for arrived in range(planned + 1):
         for mask in range(1 << planned):
@@ -162,13 +162,13 @@ def test_a_new_topic_accepts_the_timestamps_that_the_source_accepts(source_ms: s
     assert (overrides.get(plan.AFTER_MAX), overrides[plan.BEFORE_MAX]) == (expected, plan.NO_LIMIT)
 
 
-def test_repeated_copy_starts_at_from_offset_if_the_last_ended_before_it() -> None:
+def test_second_copy_starts_at_from_offset_if_the_first_copy_ended_before_that_offset() -> None:
     chosen, earlier = [OffsetRange("a", 0, 70, 200)], {TopicPartition("a", 0): OffsetRange("a", 0, 40, 40)}
     assert plan.remaining_ranges(chosen, Bounds(from_offset=70), earlier, is_complete=True) == chosen
 
 
 @pytest.mark.parametrize("seed", seeds(8, thorough=20))
-def test_rejected_records_map_to_source_offsets_and_are_skipped_on_rerun(seed: int) -> None:
+def test_records_rejected_by_the_target_are_skipped_by_source_offset_in_a_later_copy(seed: int) -> None:
     rng = random.Random(seed)
     batches = [
         fetched(
@@ -196,7 +196,7 @@ def test_rejected_records_map_to_source_offsets_and_are_skipped_on_rerun(seed: i
     assert later.batches == first.batches
 
 
-def test_undecodable_batch_is_reported_and_the_others_are_packed() -> None:
+def test_copy_reports_an_undecodable_batch_and_continues_with_the_next_batch() -> None:
     data = build(RECORDS, codec=GZIP)
     corrupt = data[:HEADER_SIZE] + bytes(len(data) - HEADER_SIZE)
     later = build([record._replace(offset=record.offset + 10) for record in RECORDS], base_offset=10)
@@ -253,7 +253,7 @@ def test_copy_journal_reads_the_old_format_and_round_trips_new_fields() -> None:
     assert journal.from_document(json.loads(json.dumps(journal.to_document(state)))) == state
 
 
-def test_keys_are_placed_by_the_partitioner_of_the_route() -> None:
+def test_copy_assigns_keys_to_target_partitions_with_the_configured_partitioner() -> None:
     batch = fetched(build([Record(0, 1000, b"u7", b"value")]))
     for partitioner, partition in (("murmur2_random", 2), ("consistent_random", 1)):
         packed = pack([batch], {"a": Route("a", "b", 2, 3, partitioner=partitioner)}, RecordFilter())

@@ -163,7 +163,7 @@ def test_a_record_is_compressed_only_if_it_is_too_large_otherwise() -> None:
     assert [plan.fitting_codec(Record(0, 0, None, value), 1000) for value in values] == [NONE, GZIP, None]
 
 
-def test_replay_portions_are_limited_by_size_in_bytes() -> None:
+def test_dead_letters_to_replay_are_split_into_groups_by_size_in_bytes() -> None:
     assert [*plan.portions([1, 2, 30, 30, 9, 1, 1], int, 10)] == [[1, 2, 30], [30], [9, 1], [1]]
 
 
@@ -192,7 +192,9 @@ def test_replay_never_changes_the_latest_value_of_a_compacted_key(seed: int) -> 
     ("timestamp_ms", "value", "is_superseded"),
     [(200, b"new", True), (200, None, True), (200, b"old", False), (50, b"older", False)],
 )
-def test_a_key_that_has_moved_to_another_partition_is_compared_by_time(timestamp_ms, value, is_superseded) -> None:
+def test_timestamps_decide_if_a_record_in_another_partition_supersedes_a_dead_letter(
+    timestamp_ms, value, is_superseded
+) -> None:
     """The topic got more partitions, either before or after the record failed."""
     record = Record(0, 100, b"k", b"old")
     histories = [KeyHistory({b"k"}, [0]), KeyHistory({b"k"}, []), KeyHistory({b"k"}, [])]

@@ -81,7 +81,7 @@ def use(document: Any) -> None:
 
 
 @pytest.mark.parametrize("seed", seeds(4, thorough=10))
-def test_random_values_in_a_cluster_description_raise_only_failure(seed: int) -> None:
+def test_cluster_description_with_random_values_is_accepted_or_rejected_cleanly(seed: int) -> None:
     rng = random.Random(seed)
     for _ in range(20):
         document = yaml.safe_load(TEXT)
@@ -93,7 +93,7 @@ def test_random_values_in_a_cluster_description_raise_only_failure(seed: int) ->
 
 
 @pytest.mark.parametrize("seed", seeds(4, thorough=10))
-def test_random_text_edits_of_a_cluster_description_raise_only_failure(seed: int, tmp_path: Path) -> None:
+def test_cluster_description_with_random_text_edits_is_accepted_or_rejected_cleanly(seed: int, tmp_path: Path) -> None:
     rng, path = random.Random(seed), tmp_path / "cluster.yaml"
     for _ in range(10):
         text = TEXT

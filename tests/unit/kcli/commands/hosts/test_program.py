@@ -22,7 +22,7 @@ def test_local_packages_are_reused_only_on_hosts_with_a_compatible_platform(host
     assert host_packages.can_use(host, HERE) == runs
 
 
-def test_pip_options_for_the_platform_of_a_host() -> None:
+def test_pip_options_select_wheels_for_the_platform_of_the_remote_host() -> None:
     assert " ".join(host_packages.pip_options("cpython-313-linux-aarch64-glibc-2.18")) == (
         "--only-binary=:all: --implementation cp --python-version 3.13 "
         "--platform manylinux_2_18_aarch64 --platform manylinux_2_17_aarch64 --platform manylinux2014_aarch64"

@@ -131,7 +131,7 @@ def test_apply_stops_when_another_client_changed_the_same_resource(place, lines,
     assert place.manifest(*APPLY)[2] == 0
 
 
-def test_undo_reverts_a_concurrently_set_planned_value_but_no_other_config(place):
+def test_undo_reverts_only_the_manifests_configs_after_a_concurrent_config_change(place):
     after_the_plan(place, "set orders segment.ms=2000 flush.ms=7")
     assert "topic-settings" in [change["step"] for change in place.data(*APPLY)["made"]]
     assert place.manifest(*UNDO)[2] == 0
@@ -204,7 +204,7 @@ def test_undo_keeps_later_changes_and_topics_with_records(place):
     assert [change["name"] for change in place.data(*UNDO, entry, "--prune")["made"]] == ["new"]
 
 
-def test_undo_reads_cleanup_policies_that_an_earlier_release_recorded_in_another_order(place):
+def test_undo_ignores_the_order_of_cleanup_policies_in_an_old_journal_entry(place):
     place.write("topics: {orders: {cleanup.policy: 'delete,compact'}}")
     place.manifest("apply", "kafka.yaml", "--yes")
     (entry,) = place.home.glob("kcli-kafka/journal/manifest/*.json")

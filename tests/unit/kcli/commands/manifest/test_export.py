@@ -185,7 +185,7 @@ def test_export_update_keeps_and_reports_a_variable_whose_value_differs(place, m
     )
 
 
-def test_update_fills_the_empty_sections_of_an_export_and_keeps_manages_last(place):
+def test_updating_an_exported_manifest_gives_the_same_file_as_a_new_export(place):
     place.script("topic a 1:1:1")
     place.write(place.manifest("export")[0])
     place.script("acl TOPIC a User:ann READ")
@@ -193,7 +193,7 @@ def test_update_fills_the_empty_sections_of_an_export_and_keeps_manages_last(pla
     assert (place.home / "kafka.yaml").read_text() == place.manifest("export")[0]
 
 
-def test_export_lists_topics_that_the_pattern_would_match_only_as_a_regex(place):
+def test_export_warns_if_a_topic_wildcard_pattern_looks_intended_as_a_regex(place):
     place.script("topic orders 1:1:1\ntopic orders.eu 1:1:1")
     assert place.manifest("export", "--topic", "orders.*")[1] == (
         "Not exported: orders. Patterns are not regexes: * is the only wildcard.\n"

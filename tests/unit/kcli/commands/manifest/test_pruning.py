@@ -75,7 +75,7 @@ def test_export_truncated_inside_a_value_is_not_applied(place):
     )
 
 
-def test_truncated_export_prunes_nothing_even_if_another_file_has_manages(place):
+def test_truncated_manifest_prunes_nothing_even_when_merged_with_a_complete_manifest(place):
     text = place.manifest("export", "--topic", "orders*")[0]
     place.write("topics: {stock: {}}\nmanages: {topics: ['*']}\n", "kafka/base.yaml")
     for length in range(len(text)):
@@ -93,7 +93,7 @@ def test_an_export_that_has_lost_its_beginning_or_a_section_prunes_nothing(place
         assert pruned(place, "kafka.yaml") == [], remaining
 
 
-def test_old_export_with_manages_first_prunes_but_warns_about_truncation(place):
+def test_pruning_with_an_old_format_export_warns_that_the_file_may_be_truncated(place):
     place.write(RELEASED_EXPORT)
     assert place.data("diff", "kafka.yaml")["equal"]
     place.script("topic tmp 1:1:1")
@@ -188,7 +188,7 @@ def test_a_directory_is_read_once_however_many_links_lead_to_it(place, linked_di
     assert yaml_nodes.files_of(str(kafka)) == [f"{kafka}/base.yaml", f"{kafka}/shop/topics.yaml"]
 
 
-def test_a_link_whose_directory_is_missing_prunes_nothing(place, linked_directory):
+def test_apply_with_prune_fails_if_the_manifest_directory_has_a_broken_symlink(place, linked_directory):
     linked_directory.rename(place.home / "moved")
     _, err, code = place.manifest("apply", "kafka", "--prune", "--yes")
     assert (code, "kafka/shop is a symlink to ../shop, which does not exist" in err) == (1, True)

@@ -25,7 +25,7 @@ def replica(node: int, end: int, caught_up: int = 1000) -> QuorumReplica:
         (quorum(replica(0, 49, -1), replica(1, 40)), plan.Lag(9, -1)),
     ],
 )
-def test_the_lag_is_that_of_the_slowest_voter(found: Quorum, lag: plan.Lag) -> None:
+def test_max_follower_lag_of_the_quorum_is_the_lag_of_the_slowest_voter(found: Quorum, lag: plan.Lag) -> None:
     assert plan.max_lag(found) == lag
 
 

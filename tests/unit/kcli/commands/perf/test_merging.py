@@ -71,7 +71,7 @@ def test_merged_series_adds_rates_on_a_common_time_axis() -> None:
 
 
 @pytest.mark.parametrize("start_ms", [1, 333, 2999, 3000, 50_001])
-def test_no_record_is_lost_between_intervals(start_ms: int) -> None:
+def test_merging_perf_results_with_unaligned_intervals_preserves_the_record_total(start_ms: int) -> None:
     series = merged(result(0, 3, 7), result(start_ms, 2, 11))["series"]
     assert (sum(interval["records"] for interval in series), sum(interval["bytes"] for interval in series)) == (43, 430)
 
@@ -82,7 +82,7 @@ def test_the_rates_of_runs_that_did_not_overlap_are_not_added() -> None:
     assert joined["merged"]["cautions"][0].startswith("The runs did not overlap")
 
 
-def test_result_without_started_ms_is_placed_by_its_end_time() -> None:
+def test_perf_merge_derives_a_missing_start_time_from_the_end_time_of_the_run() -> None:
     old = {name: value for name, value in result(0, 10, 5).items() if name not in ("started_ms", "corrected_histogram")}
     joined = merged(old, result(0, 10, 100))
     assert (joined["records"], joined["elapsed_ms"], joined["corrected_latency_ms"]) == (1050, 10_500, None)

@@ -37,7 +37,7 @@ def test_very_different_latencies_are_called_longer_or_shorter() -> None:
     assert verdicts == ["longer", "", "shorter"]
 
 
-def test_differences_within_the_variation_are_noise() -> None:
+def test_perf_compare_treats_a_difference_within_two_standard_errors_as_noise() -> None:
     """For 80, 100, 120 and 100 the standard error is 8.165, twice that 16.3 %; the last interval is incomplete."""
     noisy = run(rates=(80, 100, 120, 100, 7))
     row = compare_runs(noisy, run(110.0)).rows[0]

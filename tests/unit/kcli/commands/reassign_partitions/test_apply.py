@@ -105,7 +105,9 @@ def test_a_new_preferred_leader_is_elected(world: World, tmp_path: Path) -> None
     assert data["applied"]["elected"] == [ORDERS[2]]
 
 
-def test_a_snapshot_leads_to_the_same_plan_as_its_cluster(world: World, tmp_path: Path) -> None:
+def test_balance_gives_the_same_plan_from_a_snapshot_file_as_from_the_live_cluster(
+    world: World, tmp_path: Path
+) -> None:
     snapshot, _ = run_json("snapshot", world, tmp_path)
     (tmp_path / "cluster.json").write_text(json.dumps(snapshot))
     online, _ = run_json("balance", world, tmp_path)
@@ -255,7 +257,9 @@ def replicas(world: World) -> list[tuple[int, ...]]:
     return [partition.replicas for partition in world.topics["orders"].partitions]
 
 
-def test_a_repeated_rollback_resumes_and_is_never_undone(script: Script, tmp_path: Path) -> None:
+def test_second_rollback_resumes_an_interrupted_rollback_instead_of_reversing_it(
+    script: Script, tmp_path: Path
+) -> None:
     run_json("drain 3 --plan-file plan.json", script.world, tmp_path)
     first, _ = run_json("apply plan.json --interval 1", script.world, tmp_path)
     assert replicas(script.world) == DRAINED
@@ -319,7 +323,7 @@ def test_apply_also_moves_replicas_between_log_directories(script: Script, tmp_p
     assert script.world.places["audit", 0, 4] == "/b/4"
 
 
-def test_stop_signal_is_raised_only_once_and_between_requests() -> None:
+def test_sigterm_is_deferred_to_the_next_check_and_does_not_interrupt_cleanup() -> None:
     with StopRequests() as stop_requests:
         signal.raise_signal(signal.SIGTERM)
         with pytest.raises(Stopped) as stopped:

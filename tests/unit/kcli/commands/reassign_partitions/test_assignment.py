@@ -82,7 +82,7 @@ def test_every_partition_has_its_replication_factor_and_is_spread_over_racks(
 
 
 @given(seed=st.integers(0, 2**32), size=st.integers(1, 8), rounds=st.integers(1, 4), data=st.data())
-def test_placement_is_even_if_partitions_are_a_multiple_of_brokers(
+def test_replicas_are_spread_evenly_when_the_broker_count_divides_the_partition_count(
     seed: int, size: int, rounds: int, data: st.DataObject
 ) -> None:
     factor = data.draw(st.integers(1, size))

@@ -152,7 +152,7 @@ def test_journal_entries_of_the_same_second_have_different_ids(world: World, tmp
     assert sorted(newest) == [1, 2], "a replica that a move is only adding was not there before"
 
 
-def test_a_cancellation_at_a_controller_clears_the_throttles_of_the_brokers(world, tmp_path, monkeypatch) -> None:
+def test_cancel_with_bootstrap_controller_clears_the_throttles_on_all_brokers(world, tmp_path, monkeypatch) -> None:
     (tmp_path / "plan.json").write_text(
         json.dumps({"partitions": [{"topic": "orders", "partition": 0, "replicas": [1, 3]}]})
     )

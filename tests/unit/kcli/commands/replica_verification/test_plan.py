@@ -8,7 +8,7 @@ ONE = TopicPartition("orders", 0)
 A, B, C = BatchSummary(4, 5, 11), BatchSummary(5, 6, 12), BatchSummary(9, 10, 13)
 
 
-def test_replicas_are_compared_up_to_the_shortest() -> None:
+def test_replicas_are_compared_only_up_to_the_end_of_the_shortest_replica() -> None:
     whole, behind = ReplicaBatches(1, 10, (A, B, C)), ReplicaBatches(2, 10, (A, B))
     assert plan.compare(ONE, [whole, behind]) == BatchComparison(6, ())
     assert plan.compare(ONE, [whole, ReplicaBatches(2, 10, ())]) == BatchComparison(None, ())
@@ -41,7 +41,7 @@ def test_replica_comparison_stops_at_an_offset_mismatch() -> None:
     )
 
 
-def test_the_first_of_the_largest_lags_is_reported() -> None:
+def test_first_partition_is_reported_if_several_have_the_same_maximum_replica_lag() -> None:
     ends = {TopicPartition("a", 0): 5, TopicPartition("b", 0): 9, TopicPartition("c", 0): 9}
     assert plan.lag(
         {TopicPartition("a", 0): 5, TopicPartition("b", 0): 2, TopicPartition("c", 0): 2}, ends

@@ -41,7 +41,7 @@ def test_json_matches_its_schema(line: str, tmp_path: Path) -> None:
         validate(json.loads(out), SCHEMA)
 
 
-def test_undo_restores_partitions_that_had_been_read(tmp_path: Path) -> None:
+def test_undo_of_a_share_group_reset_restores_only_start_offsets_that_existed(tmp_path: Path) -> None:
     """A partition that was not read has no start offset to restore."""
     script = Script(tmp_path)
     script(WORLD + "\ntopic new 1:1:1\nlog new 0 0 3")

@@ -225,13 +225,13 @@ def test_avro_nanosecond_timestamps_keep_their_precision(topic):
     assert topic.query("SELECT count(DISTINCT value.time) FROM t") == [(2,)]
 
 
-def test_the_records_of_a_union_share_their_fields(topic):
+def test_field_common_to_the_records_of_an_avro_union_can_be_selected_directly(topic):
     event = [record("Opened", total=decimal_type(4, 2)), record("Closed", total=decimal_type(4, 2))]
     topic.write(record(what=event), {"what": {"Closed": {"total": "1.25"}}})
     assert topic.query('SELECT value.what."@type", value.what.total FROM t') == [("Closed", decimal.Decimal("1.25"))]
 
 
-def test_a_value_without_fields_has_the_type_of_its_schema(topic):
+def test_value_with_a_primitive_avro_schema_gets_the_matching_sql_type(topic):
     topic.write('"long"', 9, 10)
     assert topic.query("SELECT max(value) FROM t") == [(10,)]
     assert topic.query("SELECT value FROM t WHERE value LIKE '1%'") == [("10",)]
@@ -255,13 +255,13 @@ def test_column_types_are_inferred_from_records_if_the_registry_is_down(topic):
         "SELECT value.amount FROM t WHERE value.amount > 50",
     ],
 )
-def test_numbers_among_other_values_are_compared_as_numbers(topic, statement):
+def test_numeric_use_of_a_mixed_json_field_treats_non_numbers_as_null_and_warns(topic, statement):
     topic.write_json(*({"amount": amount} for amount in (9.5, "100.25", "n/a", None, 20)))
     assert topic.query(statement) == [(100.25,)]
     assert topic.warnings == ["value.amount of t is NULL for 1 value that is not a valid number."]
 
 
-def test_values_that_are_numbers_are_compared_as_numbers(topic):
+def test_sql_max_compares_record_values_numerically_if_they_are_json_numbers(topic):
     topic.write_json(9, 10)
     assert (topic.query("SELECT max(value) FROM t"), topic.query("SELECT value FROM t")) == ([(10,)], [("9",), ("10",)])
 

@@ -69,7 +69,7 @@ def test_fields_of_json_are_columns(sql):
     assert err.startswith("Reading 3000 records, ")
 
 
-def test_rows_that_arrive_in_several_batches_are_aligned_alike(sql):
+def test_sql_table_columns_stay_aligned_across_result_batches(sql):
     out, _, _ = sql("SELECT 'a long name' AS name, 1 AS n UNION ALL SELECT 'b', 2")
     assert out == "name           n\na long name    1\nb              2\n"
 

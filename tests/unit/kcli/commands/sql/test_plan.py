@@ -48,7 +48,7 @@ def needs(duck):
         ("value.offset = 5 AND o.value.timestamp = 5", EVERY_RECORD),
     ],
 )
-def test_conditions_limit_what_is_read_of_partition_0(needs, where, window):
+def test_where_clause_narrows_the_range_that_is_read_from_a_partition(needs, where, window):
     assert window_in(needs(f"SELECT 1 FROM orders o WHERE {where}").topics["orders"], 0) == window
 
 
@@ -132,7 +132,7 @@ def test_only_the_columns_and_fields_that_are_used_are_read(needs, statement, co
         ("FROM orders LIMIT 3 PERCENT", None),
     ],
 )
-def test_limit_stops_reading_early_only_if_any_matching_records_suffice(needs, statement, row_limit):
+def test_sql_limit_stops_consuming_early_only_if_the_query_needs_no_further_records(needs, statement, row_limit):
     assert needs(statement).row_limit == row_limit
 
 

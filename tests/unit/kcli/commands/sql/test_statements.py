@@ -23,7 +23,7 @@ TOPICS = {"orders", "orders.DLT", "orders-eu.v1", "order", "2026", "range"}
         ("FROM kcli.lag", "FROM kcli.lag"),
     ],
 )
-def test_offset_and_topics_need_no_quotes(typed, quoted):
+def test_offset_column_and_topic_names_are_quoted_automatically_in_sql(typed, quoted):
     assert quote_names(typed, TOPICS) == quoted
 
 

@@ -77,7 +77,7 @@ def test_error_for_a_mistyped_field_suggests_the_similar_field_name(duck):
         query(duck, [b'{"id": 1, "status": "paid"}'], "value.id, value.statu", {"id", "statu"})
 
 
-def test_invalid_json_does_not_abort_a_transaction(duck):
+def test_record_with_invalid_json_does_not_abort_the_duckdb_transaction(duck):
     duck.execute("BEGIN")
     assert query(duck, [b'{"a": 1}', b'{"a": '], "value.a", {"a"})[0] == [1, None]
     duck.execute("COMMIT")

@@ -123,7 +123,7 @@ def test_deleting_topics_by_regex_prompts_on_a_terminal(
 
 
 @pytest.mark.parametrize("line", ["--topic test.* --yes", "--topic orders", "--topic none.* --if-exists"])
-def test_delete_does_not_prompt_with_yes_a_plain_name_or_no_match(
+def test_topic_deletion_does_not_prompt_for_a_literal_name_no_match_or_the_yes_option(
     line: str, world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("sys.stdin", TerminalText(""))

@@ -54,7 +54,7 @@ def heavy_on_broker_1(size: int, rate: int) -> Snapshot:
     return cluster([((1,), size, rate), ((2,), 0, 0), ((3,), 0, 0)] * 3)
 
 
-def test_equal_counts_do_not_hide_uneven_disks_or_traffic() -> None:
+def test_skew_check_reports_uneven_disk_use_or_traffic_despite_equal_replica_counts() -> None:
     assert messages(heavy_on_broker_1(GB, 0), "skew") == ["Broker 1 stores 3.0 GB; its fair share is 1.0 GB."]
     assert messages(heavy_on_broker_1(0, MB), "skew") == ["Broker 1 receives 3.0 MB/s; its fair share is 1.0 MB/s."]
 
@@ -114,7 +114,7 @@ def test_no_failover_capacity_finding_if_brokers_hold_every_partition() -> None:
     assert messages(cluster([((1, 2, 3), 900 * GB, 0)]), "capacity") == []
 
 
-def test_balance_rows_have_a_bar_per_load_and_none_for_unknown_values() -> None:
+def test_broker_balance_table_has_relative_load_bars_and_null_for_unknown_loads() -> None:
     snapshot = cluster([((1, 2), 2 * GB, MB), ((1,), 2 * GB, 3 * MB)], racks="--")
     assert balance_rows(snapshot)[1] == {
         "id": 2,

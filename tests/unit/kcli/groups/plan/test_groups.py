@@ -49,7 +49,7 @@ def test_invalid_partition_in_topic_argument_is_rejected(text: str, complaint: s
     assert rejected.value.message == complaint
 
 
-def test_members_are_sorted_by_partitions_and_unassigned_partitions_come_last() -> None:
+def test_group_describe_lists_members_with_most_partitions_first_and_unassigned_last() -> None:
     few = GroupMember("a", None, "c", "h", (TopicPartition("t", 2),))
     many = GroupMember("b", None, "c", "h", (TopicPartition("t", 0), TopicPartition("t", 1)))
     idle = GroupMember("c", None, "c", "h", ())

@@ -29,7 +29,7 @@ def log(end: int, first_ms: int = T0) -> KnownLog:
     return KnownLog(0, end, [LogPiece(0, [LogBatch(at, at + 1, 1, first_ms + 1000 * at) for at in range(end)])])
 
 
-def test_the_delay_is_the_age_of_the_oldest_unread_record() -> None:
+def test_time_lag_of_a_group_is_the_age_of_its_oldest_unread_record() -> None:
     """The delay grows even if nothing more is written."""
     logs = {ONE: log(10), TWO: log(10, T0 + 5000)}
     (group_lag,) = lag.group_lags({"g": group("g")}, None, snapshot(0, (10, 10), g=(4, 10)), logs, T0 + 60_000)
@@ -140,7 +140,7 @@ def test_lag_without_committed_offset_is_unknown_unless_partition_is_empty() -> 
     assert lag.unknown_lags([group_lag], 5, None) == {"no committed offset yet": ["g at t-0"]}
 
 
-def test_groups_with_the_same_offset_need_one_request() -> None:
+def test_offset_committed_by_several_groups_is_looked_up_only_once() -> None:
     assert lag.unread_offsets(snapshot(0, (10, 10), g=(10, 10), h=(10, 9), i=(3, 9))) == {ONE: [3], TWO: [9]}
 
 
@@ -162,7 +162,7 @@ def test_lag_equal_to_a_limit_does_not_exceed_it(
     assert lag.exceeded_limits([group_lag], records, seconds) == tuple(messages)
 
 
-def test_an_incomplete_lag_can_exceed_a_limit() -> None:
+def test_lag_limit_can_be_exceeded_even_if_the_lag_of_one_partition_is_unknown() -> None:
     partitions = (PartitionLag("t", 0, 3, 10, 7, None), PartitionLag("t", 1, 3, None, None, None))
     group_lag = GroupLag("g", "Empty", 0, partitions)
     assert lag.exceeded_limits([group_lag], 6, None) == ("g is at least 7 record(s) behind, more than 6",)
@@ -180,5 +180,7 @@ def test_the_delay_is_unknown_if_timestamps_are_wrong() -> None:
 
 
 @pytest.mark.parametrize(("members", "lag_ms", "keeps_up"), [(1, 3_000, True), (1, 60_000, False), (0, 3_000, False)])
-def test_a_group_keeps_up_if_its_lag_is_only_uncommitted_records(members: int, lag_ms: int, keeps_up: bool) -> None:
+def test_group_keeps_up_if_it_has_members_and_its_unread_records_are_recent(
+    members: int, lag_ms: int, keeps_up: bool
+) -> None:
     assert GroupLag("g", "Stable", members, (PartitionLag("t", 0, 1, 9, 8, lag_ms),)).keeps_up == keeps_up

@@ -17,7 +17,9 @@ BATCHES = (
     ("committed", "records", "since_ms"),
     [(0, 13, 1000), (4, 9, 1004), (10, 3, 2000), (11, 3, 2000), (13, 2, 2005), (21, 0, None), (22, 0, None)],
 )
-def test_markers_and_gaps_are_not_counted(committed: int, records: int, since_ms: int | None) -> None:
+def test_transaction_markers_and_offset_gaps_do_not_count_as_unread_records(
+    committed: int, records: int, since_ms: int | None
+) -> None:
     assert count_unread(KnownLog(0, 22, [LogPiece(0, BATCHES)]), committed) == UnreadRecords(records, True, since_ms)
 
 
@@ -32,7 +34,7 @@ def test_unread_count_beyond_fetched_batches_is_estimated_from_offsets() -> None
     assert count_unread(KnownLog(0, 1000), 4) == UnreadRecords(996, False)
 
 
-def test_unread_count_uses_the_fetched_piece_with_the_committed_offset() -> None:
+def test_unread_record_count_is_exact_only_if_batches_at_the_commit_were_fetched() -> None:
     pieces = [LogPiece(0, BATCHES[:1]), LogPiece(500, [LogBatch(500, 510, 10, 7000)])]
     assert count_unread(KnownLog(0, 510, pieces), 500) == UnreadRecords(10, True, 7000)
     assert count_unread(KnownLog(0, 510, pieces), 300) == UnreadRecords(210, False)

@@ -15,7 +15,7 @@ def test_groups_with_names_of_ordinary_length_fit_80_columns() -> None:
     assert max(map(len, lag.groups(groups("orders-enrichment")).splitlines())) <= 80
 
 
-def test_rows_that_do_not_fit_are_counted() -> None:
+def test_lag_table_taller_than_the_terminal_ends_with_the_number_of_omitted_rows() -> None:
     many = groups(*(f"g{at}" for at in range(30)))
     lines = lag.groups(many, Window(80, 10)).splitlines()
     assert (len(lines), lines[0][:5], lines[8][:2], lines[9]) == (10, "GROUP", "g7", "and 22 more")
@@ -41,7 +41,7 @@ def test_long_names_are_cut_on_terminals_only() -> None:
     assert name in lag.groups(groups(name))
 
 
-def test_redundant_columns_of_partitions_are_dropped_first() -> None:
+def test_narrow_lag_table_drops_the_unread_since_column_before_cutting_group_names() -> None:
     def table(columns: int) -> str:
         return lag.partitions(groups("orders-enrichment"), lambda ms: "2023-11-14T22:26:20Z", Window(columns, None))
 

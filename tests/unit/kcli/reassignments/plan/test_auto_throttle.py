@@ -56,7 +56,7 @@ def test_auto_throttle_stays_above_the_produce_rate():
     assert AutoThrottle(10 * MB).after(Traffic(writes=100 * MB, copied=0)).rate == 121 * MB
 
 
-def test_auto_throttle_does_not_rise_while_copies_do_not_use_it():
+def test_auto_throttle_does_not_rise_while_replication_stays_far_below_it():
     assert AutoThrottle(100 * MB).after(Traffic(writes=MB, copied=20 * MB)).rate == 100 * MB
 
 
@@ -64,11 +64,11 @@ def test_a_follower_lags_if_it_appends_clearly_less_than_its_leader():
     assert lagging_brokers(TOPICS, sizes(0, 100, 100, 100, 0), sizes(5, 150, 145, 120, 1)) == [3]
 
 
-def test_retention_and_silent_brokers_are_not_taken_for_lag():
+def test_follower_is_not_considered_lagging_if_a_log_shrinks_or_its_size_is_unknown():
     assert lagging_brokers(TOPICS, sizes(0, 100, 100, 100), sizes(5, 150, 50)) == []
     assert lagging_brokers(TOPICS, sizes(0, 100, 100, 100), sizes(5, 50, 100, 100)) == []
 
 
-def test_busiest_copy_rate_sums_the_outgoing_copies_of_a_leader():
+def test_outgoing_replication_rate_of_a_leader_is_the_sum_over_its_new_replicas():
     copies = [Copy(TopicPartition("t", 0), 1, frozenset({2, 3}))]
     assert busiest_copy_rate(copies, sizes(0, 100, 10), sizes(5, 100, 60, 25)) == 15 * MB

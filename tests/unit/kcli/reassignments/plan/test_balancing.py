@@ -48,7 +48,7 @@ def replica_counts(layout: ReplicaLayout) -> Counter:
 @pytest.mark.parametrize("seed", seeds(1, thorough=3))
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.slow
-def test_a_plan_reaches_all_goals_and_a_second_one_is_empty(kind, seed):
+def test_balance_plan_evens_out_the_cluster_so_that_a_second_plan_is_empty(kind, seed):
     before = uneven_cluster(seed, **KINDS[kind])
     after = carried_out(before, balance(before))
     assert balance_of(after).misses(MIXED_DISKS_GOAL if kind == "mixed disks" else GOAL) == {}
@@ -57,7 +57,7 @@ def test_a_plan_reaches_all_goals_and_a_second_one_is_empty(kind, seed):
     assert balance(after) == {}
 
 
-def test_new_brokers_get_little_more_than_their_share():
+def test_balance_copies_little_more_than_a_fair_share_of_data_to_new_brokers():
     before = uneven_cluster(1, empty_brokers=3)
     assert 0.29 < copied_share(before, balance(before)) < 0.36
 
@@ -91,7 +91,7 @@ def test_balance_evens_out_replica_counts_without_sizes_and_rates():
     assert Counter(replicas[0] for replicas in after.partitions.values()) == dict.fromkeys(range(4), 3)
 
 
-def test_only_broker_of_a_rack_is_not_overloaded_by_holding_all_partitions():
+def test_sole_broker_in_a_rack_is_not_reported_as_overloaded_for_hosting_every_partition():
     assert fair_shares({3: 60.0}, [1, 1, 1, 1, 1], [0, 0, 1, 1, 2]) == pytest.approx([30, 30, 30, 30, 60])
     assert measure_skew(cluster("aabbc", [(0, 2, 4), (1, 3, 4), (2, 1, 4), (3, 0, 4), (4, 0, 2)])).overloads == ()
 
@@ -220,7 +220,7 @@ def test_balance_of_a_random_cluster_keeps_the_hard_constraints(seed):
 
 
 @pytest.mark.parametrize("seed", seeds(12, thorough=60))
-def test_a_placement_is_met_with_the_fewest_copies(seed):
+def test_moving_topics_to_specified_brokers_copies_the_fewest_possible_replicas(seed):
     random = Random(seed)
     before = odd_cluster(random)._replace(cordoned=frozenset())
     allowed = random.sample(sorted(before.brokers), random.randint(1, len(before.brokers)))
@@ -243,7 +243,7 @@ def test_balance_meets_all_goals_with_mixed_disk_sizes():
     assert balance_of(carried_out(before, balance(before))).misses(MIXED_DISKS_GOAL) == {}
 
 
-def test_new_brokers_get_large_replicas_before_small_ones_fill_them():
+def test_balance_spreads_very_large_partitions_over_new_brokers_too():
     before = uneven_cluster(3, empty_brokers=3)
     huge = {TopicPartition("huge", partition): (partition, (partition + 1) % 6) for partition in range(6)}
     huge_size = sum(stored_bytes(before).values()) // 20

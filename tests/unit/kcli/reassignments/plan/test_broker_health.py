@@ -79,7 +79,7 @@ def test_a_snapshot_keeps_the_problem_and_the_free_space_of_a_broker(problem):
     assert (parsed.unhealthy, parsed.disks) == (layout.unhealthy, layout.disks)
 
 
-def test_brokers_are_healthy_if_none_has_a_rack_or_reports_its_disks():
+def test_missing_rack_or_disk_information_is_not_unhealthy_if_all_brokers_lack_it():
     hidden = dict.fromkeys(range(4), lambda directory: None)
     assert cluster(NEARLY_EMPTY_BROKER_3, change_directories=hidden).unhealthy == {}
 
@@ -105,12 +105,12 @@ def test_a_lagging_replica_counts_with_its_full_size(copied):
     assert cluster([(0, 1)], lagging={(0, 1): copied}).disks[1] == Disk(100 * GB, free=90 * GB)
 
 
-def test_a_replica_in_an_offline_directory_needs_no_space_in_the_others():
+def test_replica_in_an_offline_log_dir_reserves_no_space_in_the_brokers_other_log_dirs():
     layout = cluster([(0, 1)], lagging={(0, 1): None}, change_directories={1: lambda directory: (directory, OFFLINE)})
     assert layout.disks[1] == Disk(100 * GB, free=100 * GB)
 
 
-def test_drain_uses_a_refilling_broker_only_as_far_as_its_lagging_replicas_leave_space():
+def test_drain_reserves_disk_space_for_replicas_that_are_still_catching_up():
     refilling = {(index, 1): 0 for index in range(8)}
     layout = cluster([*[(0, 1)] * 8, (0, 2)], racks="...", lagging=refilling)
     assert drain(layout, [2]) == {("t", 8): (0, 1)}
@@ -121,7 +121,7 @@ def test_drain_uses_a_refilling_broker_only_as_far_as_its_lagging_replicas_leave
     assert failure.value.advice.startswith("Broker 1 has replicas that are still catching up: wait until")
 
 
-def test_an_older_snapshot_reserves_the_space_of_lagging_replicas():
+def test_loading_an_old_cluster_snapshot_reserves_disk_space_for_out_of_sync_replicas():
     document = {
         "version": 1,
         "brokers": [{"id": broker, "capacityBytes": 100, "freeBytes": 90} for broker in (0, 1)],
@@ -138,14 +138,14 @@ def test_a_disk_that_stays_above_the_limit_is_reported():
 
 
 @pytest.mark.parametrize("is_limit_given", [False, True])
-def test_without_disk_sizes_only_an_explicit_limit_is_reported_as_unchecked(is_limit_given):
+def test_unknown_disk_size_causes_a_warning_only_if_max_disk_was_specified(is_limit_given):
     layout = cluster([(0, 1)])._replace(disks={})
     changes = preview(layout, {TopicPartition("t", 0): (0, 2)}).brokers
     warnings = [*disk_limit_warnings(layout, changes, is_limit_given=is_limit_given)]
     assert warnings == ["--max-disk cannot be checked, because the disk space of broker 2 is unknown"] * is_limit_given
 
 
-def test_sampled_write_rate_burst_causes_no_copies():
+def test_balance_moves_nothing_for_write_rates_that_were_only_briefly_sampled():
     layout = cluster([(index % 4,) for index in range(12)])
     burst = layout._replace(
         rates={partition: 10**7 * (partition.partition % 4 == 0) for partition in layout.partitions}

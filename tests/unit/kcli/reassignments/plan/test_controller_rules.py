@@ -32,7 +32,7 @@ def test_reassignment_outcome_depends_on_the_controller_release(replicas, target
     assert [outcome(release, replicas, target) for release in RELEASES] == outcomes.split()
 
 
-def test_rejecting_obstacle_is_reported_before_one_that_only_delays():
+def test_cordoned_broker_is_reported_before_a_dead_one_as_blocking_a_reassignment():
     controller = Controller(Release.KRAFT_4_4, alive={0, 4}, cordoned={4})
     assert str(find_obstacle(controller, (0, 4), (3, 4))) == "broker 4 is cordoned"
 
@@ -49,5 +49,5 @@ def test_rejecting_obstacle_is_reported_before_one_that_only_delays():
         (21, 33, Release.KRAFT_4_4),
     ],
 )
-def test_release_is_derived_from_the_supported_not_the_finalized_level(finalized, highest, release):
+def test_kafka_release_is_derived_from_the_highest_supported_metadata_version(finalized, highest, release):
     assert release_of(finalized_level=finalized, highest_level=highest) is release

@@ -40,7 +40,7 @@ def test_a_leader_sends_a_partition_once_for_each_new_replica():
     assert copy_seconds([copy(0, to=(4,)), copy(1, leader=2, to=(5,))], 10 * MB) == 10
 
 
-def test_a_change_that_copies_nothing_ends_at_any_write_rate():
+def test_reordering_replicas_takes_no_copy_time_and_gets_no_throttle_warning():
     reordering = [copy(to=(), followers=2, write_rate=50 * MB)]
     assert (copy_seconds(reordering, MB), joint_throttle_warnings(reordering, MB)) == (0, [])
 

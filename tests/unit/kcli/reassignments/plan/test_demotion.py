@@ -60,7 +60,7 @@ def test_demote_reports_a_partition_it_cannot_reorder_and_does_the_rest(state, r
     assert notes(layout, {1}) == [f"The leader cannot change, because {reason}: t-0."]
 
 
-def test_ending_a_demotion_restores_the_position_among_the_present_replicas():
+def test_undoing_a_broker_demotion_restores_its_position_in_each_replica_list():
     previous = (TargetReplicas(*T0, (1, 2)), TargetReplicas(*T1, (2, 1, 0)))
     entry = RecordedReassignment("first", "cluster", "", (), previous, demoted=(1,))
     assert restore_orders(text("0:01 1:201"), {1: [entry]}) == {T0: (1, 0), T1: (2, 1, 0)}

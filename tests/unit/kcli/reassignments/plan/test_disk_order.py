@@ -49,11 +49,11 @@ def test_move_that_frees_disk_space_goes_first():
     assert partitions(order([92, 88, 48], [(1, 0, 22), (1, 2, 5), (0, 2, 26)]).targets) == [2, 1, 0]
 
 
-def test_disk_space_needed_by_a_swap_is_not_given_to_another_move():
+def test_replica_move_is_ordered_after_a_swap_that_needs_the_same_disk_space():
     assert partitions(order([85, 85, 10], [(2, 0, 10), (0, 1, 20), (1, 0, 10)]).targets) == [2, 1, 0]
 
 
-def test_plan_whose_result_fits_is_rejected_if_no_move_can_start():
+def test_replica_swap_is_rejected_if_either_move_would_temporarily_overfill_a_disk():
     swap = order([90, 80], [(0, 1, 20), (1, 0, 20)])
     assert swap.blocked == {("t", 0): FullDisk((1, "/data"), 100, 100), ("t", 1): FullDisk((0, "/data"), 100, 110)}
     with pytest.raises(Failure, match="with t-1, /data on broker 0 would be 15 bytes above 95% of 100 bytes"):
@@ -65,7 +65,7 @@ def test_disk_above_the_limit_may_lose_replicas_and_receive_empty_ones():
     assert not order([99, 10], [(1, 0, 0), (0, 1, 2)]).blocked
 
 
-def test_only_moves_that_leave_space_for_earlier_moves_may_start():
+def test_replica_move_may_start_only_if_it_leaves_disk_space_for_moves_planned_before_it():
     used = [85, 85, 10, 10]
     uses = order(used, [(2, 0, 10), (0, 1, 20), (1, 0, 10), (2, 3, 1)]).uses
     spaces = disk_order.disk_spaces({broker: (disk(size),) for broker, size in enumerate(used)})

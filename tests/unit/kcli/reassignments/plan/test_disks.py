@@ -69,7 +69,7 @@ def test_directory_balance_evens_out_usage_and_is_idempotent(seed: int) -> None:
     assert balance_directories({1: balanced}) == []
 
 
-def test_a_balance_moves_nothing_for_a_gain_within_the_noise() -> None:
+def test_log_dir_balance_moves_nothing_for_a_negligible_improvement() -> None:
     disks = [directory("/a", 500, 100, 100, 3), directory("/b", 500, 100)]
     assert balance_directories({1: disks}) == []
 

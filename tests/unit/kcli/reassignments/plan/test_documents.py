@@ -87,14 +87,14 @@ def test_fast_plan_check_rejects_invalid_partition_numbers(partition: object) ->
 
 
 @pytest.mark.parametrize(("now", "changes"), [((1, 2), 0), ((2, 1), 0), ((3, 4), 0), ((1, 3), 1)])
-def test_partition_counts_as_changed_if_replicas_are_neither_old_nor_planned(
+def test_plan_is_stale_for_a_partition_whose_replicas_are_neither_original_nor_planned(
     now: tuple[int, ...], changes: int
 ) -> None:
     plan = ReassignmentPlan((TargetReplicas("a", 0, (3, 4)),), "c", {TopicPartition("a", 0): (1, 2)})
     assert len(checks.changed_partitions(plan, {TopicPartition("a", 0): now})) == changes
 
 
-def test_replicas_in_an_offline_log_directory_do_not_count() -> None:
+def test_replica_in_an_offline_log_dir_is_reported_as_having_no_directory() -> None:
     offline = LogDirectory("/b", 56, (StoredReplica("a", 0, 5, 0, False),))
     (status,) = log_dir_statuses({ReplicaKey("a", 0, 1): "/b"}, {1: (offline,)})
     assert status.state == "no directory"

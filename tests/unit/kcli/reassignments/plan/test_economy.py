@@ -51,14 +51,14 @@ OUT_OF_REACH = {
 @pytest.mark.parametrize("seed", seeds(1, thorough=5))
 @pytest.mark.parametrize("kind", OUT_OF_REACH)
 @pytest.mark.slow
-def test_noise_causes_almost_no_copying_if_balance_goals_are_unreachable(kind, seed):
+def test_small_measurement_changes_cause_almost_no_moves_in_an_unbalanceable_cluster(kind, seed):
     before = OUT_OF_REACH[kind](seed)
     after = carried_out(before, balance(before))
     noisy = with_noise(after, Random(seed))
     assert copied_share(noisy, balance(noisy)) <= 0.01
 
 
-def test_trading_disk_for_traffic_is_worthless_if_noise_can_reverse_it():
+def test_balance_ignores_a_disk_versus_traffic_tradeoff_within_measurement_error():
     giant = TopicPartition("giant", 0)
 
     def standing_with(partitions_beside_giant):
@@ -127,7 +127,7 @@ def test_a_small_cluster_copies_little_more_than_the_optimum(seed):
     assert copied_bytes(layout, moves) <= 1.2 * fewest_bytes_for(layout, layout.after(moves))
 
 
-def test_small_rule_repair_does_not_trigger_copying_for_noise():
+def test_balance_that_fixes_one_placement_violation_moves_no_other_replicas():
     layout = equal_partitions(3, [(0, 1), (1, 0)] * 4)
     settled = layout.after(balance(layout))
     for seed in range(3):

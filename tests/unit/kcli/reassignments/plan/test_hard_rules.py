@@ -86,7 +86,7 @@ def test_rack_repair_respects_max_bytes():
 
 
 @pytest.mark.parametrize("state", ["dead", "cordoned", "excluded", "demoted"])
-def test_ineligible_broker_does_not_become_first_or_second_replica(state):
+def test_balance_never_lists_a_broker_that_must_not_lead_as_first_or_second_replica(state):
     layout = cluster("....", [(0, 1, 2, 3)] * 12)._replace(release=Release.KRAFT_4_3)
     layout = {
         "dead": layout._replace(brokers={broker: layout.brokers[broker] for broker in (0, 1, 2)}),
@@ -146,7 +146,7 @@ def test_controller_can_complete_every_move_despite_a_dead_or_cordoned_broker(pl
     assert not any(find_obstacle(controller_of(layout), layout.partitions[tp], moves[tp]) for tp in moves)
 
 
-def test_cordoned_replica_is_replaced_only_in_changed_partitions_on_4_4():
+def test_on_kafka_4_4_a_reassigned_partition_also_moves_off_cordoned_brokers():
     layout = text("0:123 1:234", "1 2 3 4 5")._replace(cordoned=frozenset({2}), release=Release.KRAFT_4_4)
     assert {tp: {*replicas} for tp, replicas in drain(layout, [1]).items()} == {T0: {3, 4, 5}}
     assert {*drain(layout._replace(release=Release.KRAFT_4_3), [1])[T0]} == {2, 3, 5}
@@ -217,7 +217,7 @@ def highest_fill(layout, moves):
     return max(fills)
 
 
-def test_partition_skips_a_broker_whose_directories_are_each_too_small():
+def test_replica_is_not_moved_to_a_broker_if_it_fits_in_none_of_its_log_dirs():
     layout = with_directories(cluster("..", [(0,)] * 4, [15 * GB] * 4), {0: [80 * GB], 1: [10 * GB] * 8})
     assert balance(layout) == {}
     assert measure_skew(layout).overloads[0].without_room == (1,)
@@ -236,7 +236,7 @@ def test_empty_replicas_leave_the_log_directory_choice_to_the_broker():
     assert {target.log_dirs for target in order_moves(layout, drain(layout, [0])).targets} == {("any",)}
 
 
-def test_drain_to_a_successor_without_space_fails_and_names_the_disk():
+def test_drain_fails_and_reports_the_disk_if_the_replacement_broker_lacks_space():
     layout = with_directories(cluster("..", [(0,)], [20 * GB]), {0: [60 * GB], 1: [20 * GB]})
     with pytest.raises(Failure, match=r"no safe order: with t-0, /d0 on broker 1 would be 1.0 GB above 95%"):
         drain(layout, [0], successor=1)

@@ -11,7 +11,7 @@ from kcli.reassignments.plan.obstacles import held_by_successor, missed_goals
 GB = 10**9
 
 
-def test_a_drain_names_the_partitions_that_its_successor_cannot_take():
+def test_broker_drain_reports_partitions_that_the_replacement_broker_already_hosts():
     brokers = {broker: Broker(broker, "", 0, None) for broker in range(4)}
     layout = ReplicaLayout(
         brokers, {TopicPartition("t", 0): (2, 3), TopicPartition("t", 1): (2, 1), TopicPartition("t", 2): (3, 1)}, {}

@@ -42,12 +42,12 @@ def test_remaining_time_uses_the_throttle_until_speed_is_measured():
     assert copied_for(0, written=0, copied=0).progress(2 * MB).seconds == 50
 
 
-def test_copy_is_incomplete_if_the_partition_has_grown_since_it_began():
+def test_reassignment_progress_counts_bytes_produced_since_the_move_began():
     meter = copied_for(100, written=2 * MB, copied=MB)
     assert meter.progress(MB) == PlanProgress(0, 1, 100 * MB, 300 * MB, MB, None, falling_behind=True)
 
 
-def test_falling_behind_is_detected_sooner_if_the_throttle_explains_it():
+def test_move_slower_than_producers_is_detected_sooner_if_the_throttle_is_the_cause():
     def is_known(seconds, throttle):
         return bool(copied_for(seconds, written=2 * MB, copied=MB).falling_behind(throttle))
 

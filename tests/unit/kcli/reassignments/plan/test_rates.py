@@ -28,7 +28,7 @@ def test_a_partition_that_is_younger_than_the_window_is_measured_since_its_first
     assert rate(LogPosition(0, NOW - 100_000)) == Rate(100_000, is_sampled=False)
 
 
-def test_the_rate_of_a_partition_that_is_only_seconds_old_is_a_sample():
+def test_write_rate_of_a_partition_created_seconds_ago_is_marked_as_sampled():
     assert rate(LogPosition(0, NOW - 5000)) == Rate(2_000_000, is_sampled=True)
 
 

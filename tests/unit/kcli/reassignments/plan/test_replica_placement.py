@@ -173,11 +173,11 @@ def test_several_brokers_can_be_drained(assignments: str, brokers: str, leaving:
     assert moves_text(drain(text(assignments, brokers), leaving)) == moves
 
 
-def test_a_successor_takes_the_place_of_a_drained_broker() -> None:
+def test_drain_moves_replicas_to_the_specified_replacement_broker() -> None:
     assert moves_text(drain(text("0:12 1:21 2:23"), [1], successor=4)) == "0:42 1:24"
 
 
-def test_a_partition_that_the_successor_has_already_goes_to_another_broker() -> None:
+def test_drain_picks_another_broker_if_the_replacement_already_hosts_the_partition() -> None:
     assert moves_text(drain(text("0:21 1:31", "1 2 3"), [1], successor=2)) == "0:23 1:32"
 
 

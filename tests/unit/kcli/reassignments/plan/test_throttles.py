@@ -16,7 +16,7 @@ from kcli.text.quantities import parse_rate
      ("1GiB/s", 1 << 30), ("1.5MiB", 1_572_864), ("10kB", 10_000), ("10KB", 10_000), ("8KiB", 8192), ("5B/s", 5),
      ("2TB", 2_000_000_000_000), (str((1 << 63) - 1), (1 << 63) - 1)],
 )  # fmt: skip
-def test_a_rate_is_parsed(text: str, bytes_per_s: int) -> None:
+def test_throttle_rate_is_parsed_as_bytes_per_second(text: str, bytes_per_s: int) -> None:
     assert parse_rate(text) == bytes_per_s
 
 

@@ -73,7 +73,7 @@ def test_unchanged_printed_line_is_encoded_to_the_original_bytes(subject, value)
     assert parser_for(subject).parse(printed(value), 1).value == value
 
 
-def test_edited_line_keeps_its_protobuf_message_type_in_another_package():
+def test_edited_consumer_output_is_encoded_as_same_named_protobuf_type_in_another_package():
     line = printed(CLOSED).replace(b'"id":"a"', b'"id":"b"')
     assert parser_for("moved").parse(line, 1).value == framing.prefix(IDS["moved"], [1]) + b"\x0a\x01b"
 
@@ -82,7 +82,7 @@ def test_edited_line_keeps_its_protobuf_message_type_in_another_package():
     ("subject", "message_type", "problem"),
     [("opened", None, "the schema has Opened"), ("events", "Opened", "the options specify the message type Opened")],
 )
-def test_line_is_not_encoded_as_a_different_protobuf_message_type(subject, message_type, problem):
+def test_producing_a_json_line_fails_if_its_protobuf_type_differs_from_the_target_type(subject, message_type, problem):
     with pytest.raises(Failure, match=rf"Line 1: value: it is a shop\.Closed, but {problem}"):
         parser_for(subject, message_type).parse(printed(CLOSED), 1)
 
@@ -112,7 +112,7 @@ def test_null_for_a_non_nullable_schema_is_a_tombstone():
     assert parser_for("events").parse(line, 1).value is None
 
 
-def test_first_tombstone_warns_if_the_key_schema_has_earlier_versions():
+def test_producing_tombstones_warns_once_if_the_key_schema_has_earlier_versions():
     lines = [b'{"key": "a", "value": "b"}', *[b'{"key": "a", "value": null}'] * 2]
     latest, first = parser_for("key", part="key"), parser_for("key@1", part="key")
     assert [len(latest.parse(line, 1).warnings) for line in lines] == [0, 1, 0]

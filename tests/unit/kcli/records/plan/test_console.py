@@ -162,7 +162,7 @@ def test_lines_that_contain_only_values_are_read_fast(properties: dict[str, str]
     assert RecordParser(properties).plain is plain
 
 
-def test_mistyped_properties_are_found() -> None:
+def test_misspelled_reader_property_gets_a_warning_with_a_suggestion() -> None:
     warnings = property_warnings("reader", {"parse.keys": "true", "parse.key": "true", "topic": "t"}, PROPERTIES)
     assert warnings == ["The reader does not recognize the property 'parse.keys'. Did you mean parse.key?"]
 

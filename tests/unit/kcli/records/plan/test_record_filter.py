@@ -51,7 +51,7 @@ def test_headers_are_compared_with_name_and_value() -> None:
     assert record_filter(texts=["sour"]).selects(Record(0, 0, None, None, (("source", None),)))
 
 
-def test_a_batch_is_searched_before_its_records_are_decoded() -> None:
+def test_grep_filter_searches_raw_batch_bytes_without_decoding_the_records() -> None:
     batch = b"".join(encoded(at, 0, None, value, ()) for at, value in enumerate([b"one", b"two", b"one two"]))
     assert record_filter().positions(batch) is None
     assert list(record_filter(texts=["three"]).positions(batch) or ()) == []

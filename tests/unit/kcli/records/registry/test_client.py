@@ -135,7 +135,7 @@ def test_an_id_and_its_references_are_looked_up_in_the_context_of_the_subject(na
     assert requests[-1][0] == "/subjects/%3A.eu%3Aaddress/versions/1?deleted=true"
 
 
-def test_a_schema_keeps_its_data_contract():
+def test_registry_schema_keeps_metadata_and_rule_set_in_a_json_round_trip():
     fields = {"schema": '"string"', "metadata": {"properties": {"owner": "ann"}}, "ruleSet": {"domainRules": []}}
     schema = Schema.from_json(fields | {"guid": "a-guid"})
     assert (schema.to_json(), schema.guid) == (fields, "a-guid")

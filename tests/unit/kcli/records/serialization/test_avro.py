@@ -191,7 +191,7 @@ def test_value_matching_several_union_records_is_rejected():
     assert error.value.describe("value") == message
 
 
-def test_numeric_notation_marks_ambiguous_union_records_with_type_field():
+def test_ambiguous_avro_union_record_is_decoded_with_a_type_field_in_numeric_notation():
     data = written(EVENTS, ("shop.Closed", {"account": "a"}))
     assert codec_of(EVENTS, Notation.NUMERIC).decode(data) == {"account": "a", "@type": "shop.Closed"}
 

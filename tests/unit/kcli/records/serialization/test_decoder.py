@@ -110,7 +110,7 @@ def test_failures_are_counted_and_each_schema_is_requested_once(schemas):
     ]
 
 
-def test_numeric_keys_cause_bounded_registry_lookups_and_values_still_decode(schemas):
+def test_keys_that_only_look_like_schema_ids_cause_a_limited_number_of_registry_lookups(schemas):
     decoder = RecordDecoder(lambda: schemas)
     for number in range(1_000, 2_000):
         decoder.key(struct.pack(">q", number << 24))
@@ -178,7 +178,7 @@ def test_a_schema_file_reads_records_with_and_without_a_prefix(tmp_path):
         RecordDecoder(lambda: None, Format("avro", "missing.avsc"))
 
 
-def test_with_a_proto_file_the_indexes_of_a_record_choose_its_message(tmp_path):
+def test_message_indexes_in_a_record_select_the_message_type_from_a_proto_file(tmp_path):
     (tmp_path / "b.proto").write_text(PROTO.replace("; ", "; // a comment\r"), newline="")
     decoder = RecordDecoder(lambda: None, value_format=Format("protobuf", str(tmp_path / "b.proto")))
     schema = {"type": "PROTOBUF", "id": 99, "message": "B.C"}
@@ -199,11 +199,11 @@ def test_with_a_proto_file_the_indexes_of_a_record_choose_its_message(tmp_path):
     ],
     ids=["no frame", "single object", "Glue", "Glue with zlib", "Apicurio"],
 )
-def test_explicit_subject_decodes_unframed_and_differently_framed_records(schemas, data):
+def test_specified_subject_decodes_values_regardless_of_their_schema_id_prefix(schemas, data):
     assert RecordDecoder(lambda: schemas, value_format=Format(subject="user@1")).value(data).value == {"name": "ann"}
 
 
-def test_invalid_utf8_is_counted_only_for_displayed_values(schemas):
+def test_invalid_utf8_warning_counts_only_the_values_that_are_printed(schemas):
     decoder = RecordDecoder(lambda: schemas)
     assert decoder.value(b"\0\0\0\0\1\x02\xe9", is_shown=False).value == {"name": "\ufffd"}
     assert decoder.value(b"\0\0\0\0\1\x02\xe9").value == {"name": "\ufffd"}

@@ -201,7 +201,7 @@ def test_a_long_number_is_not_rounded(typed):
     assert codec_of("Order").encode({"order_id": exact_json.loads(typed)}) == written("Order", f"order_id: {2**53 + 1}")
 
 
-def test_confluents_notation_has_the_defaults_of_proto2():
+def test_confluent_style_json_includes_default_values_of_unset_proto2_fields():
     compiled = compile_schema(
         "message M { optional int32 a = 1 [default = 5]; optional string b = 2; optional M c = 3; }"
     )

@@ -34,7 +34,7 @@ def chosen(rules: str, *, exclude_internal: bool = False) -> list[str]:
         ("orders:0, orders-eu:0", ["orders:0", "orders-eu:0"]),
     ],
 )
-def test_a_rule_selects_partitions(rules: str, expected: list[str]) -> None:
+def test_get_offsets_topic_partitions_option_selects_the_matching_partitions(rules: str, expected: list[str]) -> None:
     assert chosen(rules) == expected
 
 
@@ -60,7 +60,7 @@ def test_invalid_topic_partitions_rule_is_reported(rule: str) -> None:
     ("text", "place"),
     [("latest", -1), ("earliest-pending-upload", -6), ("-9", -9), ("+5", 5), ("0", 0), (str(2**63 - 1), 2**63 - 1)],
 )
-def test_a_time_is_a_keyword_or_a_number(text: str, place: int) -> None:
+def test_get_offsets_time_option_accepts_a_keyword_or_a_number(text: str, place: int) -> None:
     assert offsets.parse_time(text, 0).ms == place
 
 

@@ -24,7 +24,7 @@ from kcli.topics.plan import selection as plan
         (None, "anything", True),
     ],
 )
-def test_an_expression_matches_whole_names(expression: str | None, name: str, expected: bool) -> None:
+def test_topic_regex_must_match_the_whole_topic_name(expression: str | None, name: str, expected: bool) -> None:
     """Source: Kafka's TopicFilterTest."""
     assert plan.topic_matcher(expression)(name) is expected
 
@@ -123,7 +123,7 @@ OFFSETS = "__consumer_offsets"
         (f"{OFFSETS}|c.*", [OFFSETS, "c1", "c2"], [], []),
     ],
 )
-def test_a_name_matches_one_topic_and_an_expression_matches_no_internal_topic(
+def test_literal_topic_name_selects_only_that_topic_and_a_regex_skips_internal_topics(
     expression: str, names: list[str], spared: list[str], internal: list[str]
 ) -> None:
     topics = [TopicListing(name, "", False) for name in (OFFSETS, "a-b", "a.b", "c1", "c2")]

@@ -45,7 +45,7 @@ def test_a_transaction_can_be_identified_by_its_start_offset() -> None:
         transactions.find_open_transaction([producer(1)], ONE, 6)
 
 
-def test_partitions_on_selects_partitions_with_a_replica_on_the_broker() -> None:
+def test_hanging_transaction_search_by_broker_selects_partitions_with_a_replica_on_it() -> None:
     partitions = (Partition(0, 1, (1, 2), (1,)), Partition(1, 2, (2, 3), (2,)))
     assert transactions.partitions_on([Topic("t", "", partitions)], 1) == (ONE,)
     assert transactions.partitions_on([Topic("t", "", partitions)], None) == (ONE, TWO)

@@ -99,14 +99,14 @@ async def rejected(waiting: Coroutine[Any, Any, Any]) -> ErrorCode:
     return caught.value.code
 
 
-async def test_a_decision_is_appended_to_the_log_and_replayed() -> None:
+async def test_coordinator_write_is_appended_to_the_log_and_applied_to_its_state() -> None:
     shard = await Life().lead()
     assert await shard.decide(lambda core, _: core.add(5)) == 5
     assert await shard.decide(lambda core, _: core.add(7)) == 12
     assert (shard.core.total, shard.core.offsets, shard.partition.leo) == (12, [0, 1], 2)
 
 
-async def test_writes_reads_and_errors_all_wait_for_the_commit() -> None:
+async def test_coordinator_responds_to_writes_reads_and_errors_only_after_replication() -> None:
     life = Life(followers=True)
     shard = await life.lead()
     life.follower_has(0)
@@ -120,7 +120,7 @@ async def test_writes_reads_and_errors_all_wait_for_the_commit() -> None:
     assert (await adding, await reading, await rejecting) == (5, 5, ErrorCode.UNKNOWN_MEMBER_ID)
 
 
-async def test_staged_decisions_are_written_together_and_settle_on_commit() -> None:
+async def test_buffered_coordinator_writes_are_flushed_together_and_complete_once_replicated() -> None:
     life = Life(followers=True)
     shard = await life.lead()
     life.follower_has(0)
@@ -140,7 +140,7 @@ async def test_staged_decisions_are_written_together_and_settle_on_commit() -> N
     assert staged[0].settle() == 5, "nothing is left to wait for"
 
 
-async def test_a_staged_decision_that_cannot_be_written_is_rejected() -> None:
+async def test_failed_flush_of_a_buffered_coordinator_write_gives_not_coordinator() -> None:
     life = Life()
     shard = await life.lead()
     staged = shard.stage(lambda core, _: core.add(5))
@@ -203,7 +203,7 @@ def test_oversized_coordinator_record_gives_unknown_server_error(caplog: pytest.
     assert "exceeds the maximum configured value of 200" in caplog.text
 
 
-async def test_parked_request_gets_response_when_a_later_decision_commits() -> None:
+async def test_waiting_coordinator_request_completes_when_a_later_write_is_replicated() -> None:
     life = Life(followers=True)
     shard = await life.lead()
     life.follower_has(0)
@@ -289,7 +289,7 @@ async def test_timers_fire_in_order_unless_rescheduled_or_canceled() -> None:
     assert [at - now for _, at in shard.core.fired_at][1:] == [300, 350, 400]
 
 
-async def test_conditional_timer_cancel_is_skipped_if_the_append_fails() -> None:
+async def test_timer_stays_active_if_its_cancellation_depends_on_a_log_append_that_fails() -> None:
     """A member whose departure could not be written to the log must not stay in the group forever."""
 
     life = Life(followers=True, min_isr=2)

@@ -41,7 +41,7 @@ async def test_regex_is_matched_only_against_new_topics_on_later_calls() -> None
     assert process.work == [("a", 3), ("a", 1), ("a", 1)]
 
 
-async def test_a_slow_regex_is_matched_in_small_pieces_and_a_fast_one_in_large() -> None:
+async def test_number_of_topic_names_per_matching_job_adapts_to_the_speed_of_the_regex() -> None:
     slow = Process(ms_a_name=100)
     assert len(await regexes(slow, {}).matching_names("x", ["x"] * 14)) == 14
     assert slow.work == [("x", 10)] + [("x", 1)] * 4

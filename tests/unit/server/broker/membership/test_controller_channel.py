@@ -108,7 +108,7 @@ def run(world: World, main: Callable[[], Coroutine[Any, Any, None]]) -> None:
     simulate(body())
 
 
-def test_heartbeats_continue_while_a_slow_request_is_forwarded_once() -> None:
+def test_slow_forwarded_request_is_not_resent_and_does_not_block_broker_heartbeats() -> None:
     world = World(create_s=20)
 
     async def main() -> None:

@@ -13,7 +13,7 @@ from tests.support.broker_partition import TWO, World, registered
 MINE, THEIRS = registered(replicas=(1, 2), isr=(1, 2)), registered(2, 1, (1, 2), (1, 2), partition_epoch=1)
 
 
-async def test_a_deposed_leader_does_not_acknowledge_what_its_successor_has_replaced() -> None:
+async def test_waiting_produce_fails_if_a_new_leader_has_overwritten_its_records() -> None:
     """The high watermark passes the produced offset again, but a different record is now at that offset."""
 
     lost, still_led = worlds = World(), World()

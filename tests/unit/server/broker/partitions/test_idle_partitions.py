@@ -86,7 +86,9 @@ async def test_append_to_an_idle_partition_wakes_the_waiting_fetch() -> None:
     ],
     ids=["named", "registered anew", "log start", "another ISR", "another leader", "records deleted", "closed"],
 )
-async def test_an_idle_partition_becomes_active_again_after_each_event(happens: Callable[[Resting], object]) -> None:
+async def test_idle_partition_in_a_follower_fetch_session_is_reactivated_by_relevant_changes(
+    happens: Callable[[Resting], object],
+) -> None:
     f = Resting()
     happens(f)
     assert len(f.awake()) == 1

@@ -25,7 +25,7 @@ async def test_partition_without_a_role_rejects_appends_as_not_leader() -> None:
     assert code(world.stage) == ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
-async def test_staged_batches_are_readable_and_committed_once_they_are_written() -> None:
+async def test_buffered_batches_become_readable_only_after_they_are_written_to_the_log() -> None:
     world = World()
     p = world.become()
     assert [world.stage(2), world.stage(3)] == [0, 2]
@@ -118,7 +118,7 @@ async def test_high_watermark_survives_losing_and_regaining_leadership() -> None
         assert p.hw == 3
 
 
-async def test_acks_all_below_min_isr_is_rejected_before_anything_is_staged() -> None:
+async def test_acks_all_below_min_isr_is_rejected_without_appending_the_batch() -> None:
     world = World()
     p = world.become(registered(replicas=(1, 2), isr=(1,)), min_isr=2)
     assert code(lambda: world.stage(all_replicas=True)) == ErrorCode.NOT_ENOUGH_REPLICAS
@@ -202,7 +202,7 @@ async def test_one_failed_log_does_not_keep_others_from_being_written() -> None:
     assert (bad.partition.log.failed, p.leo) == (True, 1)
 
 
-async def test_a_coordinators_append_is_written_at_once_and_reports_a_failure() -> None:
+async def test_partition_append_writes_immediately_and_raises_storage_error_on_disk_failure() -> None:
     world = World()
     p = world.become()
     p.append(world.batch(), all_replicas=True, origin=AppendOrigin.CLIENT)

@@ -66,7 +66,7 @@ def test_a_partition_moves_only_after_its_owner_has_revoked_it() -> None:
     assert sim.group.state_name == "Stable"
 
 
-def test_member_with_more_partitions_to_revoke_advances_only_one_epoch() -> None:
+def test_member_epoch_advances_by_only_one_while_more_partitions_must_be_revoked() -> None:
     sim = ConsumerGroupSimulation(t=6)
     sim.consumer_heartbeat("a", 0, **JOIN)
     sim.advance_ms(1_000)
@@ -355,7 +355,7 @@ def test_heartbeat_whose_log_append_fails_leaves_the_group_consistent() -> None:
     assert sim.assignments() == {"a": ["t0", "t1", "t2"]}
 
 
-def test_a_member_whose_leave_was_not_written_is_removed_when_its_session_expires() -> None:
+def test_member_is_removed_at_session_expiry_if_persisting_its_leave_request_failed() -> None:
     sim = ConsumerGroupSimulation(t=1)
     sim.consumer_heartbeat("a", 0, **JOIN)
     sim.append_error = Rejected(ErrorCode.COORDINATOR_NOT_AVAILABLE)

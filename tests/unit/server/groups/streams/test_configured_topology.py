@@ -40,7 +40,7 @@ def test_copartitioned_topics_have_the_same_partition_count() -> None:
     assert (topology.task_counts, topology.internal_topic_sizes) == ({"0": 8, "1": 2}, {"r": 2})
 
 
-def test_the_topology_sets_the_partition_count_if_no_external_topic_does() -> None:
+def test_copartitioned_repartition_topics_adopt_an_explicit_partition_count() -> None:
     writer = Subtopology("0", ("a",), repartition_sink_topics=("q", "r"))
     topology = configure_topology({"a": 8}, writer, joining_subtopology(own=(TopicInfo("q", 3), TopicInfo("r"))))
     assert topology.internal_topic_sizes == {"q": 3, "r": 3}

@@ -87,7 +87,7 @@ EVENTS = {add_member: 8, leave: 4, crash: 4, fail_over: 4, lose_an_append: 4, se
 
 
 @pytest.mark.parametrize("seed", seeds(12, thorough=150))
-def test_no_task_runs_twice_and_finally_all_tasks_run(seed: int) -> None:
+def test_random_events_never_give_a_streams_task_two_owners_and_all_tasks_get_assigned(seed: int) -> None:
     rng = Random(seed)
     delays = {"initial_delay_ms": rng.choice([0, 3_000]), "assignment_ms": rng.choice([0, 1_000])}
     sim = StreamsGroupSimulation(

@@ -178,7 +178,7 @@ def test_a_broker_that_restarted_after_catching_up_cannot_join_the_isr() -> None
     assert rejected(image(), proposal(new_isr_with_epochs=states)) == ErrorCode.INELIGIBLE_REPLICA
 
 
-def test_an_unknown_broker_epoch_is_accepted() -> None:
+def test_alter_partition_accepts_an_isr_member_with_broker_epoch_minus_one() -> None:
     states = [BrokerState(A, 11), BrokerState(B, -1), BrokerState(C, 13)]
     assert alter(image(), proposal(new_isr_with_epochs=states))[0] == (changed(isr=(A, B, C)),)
 

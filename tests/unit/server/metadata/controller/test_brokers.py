@@ -232,7 +232,7 @@ def test_a_fenced_broker_is_removed_from_every_isr() -> None:
     assert brokers.unfence_broker(controller.image, {}, NodeId(7)).records == ()
 
 
-def test_a_broker_with_many_partitions_is_shut_down_in_portions(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_controlled_shutdown_moves_a_limited_number_of_leaderships_per_batch(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(brokers, "PIECE", 2)
     controller = single()
     for index in range(1, 6):
@@ -276,7 +276,7 @@ def test_a_broker_does_not_lead_replicas_of_a_lost_directory() -> None:
     assert (partition.leader, partition.elr, partition.last_known_elr) == (NO_LEADER, (), (ZERO,))
 
 
-def test_broker_restarted_without_an_empty_log_dir_stays_in_the_elr() -> None:
+def test_broker_stays_in_the_elr_after_restarting_with_an_unused_log_dir_removed() -> None:
     controller = single()
     epoch = controller.image.brokers[ZERO].epoch
     register(controller, request(0, incarnation=10, log_dirs=[DIR, UUID(int=602)], previous_broker_epoch=epoch))
@@ -347,7 +347,7 @@ def without_epochs(image: Image) -> list[tuple[object, ...]]:
 
 
 @pytest.mark.parametrize("previous_epoch", [-1, None], ids=["unclean", "clean"])
-def test_broker_restart_applied_in_portions_equals_restart_at_once(
+def test_broker_restart_gives_the_same_metadata_in_several_batches_as_in_one(
     monkeypatch: pytest.MonkeyPatch, previous_epoch: int | None
 ) -> None:
     """Changing ten thousand partitions at once would block all other requests for a third of a second."""

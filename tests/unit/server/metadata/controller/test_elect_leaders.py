@@ -108,7 +108,9 @@ def test_sole_replica_with_lost_dir_leads_only_after_unclean_election(elr: bool)
 
 
 @pytest.mark.parametrize(("directory", "leader"), [(GONE, ZERO), (LOST_DIR, NO_LEADER)], ids=["gone", "failed"])
-def test_auto_unclean_election_skips_replica_whose_dir_may_return(directory: DirectoryId, leader: NodeId) -> None:
+def test_automatic_unclean_election_skips_a_replica_whose_log_dir_may_come_back(
+    directory: DirectoryId, leader: NodeId
+) -> None:
     before = image(
         partition((ZERO,), (), leader=NO_LEADER, directories=(directory,)),
         configs={"unclean.leader.election.enable": "true"},

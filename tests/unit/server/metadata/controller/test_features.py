@@ -175,7 +175,7 @@ def test_feature_update_is_rejected_while_a_voter_is_unregistered() -> None:
     assert accepted == ControllerResult((r.FeatureLevelRecord(ELR, 0),), no_error())
 
 
-def test_kraft_version_is_raised_only_by_a_successful_real_update() -> None:
+def test_kraft_version_is_not_raised_by_a_failed_or_validate_only_feature_update() -> None:
     """kraft.version is not part of the metadata: the quorum stores its level in a control record."""
     controller = RandomController(0)
     ready = QuorumVersions(0, lambda level: None)

@@ -112,7 +112,7 @@ def test_the_last_known_leader_is_reelected_if_the_elr_is_empty() -> None:
     assert decide(before, (), rules(B)) is None
 
 
-def test_log_comparison_elects_longest_log_not_last_known_leader() -> None:
+def test_unclean_recovery_prefers_the_longest_log_to_the_last_known_leader() -> None:
     before = partition(isr=(), leader=NO_LEADER, last_known_elr=(A,))
     assert decide(before, (), rules(A, B, C, compare_logs=True)) is None
     assert decide(before, (), rules(A, B, C, compare_logs=True, longest_log_replica=C)) == changed(
@@ -129,7 +129,7 @@ def test_unclean_election_does_not_wait_for_log_comparison() -> None:
     assert record.leader == B
 
 
-def test_a_sole_replica_is_elected_without_log_comparison() -> None:
+def test_unclean_recovery_elects_a_sole_replica_without_comparing_log_lengths() -> None:
     before = Partition((A,), (), NO_LEADER, LeaderEpoch(3), 7, (DIR,), last_known_elr=(A,))
     record = decide(before, (), rules(A, compare_logs=True))
     assert record is not None

@@ -233,7 +233,7 @@ def test_a_removed_last_known_leader_does_not_lead_again() -> None:
 # -- a new reassignment over a running one
 
 
-def test_new_reassignment_target_treats_adding_replicas_as_current() -> None:
+def test_second_reassignment_treats_replicas_added_by_the_first_as_original_replicas() -> None:
     """Apache Kafka 4.4.0: ReplicationControlManager.changePartitionReassignment."""
     before = moved(moved(image(partition((ZERO, ONE))), TWO, THREE), THREE, FOUR)
     now = before.topics[NAME].partitions[0]
@@ -243,20 +243,20 @@ def test_new_reassignment_target_treats_adding_replicas_as_current() -> None:
     assert (back.replicas, back.adding_replicas, back.removing_replicas) == ((THREE, ZERO, ONE, TWO), (), ())
 
 
-def test_a_reassignment_to_the_original_replicas_waits_until_it_is_cancelled() -> None:
+def test_reassigning_back_to_the_original_replicas_stays_pending_until_it_is_canceled() -> None:
     before = moved(moved(image(partition((ZERO, ONE))), TWO, THREE), ZERO, ONE)
     now = before.topics[NAME].partitions[0]
     assert (now.replicas, now.adding_replicas, now.removing_replicas) == ((0, 1, 2, 3), (TWO, THREE), (TWO, THREE))
     assert cancelled(before).topics[NAME].partitions[0].replicas == (ZERO, ONE)
 
 
-def test_new_reassignment_target_without_removals_keeps_earlier_ones() -> None:
+def test_second_reassignment_that_removes_no_replica_keeps_the_pending_removals() -> None:
     before = moved(moved(image(partition((ZERO, ONE))), ZERO, THREE), ZERO, ONE, THREE)
     now = before.topics[NAME].partitions[0]
     assert (now.replicas, now.adding_replicas, now.removing_replicas) == ((ZERO, ONE, THREE), (THREE,), (ONE,))
 
 
-def test_new_reassignment_target_keeps_the_only_in_sync_replica() -> None:
+def test_second_reassignment_does_not_drop_the_only_in_sync_replica() -> None:
     now = moved(only_added_in_sync(), FOUR, FIVE).topics[NAME].partitions[0]
     assert (now.replicas, now.isr, now.leader) == ((FOUR, FIVE, ZERO, ONE, TWO, THREE), (TWO,), TWO)
     assert (now.adding_replicas, now.removing_replicas) == ((FOUR, FIVE), (ZERO, ONE, TWO, THREE))

@@ -67,7 +67,7 @@ def test_sole_replica_leads_from_a_new_dir_with_elr_disabled() -> None:
     assert (code, after(before, records).leader) == (ErrorCode.NONE, ZERO)
 
 
-def test_the_only_replica_of_an_inactive_broker_becomes_the_last_known_leader() -> None:
+def test_sole_replica_assigned_a_new_log_dir_while_fenced_leads_once_it_is_unfenced() -> None:
     before = image(partition(ZERO), down=[ZERO])
     records, code = assign_directory(before)
     assert (records, code) == ((changed(directories=(directory(ZERO),)),), ErrorCode.NONE)
@@ -81,7 +81,7 @@ def test_the_only_replica_of_an_inactive_broker_becomes_the_last_known_leader() 
     assert (led.leader, led.isr) == (ZERO, (ZERO,))
 
 
-def test_one_of_several_replicas_does_not_lead_from_a_new_directory() -> None:
+def test_replica_assigned_a_new_log_dir_is_not_elected_if_other_replicas_exist() -> None:
     moved: PartitionChangeRecord = changed(directories=(directory(ZERO), directory(ONE)), last_known_elr=())
     assert assign_directory(image(partition(ZERO, ONE), down=[ONE])) == ((moved,), ErrorCode.NONE)
 

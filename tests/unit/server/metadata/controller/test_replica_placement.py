@@ -103,7 +103,7 @@ def test_leaders_are_spread_evenly(size: int, count: int, seed: int) -> None:
 
 
 @given(st.integers(2, 9), st.integers())
-def test_each_broker_has_each_replica_position_once_per_round(size: int, seed: int) -> None:
+def test_n_partitions_on_n_brokers_put_each_broker_in_each_replica_position_once(size: int, seed: int) -> None:
     placed = place_replicas(plain_brokers(size), size, size, Random(seed).randrange)
     for place in range(size):
         assert {replicas[place] for replicas in placed} == set(range(size))

@@ -58,7 +58,7 @@ def test_recovery_waits_for_more_replicas_until_the_timeout(
     assert is_comparison_due(image(*up), LOST, waited_ms, 100) is due
 
 
-def test_the_last_known_leader_is_live_only_if_it_could_lead() -> None:
+def test_last_known_leader_counts_as_live_only_if_its_broker_and_log_dir_are_online() -> None:
     assert unclean_recovery.is_last_leader_live(image(A), LOST)
     assert not unclean_recovery.is_last_leader_live(image(B, C), LOST)
     assert not unclean_recovery.is_last_leader_live(
@@ -82,7 +82,7 @@ def test_the_replica_with_the_longest_log_is_chosen(ends: dict[NodeId, LogEnd], 
     assert choose_leader(LOST, ReplicaLogEnds(ends), late=False) == leader
 
 
-def test_of_equal_logs_the_preferred_replica_is_chosen() -> None:
+def test_unclean_recovery_chooses_the_preferred_replica_if_logs_are_equally_long() -> None:
     """After a power failure, the last known leader may merely be the last broker that restarted."""
     assert (
         choose_leader(replace(LOST, last_known_elr=(C,)), ReplicaLogEnds({A: LONG, B: LONG, C: LONG}), late=False) == A

@@ -87,7 +87,7 @@ def test_offsets_fetched_for_an_already_revoked_partition_are_ignored() -> None:
     assert member.on_committed_offsets(2 * BEAT_MS, 0, {T1: 4}) == [FetchOffsets((T2,))]
 
 
-def test_unresolved_assignment_triggers_an_early_heartbeat() -> None:
+def test_member_heartbeats_again_early_if_its_assignment_is_not_yet_known() -> None:
     member = joined()
     member.on_time(BEAT_MS)
     member.on_consumer_heartbeat(BEAT_MS, 0, None, 2, BEAT_MS, None)

@@ -23,7 +23,7 @@ def test_offsets_topic_partition_of_a_group_matches_java(group: str, partition: 
 
 
 @pytest.mark.parametrize("message", [None, "", "COORDINATOR_NOT_AVAILABLE", "The coordinator is not available."])
-def test_coordinator_message_that_only_repeats_the_error_code_is_dropped(message: str | None) -> None:
+def test_coordinator_error_message_is_omitted_if_it_only_repeats_the_error_code(message: str | None) -> None:
     assert coordinator_message(15, message) is None
     assert coordinator_message(15, "because") == "because"
 

@@ -43,7 +43,7 @@ def test_next_records_returns_at_most_the_limit_across_batches() -> None:
     assert polls == [[(0, 0), (0, 1), (0, 2)], [(1, 5), (1, 6), (1, 7)], [(1, 8)], []]
 
 
-def test_stop_partition_discards_chunks_not_yet_handed_out() -> None:
+def test_stopping_a_partition_discards_its_fetched_but_undelivered_records() -> None:
     reading = ReadPositions()
     reading.add([chunk_of(0, 10, 5), chunk_of(0, 15, 5), chunk_of(1, 0, 1)])
     assert reading.next_chunk()
@@ -55,7 +55,7 @@ def test_stop_partition_discards_chunks_not_yet_handed_out() -> None:
     assert reading.position(T0, -1) == 15
 
 
-def test_forget_discards_chunks_and_position_of_a_partition() -> None:
+def test_forgetting_a_partition_discards_its_buffered_records_and_its_position() -> None:
     reading = ReadPositions()
     reading.add([chunk_of(0, 10, 5)])
     reading.forget([T0])

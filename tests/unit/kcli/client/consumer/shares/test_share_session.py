@@ -21,7 +21,7 @@ def opened(*partitions: tuple[UUID, int]) -> ShareSession:
     return session
 
 
-def test_acknowledgements_are_sent_with_the_next_fetch_or_alone() -> None:
+def test_acknowledgements_are_sent_in_share_fetch_or_else_in_share_acknowledge() -> None:
     session = opened(PLACE)
     session.records_of(PLACE).acquire(0, 5)
     session.records_of(PLACE).acknowledge(0, 1, ACCEPT)
@@ -56,7 +56,7 @@ def test_explicit_renewal_is_sent_in_share_acknowledge_not_share_fetch() -> None
     )
 
 
-def test_nothing_is_renewed_when_the_session_ends() -> None:
+def test_final_request_of_a_share_session_omits_lock_renewals() -> None:
     session = opened(PLACE)
     session.records_of(PLACE).acquire(0, 1)
     session.records_of(PLACE).acknowledge(0, 0, ACCEPT)
@@ -114,7 +114,7 @@ class Broker:
 
 
 @pytest.mark.parametrize("seed", seeds(12, thorough=60))
-def test_all_records_are_read_before_acceptance_despite_disconnects(seed: int) -> None:
+def test_share_consumer_never_accepts_an_unread_record_despite_disconnects(seed: int) -> None:
     rng = random.Random(seed)
     broker, session, read = Broker(40), ShareSession(), set[int]()
     session.wanted = frozenset({PLACE})

@@ -96,7 +96,7 @@ def test_end_txn_is_resent_to_the_new_coordinator_after_not_coordinator() -> Non
     assert transaction.on_time(300) == [FindCoordinator("x")]
 
 
-def test_first_add_partitions_retries_concurrent_transactions_quickly() -> None:
+def test_first_add_partitions_to_txn_is_retried_quickly_on_concurrent_transactions() -> None:
     transaction = open_(implicit=False)
     transaction.may_write(T0)
     assert transaction.on_time(0) == [AddPartitions(ME, (T0,))]

@@ -114,7 +114,7 @@ def stopped_clone(cluster: LocalCluster, source: Broker, *topics: str) -> None:
         clone.fill(cluster, Request(Origin(bootstrap=source.bootstrap), topics))
 
 
-def test_time_range_clone_and_later_pull_match_the_source(kcli: Kcli, source: Broker) -> None:
+def test_clone_of_a_time_range_has_the_source_records_before_and_after_a_pull(kcli: Kcli, source: Broker) -> None:
     """`python -m tests.chaos.cloning` tries more seeds, with several brokers and with kills."""
     topics = RandomTopics(source.bootstrap, seed=1)
     topics.write(rounds=2)
@@ -147,7 +147,9 @@ def test_read_uncommitted_keeps_aborted_records_and_markers(kcli: Kcli, source: 
     assert clones.assert_same(topics, bootstrap, *offsets, "read_uncommitted") > 50
 
 
-def test_local_records_are_neither_overwritten_nor_mixed(kcli: Kcli, source: Broker, topic: str) -> None:
+def test_pull_into_a_partition_with_locally_produced_records_requires_discard_local(
+    kcli: Kcli, source: Broker, topic: str
+) -> None:
     with admin_of(source.bootstrap) as admin:
         admin.alter_group_offsets("billing", {TopicPartition(topic, 0): CommittedOffset(2)})
     up = kcli("up", "--from", source.bootstrap, "--group", "billing", "--last", 4, "--port", 0, "--output", "json")
@@ -316,7 +318,7 @@ def test_unreachable_registry_fails_a_pull_only_with_the_schemas_option(
     assert kcli("pull", "--schemas").code == 1
 
 
-def test_clone_by_offset_range_and_pull_restarts_nodes_after_a_killed_pull(
+def test_pull_restarts_the_nodes_that_an_interrupted_pull_left_stopped(
     kcli: Kcli, cluster: LocalCluster, source: Broker, topic: str
 ) -> None:
     options = ["--from-offset", 3, "--until-offset", 7, "--port", 0, "--output", "json"]
@@ -341,13 +343,13 @@ def test_a_cluster_whose_creation_was_killed_is_removed_only_if_no_node_has_run(
     assert list(tmp_path.iterdir()) == []
 
 
-def test_node_exits_if_its_launcher_is_killed_before_recording_it(source: Broker) -> None:
+def test_node_exits_if_the_command_that_starts_it_is_killed_during_the_launch(source: Broker) -> None:
     """Otherwise the node would hold the cluster's ports, and the next run could neither find nor stop it."""
     result = subprocess.run([*source.start_command(), "--wait-for", "0"], input=b"", capture_output=True, check=False)
     assert (result.returncode, result.stderr) == (1, b"The command that started this node was killed.\n")
 
 
-def test_partly_distributed_snapshot_is_installed_on_all_nodes(tmp_path: Path) -> None:
+def test_interrupted_install_of_a_metadata_snapshot_is_completed_on_all_nodes(tmp_path: Path) -> None:
     cluster = LocalCluster(str(tmp_path))
     nodes = node_configs.plan_nodes(2, None, node_configs.NodeAddresses(port=0), local.port_allocator("localhost"))
     membership.create_cluster(cluster, nodes, {})

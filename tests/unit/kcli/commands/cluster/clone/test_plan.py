@@ -16,7 +16,7 @@ def topic(topic_id: str = "id", epochs: tuple[int, ...] = (3, 4)) -> Topic:
 
 
 @pytest.mark.parametrize(("epoch", "local"), [(-1, LOCAL), (17, LOCAL), (999_990, 2 * LOCAL), (LOCAL + 3, 2 * LOCAL)])
-def test_local_epochs_begin_far_above_those_of_the_source(epoch: int, local: int) -> None:
+def test_leader_epochs_of_a_clone_start_far_above_those_of_the_source_cluster(epoch: int, local: int) -> None:
     assert plan.first_local_epoch(topic(epochs=(epoch,))) == local
 
 
@@ -32,7 +32,9 @@ def test_local_epochs_begin_far_above_those_of_the_source(epoch: int, local: int
         (2, 0, [], 0, None),
     ],
 )
-def test_local_records_are_recognized(partition, leader_epoch, epochs, end, offset) -> None:
+def test_first_locally_produced_offset_of_a_clone_is_found_from_leader_epochs(
+    partition, leader_epoch, epochs, end, offset
+) -> None:
     assert plan.first_local_offset(CLONED, partition, leader_epoch, epochs, end) == offset
 
 
@@ -66,7 +68,7 @@ def test_clone_copies_topic_configs_but_disables_retention_and_compaction() -> N
     assert plan.local_configs(source) == expected | plan.NO_RETENTION | plan.NO_COMPACTION
 
 
-def test_size_limit_keeps_newest_offsets_of_new_and_oldest_of_known_partitions() -> None:
+def test_size_limited_pull_copies_the_tail_of_new_partitions_and_resumes_the_others() -> None:
     ranges = [OffsetRange("new", 0, 0, 1000), OffsetRange("old", 0, 500, 700), OffsetRange("old", 1, 9, 9)]
     assert plan.fit_ranges(ranges, 0.1, [TopicPartition("new", 0)]) == [
         OffsetRange("new", 0, 905, 1000),

@@ -28,7 +28,7 @@ def test_a_zombie_process_counts_as_ended() -> None:
     assert not processes.has_ended(os.getpid())
 
 
-def test_listens_finds_out_which_process_has_a_port() -> None:
+def test_listens_is_true_only_for_the_process_that_listens_on_the_port() -> None:
     with socket.create_server(("", 0)) as listener, subprocess.Popen(["cat"], stdin=subprocess.PIPE) as other:
         port = listener.getsockname()[1]
         assert processes.listens(os.getpid(), port)
@@ -56,7 +56,7 @@ def test_port_check_does_not_bind_the_ports_of_a_starting_node(tmp_path: Path) -
         assert not processes.listening_sockets(port)
 
 
-def test_other_process_with_nodes_json_is_not_taken_for_the_supervisor(tmp_path: Path) -> None:
+def test_unrelated_process_with_the_same_arguments_is_not_mistaken_for_the_supervisor(tmp_path: Path) -> None:
     for name in ("keeper.py", "viewer.py"):
         (tmp_path / name).write_text("print(flush=True); open(0).read()")
     with waiting_program(tmp_path / "viewer.py", tmp_path / "nodes.json"):

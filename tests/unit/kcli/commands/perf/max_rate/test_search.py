@@ -52,7 +52,7 @@ def test_confirmation_too_short_to_detect_a_quota_adds_a_caution() -> None:
 
 
 @pytest.mark.parametrize("latency_ms", [80, 2000])
-def test_no_rate_meets_a_limit_below_the_shortest_latency(latency_ms: int) -> None:
+def test_rate_search_finds_no_rate_if_even_one_record_per_second_misses_the_p99_limit(latency_ms: int) -> None:
     cluster = ModelledCluster(100_000, latency_ms)
     result = result_of(cluster)
     assert (result["records_per_second"], result["steps"][-1]["records_per_second"]) == (None, 1)
@@ -61,7 +61,7 @@ def test_no_rate_meets_a_limit_below_the_shortest_latency(latency_ms: int) -> No
     assert cluster.now_ms < MINUTE_MS
 
 
-def test_producers_are_added_until_the_cluster_is_the_limit() -> None:
+def test_rate_search_adds_producers_until_the_cluster_is_the_bottleneck() -> None:
     result = result_of(ModelledCluster(100_000, per_producer=30_000))
     assert (result["producers"], result["limited_by"]) == (4, "cluster")
     assert 94_000 <= result["records_per_second"] <= 101_000
@@ -173,7 +173,7 @@ def test_the_end_to_end_latency_is_shown_and_can_be_limited() -> None:
     assert "\nNo rate meets the limit of 50 ms (150 ms end to end) for" in render.search_text(missed, None)
 
 
-def test_producers_limited_by_in_flight_requests_are_added_on_a_busy_machine() -> None:
+def test_rate_search_adds_producers_on_a_busy_machine_if_max_in_flight_limits_them() -> None:
     result = result_of(ModelledCluster(6000, in_flight_rate=1600, per_producer=30_000, other_load=1.0))
     assert (result["producers"], result["records_per_second"] >= 5600) == (4, True)
 

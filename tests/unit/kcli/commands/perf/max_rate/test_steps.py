@@ -82,7 +82,7 @@ def test_slowest_consumer_group_determines_the_end_to_end_latency() -> None:
     assert [judge(PLAN, measurement, 50, limit_ms) for limit_ms in (None, 90, 89)] == ["met", "met", "late"]
 
 
-def test_an_unknown_end_to_end_latency_meets_no_limit() -> None:
+def test_rate_step_fails_the_end_to_end_limit_if_a_consumer_measured_no_latency() -> None:
     unknown = consumer(1, 10)._replace(end_to_end=Latencies())
     assert judge(PLAN, join_reports([producer([5] * 500)], [consumer(0, 10), unknown]), 50, 1000) is Outcome.LATE
 
@@ -90,14 +90,16 @@ def test_an_unknown_end_to_end_latency_meets_no_limit() -> None:
 @pytest.mark.parametrize(
     ("timestamps", "counts"), [((100, 102, 104), {10_000: 1, 8000: 1, 6000: 1}), ((100, 100), {10_000: 2})]
 )
-def test_end_to_end_latencies_count_from_the_timestamps(timestamps: tuple[int, ...], counts: dict[int, int]) -> None:
+def test_end_to_end_latency_is_measured_from_the_record_timestamp(
+    timestamps: tuple[int, ...], counts: dict[int, int]
+) -> None:
     head = batch.header(build.build([batch.Record(0, timestamp, None, b"v") for timestamp in timestamps]))
     latencies = Latencies()
     add_end_to_end(latencies, head, read_ms=110)
     assert latencies.counts == counts
 
 
-def test_latency_of_each_acknowledged_record_counts_from_its_due_time() -> None:
+def test_produce_latency_is_measured_from_the_scheduled_send_time_of_each_record() -> None:
     timeline = Timeline(PLAN)
     timeline.acknowledge(98, range(4), 1030)
     assert [part.counts for part in timeline.latencies[:2]] == [{50_000: 1, 40_000: 1}, {30_000: 1, 20_000: 1}]
@@ -110,7 +112,7 @@ def test_timeline_accepts_acknowledgements_with_gaps_in_record_indexes() -> None
     assert timeline.arrivals.records == 3
 
 
-def test_unacknowledged_records_count_with_their_minimum_wait() -> None:
+def test_latency_of_an_unacknowledged_record_is_the_time_that_it_has_waited_so_far() -> None:
     timeline = Timeline(PLAN)
     timeline.close(stopped_ms=1055, elapsed_ms=3000)
     assert [part.counts for part in timeline.latencies[:3]] == [{2_009_984: 100}, {1_949_952: 6}, {}]
@@ -146,7 +148,7 @@ def test_bottleneck_is_attributed_only_with_supporting_evidence(
     assert cause_of(outcome, REMOTE._replace(**changes)) is cause
 
 
-def test_network_is_not_blamed_if_round_trip_explains_only_the_median() -> None:
+def test_network_is_not_the_bottleneck_if_tail_latency_far_exceeds_the_round_trip() -> None:
     latencies = Latencies([(8000, 95), (80_000, 5)])
     step = Step(
         PLAN, Measurement(latencies, 0, [], [], 100, 5000, evidence=REMOTE._replace(round_trip_ms=6)), Outcome.SLOW
@@ -160,7 +162,7 @@ def test_producer_pauses_count_only_if_they_explain_the_slowest_records(pauses_m
     assert measurement.evidence.delayed_here == pytest.approx(share)
 
 
-def test_a_machine_that_other_programs_may_keep_busy_is_not_blamed() -> None:
+def test_bottleneck_is_unknown_if_the_machine_is_busy_but_kcli_uses_little_cpu() -> None:
     evidence = REMOTE._replace(machine_busy=1.0, process_busy=0.01)
     assert cause_of(Outcome.LAGGING, evidence, runs_here=True) is Cause.UNKNOWN
 

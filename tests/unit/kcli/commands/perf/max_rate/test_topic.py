@@ -26,22 +26,22 @@ def search_topic(tmp_path, replicas, free_gb, *, name="t", one_machine=False, no
     ("replicas", "free_gb", "room_gb"),
     [("1", (10, 10, 10), 5), ("123", (10, 10, 10), 5), ("123", (90, 2, 90), 1), ("13", (90, 2, 80), 40)],
 )
-def test_a_step_takes_at_most_half_of_each_disk_of_its_topic(tmp_path, replicas, free_gb, room_gb):
+def test_perf_max_step_may_fill_at_most_half_of_the_free_space_of_each_disk(tmp_path, replicas, free_gb, room_gb):
     assert search_topic(tmp_path, replicas, free_gb).room_bytes() == room_gb * GB
 
 
-def test_temporary_topic_room_is_limited_by_the_fullest_disk(tmp_path):
+def test_disk_budget_of_a_temporary_topic_is_limited_by_the_fullest_disk(tmp_path):
     topic = search_topic(tmp_path, "1", (90, 2, 90), name=None)
     topic.replication_factor = 1
     assert topic.room_bytes() == GB
 
 
-def test_room_is_divided_among_replicas_on_a_shared_disk(tmp_path):
+def test_disk_budget_is_divided_among_replicas_that_share_a_disk(tmp_path):
     assert search_topic(tmp_path, "123", (12, 12, 12), one_machine=True).room_bytes() == 2 * GB
 
 
 @pytest.mark.parametrize(("replicas", "room"), [((0, 0), 20), ((1, 3), 40), ((0, 3), 900)])
-def test_bytes_until_full_is_limited_by_the_first_disk_to_fill(replicas, room):
+def test_bytes_that_can_be_produced_are_limited_by_the_disk_that_fills_up_first(replicas, room):
     disks = [Disk(10, frozenset({1}), replicas[0], True), Disk(900, frozenset({2}), replicas[1], True)]
     assert bytes_until_full(disks) == room
 
