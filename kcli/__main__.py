@@ -86,8 +86,9 @@ def _lenient_standard_error() -> io.TextIOWrapper:
 
 
 def _keep_original_bytes(error: UnicodeError) -> tuple[str | bytes, int]:
-    """Encode characters that the output encoding lacks: undecodable file names as their original bytes, others
-    escaped.
+    """Encode characters that the output encoding lacks.
+
+    Undecodable file names keep their original bytes; other characters are escaped.
     """
     assert isinstance(error, UnicodeEncodeError)
     text = error.object[error.start : error.end]

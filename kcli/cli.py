@@ -287,9 +287,7 @@ def _unusable_input(error: ValueError | MemoryError, args: Sequence[str]) -> Fai
 
 
 def _normalize(args: Sequence[str]) -> list[str]:
-    """Translate alternative command lines to kcli's own: `help X`, `version`, `run-class` and Confluent's script
-    names.
-    """
+    """Translate `help X`, `version`, `run-class` and Confluent's script names to kcli's own command lines."""
     if args[:1] == ["help"]:
         return _normalize([*args[1:], "--help"])
     if args and command_name(args[0]) == "run-class":

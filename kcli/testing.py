@@ -209,8 +209,9 @@ class Cluster:
 
     @fails_at_caller
     def fault(self, request: str | Sequence[str] = (), **options: Unpack[FaultOptions]) -> Fault:
-        """Inject a fault into client requests. Used in a `with` block, the fault must trigger, and is removed at the
-        end.
+        """Inject a fault into client requests.
+
+        Used in a `with` block, the fault must trigger, and is removed at the end.
 
             with cluster.fault("Produce", topic="orders", error="NOT_ENOUGH_REPLICAS", times=2): ...
 
@@ -249,8 +250,9 @@ class Cluster:
     def requests(
         self, request: str | Sequence[str] = (), *, errors_only: bool = False, **selection: Unpack[Selection]
     ) -> Recording:
-        """Record client requests until the end of a `with` block. Requests are selected by the same arguments as in
-        `fault`.
+        """Record client requests until the end of a `with` block.
+
+        Requests are selected by the same arguments as in `fault`.
 
         with cluster.requests("Produce") as requests: ...
         assert [request.fields["acks"] for request in requests] == [1]

@@ -34,8 +34,9 @@ def _entry(pages: Path, title: str, link: str) -> dict[str, str | Menu]:
 
 
 def on_page_markdown(markdown: str, **_: Any) -> str:
-    """Adapt GitHub Markdown to Python-Markdown: indent list content by four spaces, and unescape pipes in code in
-    tables.
+    """Adapt GitHub Markdown to Python-Markdown.
+
+    List content is indented by four spaces, and pipes in code in tables are unescaped.
     """
     lines = []
     item_indent = 0

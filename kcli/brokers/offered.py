@@ -18,9 +18,7 @@ NOT_OFFERED = (ErrorCode.UNSUPPORTED_VERSION, ErrorCode.INVALID_REQUEST, ErrorCo
 
 
 def is_not_offered(admin: Admin, failure: Failure) -> bool:
-    """Return whether a request failed because the cluster does not support it, as opposed to a missing ACL or other
-    error.
-    """
+    """Return whether a request failed as unsupported by the cluster, not for a missing ACL or other error."""
     if not isinstance(failure, BrokerError):
         return False
     if failure.code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED:

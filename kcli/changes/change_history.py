@@ -54,9 +54,7 @@ def undo_parameters(list_ids: Callable[[], Iterable[str]]) -> options.Decorator:
 def undo_command(
     journal: Journal[EntryType], *, more_examples: str = "", cls: type[options.Tool] = options.Tool
 ) -> Callable[[options.Body], click.Command]:
-    """Return a decorator that turns a function into the `undo` command of the journal's tool, with
-    `undo_parameters`.
-    """
+    """Return a decorator that makes a function the `undo` command of the journal's tool, with `undo_parameters`."""
 
     def declare(undo: options.Body) -> click.Command:
         line = f"kcli {journal.command} {undo.__name__}"

@@ -162,8 +162,7 @@ def _names(resources: Resources[Key, Value], keys: Collection[Key]) -> str:
 
 
 class Delivery(Generic[Key, Value]):
-    """Sends a change to the cluster, and tracks for each resource whether it was applied, rejected, or is still
-    unknown.
+    """Sends a change to the cluster, and tracks each resource's outcome: applied, rejected, or still unknown.
 
     not_shown  the keys of the resources whose change was acknowledged, but not yet visible at the last read
     """
@@ -207,9 +206,7 @@ class Delivery(Generic[Key, Value]):
                 self._outcomes[key] = DONE if error is None else REJECTED
 
     def read_back(self) -> None:
-        """Poll until the cluster reports the new values, which settles the keys whose requests had no clear
-        response.
-        """
+        """Poll until the cluster reports the new values, to settle keys whose requests had no clear response."""
         resources = self._resources
         pending = [key for key in self._new if self._is_awaited(key)]
         # An acknowledged change is done, even if the cluster cannot be read; an unknown one stays unknown.

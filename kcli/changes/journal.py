@@ -337,9 +337,7 @@ def _quick_order(entry: str) -> tuple[str, int, str]:
 
 
 def last_write(tool: str) -> str:
-    """Return the modification time of a journal directory that cannot be listed, as the last possible id of that
-    second.
-    """
+    """Return the modification time of an unlistable journal directory, as the last possible id of that second."""
     try:
         seconds = os.stat(_directory(tool)).st_mtime
     except OSError:

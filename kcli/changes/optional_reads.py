@@ -57,7 +57,5 @@ def if_available(admin: Admin, read: Callable[[], Result]) -> Result | Unknown:
 
 
 def may_hide_topics(admin: Admin) -> bool:
-    """Whether brokers may omit topics from their listings, because the user is not authorized to describe all
-    topics.
-    """
+    """Return whether brokers may omit topics from listings, as the user is not authorized to describe all topics."""
     return isinstance(if_available(admin, lambda: admin.describe_topics([ANY_TOPIC])), Unknown)

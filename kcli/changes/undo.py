@@ -115,8 +115,9 @@ def _check_topics(
 
 
 def warn_of_unchecked_topics(names: list[str], entry: str) -> None:
-    """Warn that topics may have been recreated: entries of earlier releases and brokers before Kafka 2.8 have no
-    IDs.
+    """Warn that topics may have been recreated.
+
+    Entries of earlier releases, and brokers before Kafka 2.8, have no topic IDs.
     """
     subject = f"topic {names[0]} was" if len(names) == 1 else f"the topics {few_of(names)} were"
     print_message(f"Without topic ids, kcli cannot check whether {subject} replaced after {entry}.")

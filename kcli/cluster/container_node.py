@@ -23,8 +23,9 @@ LOG_NOTE = "This node logs to the standard output of its container: see docker l
 
 
 def container_cluster() -> LocalCluster | None:
-    """Return the cluster of the servers started in this container, or None if there are none or this is not the
-    image.
+    """Return the cluster of the servers started in this container.
+
+    Return None if there are no such servers, or if this is not the image.
     """
     cluster = LocalCluster(CONTROL_DIRECTORY)
     return cluster if cluster.directories() else None
@@ -54,8 +55,7 @@ def create_directory(configs: Mapping[str, str]) -> NodeDirectory | None:
 
 
 def describe(configs: Mapping[str, str]) -> dict[str, str]:
-    """Return a server's configs in the form of a local node's, reduced to the one listener that `kcli cluster` will
-    use.
+    """Return a server's configs in a local node's form, with only the one listener that `kcli cluster` will use.
 
     A listener without TLS and authentication is preferred, then the inter-broker listener.
     """

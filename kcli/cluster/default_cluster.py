@@ -23,8 +23,9 @@ def _nodes(*, running: bool) -> list[LocalNode]:
 
 
 def bootstrap_advice(message: str) -> str | None:
-    """Return advice on connecting to the default cluster, or None if it is down, needs authentication, or was already
-    tried.
+    """Return advice on connecting to the default cluster.
+
+    Return None if that cluster is down, needs authentication, or was already tried.
 
     message  the command's error message, which includes the addresses that it tried
     """

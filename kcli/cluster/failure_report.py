@@ -64,9 +64,7 @@ class FailureReport:
 
 
 def request_lines(requests: Iterable[RecordedRequest]) -> list[str]:
-    """Format requests for the report, folding those in which one client got the same errors for one API from one
-    node.
-    """
+    """Format requests for the report, folding those with the same client, errors, API and node."""
     entries = ((_identity(request), _shortened(str(request))) for request in requests)
     return _first_and_last(_folded(entries), MAX_REQUESTS)
 

@@ -154,8 +154,9 @@ def plan_rule(
     any_seed: int,
     broker_count: int | None,
 ) -> Rule:
-    """Validate a fault's options, and return its rule. `any_seed` is used if a seed is needed but missing. Raises
-    Failure.
+    """Validate a fault's options, and return its rule.
+
+    `any_seed` is used if a seed is needed but missing. Raises Failure.
 
     broker_count  the number of brokers in the cluster, or None if unknown
     """
@@ -261,8 +262,9 @@ def _check_true_error(effect: Effect, broker_count: int | None) -> None:
 
 
 def _check_requests(selector: Selector, effect: Effect) -> None:
-    """Raise Failure unless the fault's effect applies to all selected request types (to some type, if none is
-    selected).
+    """Raise Failure unless the fault's effect applies to all selected request types.
+
+    If no type is selected, the effect must apply to some type.
     """
     possible = effect.possible_requests
     for request in selector.requests:

@@ -222,8 +222,9 @@ def release_rules(cluster: LocalCluster, ids: Collection[int] | None = None) -> 
 
 
 def _finish_work(cluster: LocalCluster, rules: Collection[Rule]) -> None:
-    """Wait until the nodes have processed the requests that these fault rules held, and have made the state changes
-    (such as a leader move) of rules with `for_real`.
+    """Wait until the nodes have processed the requests that these fault rules held.
+
+    Also wait for the state changes (such as a leader move) of rules with `for_real`.
     """
     has_work = any(rule.effect.hold or rule.effect.for_real for rule in rules)
     are_running = has_work and node_commands.send_command(cluster.directories(), FINISH_FAULTS)

@@ -53,9 +53,7 @@ def kill_heirs_at_exit(variable: str) -> None:
 
 @contextmanager
 def scope() -> Iterator[None]:
-    """Run the cleanup tasks added within this block when the block ends, or when this process dies if that is
-    earlier.
-    """
+    """Run the cleanup tasks added within this block when the block ends, or earlier if this process dies."""
     outer = _guards.pop(os.getpid(), None)
     try:
         yield

@@ -57,8 +57,9 @@ class KafkaPythonClients:
 
     @contextmanager
     def closing(self) -> Iterator[None]:
-        """Start closing the clients in threads, and wait for them after the `with` block, which must kill or reset the
-        nodes.
+        """Start closing the clients in threads, and wait for them after the `with` block.
+
+        The block must kill or reset the nodes.
 
         A client that waits for a paused node or a delayed response cannot close before then.
         """

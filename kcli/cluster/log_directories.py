@@ -39,8 +39,7 @@ def _split(text: str) -> list[str]:
 
 
 def relocated_configs(configs: Mapping[str, str], node: str) -> dict[str, str]:
-    """Return the log directory configs that change because the cluster's directory was copied or moved, with the new
-    paths.
+    """Return the log directory configs that change, with their new paths, for a copied or moved cluster directory.
 
     node  the node's directory
     """
@@ -65,8 +64,7 @@ def last_node_directory(configs: Mapping[str, str], node: str) -> str:
 
 
 def _guess_cluster(path: str, cluster: str) -> str | None:
-    """Guess the cluster directory that contained the log directory `path` at the last start, if there is no marker
-    file.
+    """Guess which cluster directory held the log directory `path` at the last start, if no marker file exists.
 
     Older versions wrote no marker file. Returns None if it was the current directory, `cluster`.
     """
@@ -99,8 +97,7 @@ def _is_cluster(directory: str) -> bool:
 
 
 def claim_directories(configs: Mapping[str, str], node: str, last_directory: str) -> None:
-    """Mark the node's directory, and its log directories outside the cluster, with a file that contains the path
-    `node`.
+    """Mark the node's directory, and its log directories outside the cluster, with a file holding the path `node`.
 
     last_directory  the path of the node's directory at its last start
     Raises Failure if another node, such as the original of this copy, uses one of the log directories.

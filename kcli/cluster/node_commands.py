@@ -1,5 +1,4 @@
-"""Send a command to the running nodes of a local cluster through their directories, and wait until each has confirmed
-it.
+"""Send a command to a local cluster's running nodes through their directories, and wait for each to confirm.
 
 State that must survive a restart is in files that nodes read at startup, and again on `reload_nodes`. The commands
 themselves are in `kcli_server/local_control/controlled_node.py`.

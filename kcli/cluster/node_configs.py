@@ -179,9 +179,7 @@ def _registry_ports(
 
 
 def _allocator_avoiding(ports: Collection[int], allocate_port: Callable[[int], int]) -> Callable[[int], int]:
-    """Wrap `allocate_port` so that it never returns any of `ports`, which are reserved for nodes that have not
-    started.
-    """
+    """Wrap `allocate_port` to never return any of `ports`, which are reserved for nodes that have not started."""
 
     def allocate(requested: int) -> int:
         while (port := allocate_port(requested)) in ports:
@@ -262,9 +260,7 @@ def config_of_node(config: Mapping[str, str], node: int) -> dict[str, str]:
 
 
 def replication_defaults(failure_domains: int) -> dict[str, str]:
-    """Return the replication factors and minimum ISRs for `failure_domains` brokers or hosts that fail
-    independently.
-    """
+    """Return the replication factors and minimum ISRs for `failure_domains` independently failing brokers or hosts."""
     replicas = str(min(3, failure_domains))
     in_sync = str(min(2, failure_domains))
     return {

@@ -129,9 +129,7 @@ class NodeDirectory:
         process_record.write_record(self._process_record, process_record.create_record(process, self.path, log_start))
 
     def open_channel(self) -> None:
-        """Create an empty command directory, so that a new process does not run commands left over from an earlier
-        one.
-        """
+        """Create an empty command directory, so that a new process does not run an earlier one's commands."""
         with writing(self.commands):
             if self.has_channel:
                 shutil.rmtree(self.commands)
@@ -240,9 +238,7 @@ class NodeDirectory:
 
     @property
     def log_dirs(self) -> list[str]:
-        """The current paths of the log directories, even if the node's directory was copied or moved since its last
-        start.
-        """
+        """The log directories' current paths, even if the node's directory was copied or moved since its last start."""
         if not os.path.exists(self.configs):
             return []
         configs = self.load_configs()

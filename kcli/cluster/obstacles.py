@@ -24,8 +24,9 @@ class Obstacle(Exception):
 
 
 def wait_for(check: Callable[[], V], problem: str, timeout_s: float, advice: str) -> V:
-    """Repeat a check until it returns, and return its result. Cluster errors are retried too, since a node may just
-    have been killed.
+    """Repeat a check until it returns, and return its result.
+
+    Cluster errors are retried too, since a node may just have been killed.
 
     advice  shown if the wait times out after an Obstacle
     """

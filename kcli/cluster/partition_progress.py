@@ -24,8 +24,9 @@ def end_offsets(cluster: LocalCluster, topics: Iterable[str]) -> dict[TopicParti
 def finished_offsets(
     cluster: LocalCluster, group: str, partitions: Iterable[TopicPartition]
 ) -> dict[TopicPartition, list[tuple[int, int]]]:
-    """Return each partition's (first, last) ranges past the share-partition start offset that will not be delivered
-    again.
+    """Return each partition's (first, last) offset ranges that will not be delivered again.
+
+    Only ranges past the share-partition start offset are included.
 
     Clients see only a count of these offsets. A partition is omitted if no running node reports it. Raises Failure.
     """

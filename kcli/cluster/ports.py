@@ -130,8 +130,9 @@ def _first_connection_port() -> int:
 
 
 def port_holder(port: int) -> PortHolder | None:
-    """Return the holder of `port`, preferring a listening socket to a connection; None if the system shows no
-    socket.
+    """Return the holder of `port`, or None if the system shows no socket.
+
+    A listening socket is preferred to a connection.
     """
     sockets = _sockets_at(port)
     if not sockets:

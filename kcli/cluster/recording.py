@@ -75,9 +75,7 @@ class Recording(Sequence[RecordedRequest]):
 
     @property
     def is_running(self) -> bool:
-        """Return whether requests are still being recorded: False after `close`, or after the cluster has been
-        wiped.
-        """
+        """Return whether requests are still being recorded: False after `close` or a wipe of the cluster."""
         return os.path.exists(os.path.join(self._directory, WATCHER))
 
     def take(self) -> list[RecordedRequest]:

@@ -56,9 +56,7 @@ def client_properties(authority: str, user: str, password: str) -> dict[str, str
 
 
 def registry_properties(client_configs: Mapping[str, str], urls: Iterable[str]) -> dict[str, str]:
-    """Return the schema registry client configs that reuse the user name, password and truststore in
-    `client_configs`.
-    """
+    """Return schema registry client configs with the user name, password and truststore in `client_configs`."""
     credentials = jaas.options(client_configs.get("sasl.jaas.config", ""))
     return {
         "schema.registry.url": ",".join(urls),

@@ -181,9 +181,7 @@ def forget_server(server: RecordedServer) -> None:
 
 
 def recorded_servers() -> list[RecordedServer]:
-    """Return the running servers that `kcli server-start` has started, by pid, and remove the records of exited
-    servers.
-    """
+    """Return the running servers started by `kcli server-start`, by pid, and remove the records of exited ones."""
     running = []
     for server in _read_records():
         if processes.process_status(server.process) is None:

@@ -203,8 +203,9 @@ def status_data(rows: Sequence[NodeRow], path: str, bootstrap: str, partition: s
 
 
 def endpoints(nodes: Sequence[Broker], *, controllers: bool) -> str:
-    """Format the list-endpoints table like Kafka's tool: the last column is padded, and controllers have no STATE
-    column.
+    """Format the list-endpoints table like Kafka's tool.
+
+    The last column is padded, and controllers have no STATE column.
     """
     width = max((len(node.host) for node in nodes), default=0)
     lines = [

@@ -122,8 +122,9 @@ def _next_words(line: Line, incomplete: str) -> list[CompletionItem]:
 
 
 def _plain_words(line: Line, incomplete: str) -> list[CompletionItem]:
-    """Return the completions that are not options: actions and sub-commands if the line has none, and the next
-    argument's values.
+    """Return the completions that are not options.
+
+    These are actions and sub-commands if the line has none, and the next argument's values.
     """
     ctx, by_spelling = line.ctx, help_page.options_by_spelling(line.ctx)
     actions = [] if set(line.options) & set(help_page.actions(ctx)) else help_page.actions(ctx)

@@ -103,8 +103,9 @@ def require_confirmation(
 
 
 def prompt_yes_no(question: str, *, where: str | None = None, subject: Subject | None = None, err: bool = True) -> bool:
-    """Show a yes/no prompt that includes the cluster, such as "Delete it at prod (kafka-1:9093)?". Return whether it is
-    confirmed.
+    """Show a yes/no prompt that includes the cluster, and return whether the user confirms.
+
+    An example is "Delete it at prod (kafka-1:9093)?".
 
     where    the name of the cluster, if it is not the one that this command connects to
     subject  the topics that must not change while the prompt is open; if they do, a yes raises ConfigurationError
@@ -146,9 +147,7 @@ def prompt_as_kafka(question: str) -> bool:
 
 
 def _reject_read_only(where: str | None) -> None:
-    """Raise ChangeNotAllowed if the command's cluster is marked read-only, unless `where` specifies a different
-    cluster.
-    """
+    """Raise ChangeNotAllowed if the command's cluster is marked read-only, unless `where` names another cluster."""
     if where is None:
         protection.reject_read_only(protection.current_mark())
 

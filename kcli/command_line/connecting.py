@@ -91,8 +91,9 @@ def connection(
     old_config: str | None = None,
     timeout_ms: int | None = None,
 ) -> Any:
-    """Decorate a command to add --bootstrap-server, --command-config and --command-property, and pass it an open
-    `admin`.
+    """Decorate a command to add the connection options, and pass the command an open `admin`.
+
+    The options are --bootstrap-server, --command-config and --command-property.
 
     opened       if false, pass a Connection as `connection` instead of an Admin
     controllers  add --bootstrap-controller; the body also gets `controllers`: whether it was given. The Admin is then

@@ -329,8 +329,9 @@ def _reset_offsets(name: str, options: Sequence[str]) -> list[str]:
 
 
 def _rewritten(words: Sequence[str], line: str) -> list[str] | None:
-    """Translate a guessed command line to kcli's syntax if it starts with the pattern `line` (a key of LINES); else
-    return None.
+    """Translate a guessed command line to kcli's syntax.
+
+    Return None unless the command line starts with the pattern `line` (a key of LINES).
     """
     pattern = line.removesuffix(" $").split()
     beginning = words[: len(pattern)]

@@ -40,9 +40,7 @@ class Kind(Enum):
 
 
 class OptionHelp(NamedTuple):
-    """The help of one option: its spellings (short first), value placeholder (empty for a flag), description and
-    section.
-    """
+    """One option's help: its spellings (short first), value placeholder (empty for a flag), description and section."""
 
     spellings: tuple[str, ...]
     placeholder: str

@@ -29,9 +29,7 @@ def help_columns() -> int:
 
 
 def program_overview(summary_text: str, summaries: Mapping[str, str], daily: Sequence[str]) -> str:
-    """Return the one-screen help of `kcli`: the everyday commands with their summaries, and the names of some
-    others.
-    """
+    """Return the one-screen help of `kcli`: the everyday commands with summaries, and the names of some others."""
     columns = help_columns()
     nested = {f"{group} {word}": command for group, words in NESTED_COMMANDS.items() for word, command in words.items()}
     commands = {name: (ALIASES | nested).get(name, name) for name in daily}
@@ -108,9 +106,7 @@ def command_help(ctx: click.Context, action: str | None = None, *, complete: boo
 
 
 def _short_ending(ctx: click.Context, page: HelpPage, details: Sequence[list[str]], columns: int) -> list[list[str]]:
-    """Return the last sections of a command's short help: its options and the remaining paragraphs of its
-    description.
-    """
+    """Return the last sections of a command's short help: its options and the rest of its description."""
     rare = page.options_of(Kind.RARE)
     if len(page.options_of(Kind.ACTION)) > 1:
         advice = f"{ctx.command_path} ACTION --help describes an action, and --help-all all options."

@@ -105,9 +105,7 @@ def java_exception(failure: Failure, timeout_message: str, no_client_message: st
 
 
 def _of_call(error: BaseException, timeout_message: str) -> JavaException | None:
-    """Return the Java exception that corresponds to an authentication, timeout or broker error; None for other
-    errors.
-    """
+    """Return the Java exception for an authentication, timeout or broker error, or None for other errors."""
     if isinstance(error, NotAuthenticated):
         return JavaException(ERRORS + error.exception, error.reason, is_remote=True)
     if isinstance(error, Unreachable):

@@ -59,9 +59,7 @@ class UnknownWord(UsageError):
         self.what = what
 
     def for_reader(self, ctx: click.Context) -> UsageError:
-        """Return this usage error in kcli's wording if a user at a terminal will read it, otherwise in Kafka's
-        wording.
-        """
+        """Return this usage error in kcli's wording for a user at a terminal, otherwise in Kafka's wording."""
         if not sys.stderr.isatty() or is_script_call():
             return self
         return UsageError(f"{ctx.command_path} has no {self.what}", self.advice)
@@ -344,9 +342,7 @@ class KafkaCommand(click.Command):
         return f"If '{word}' is a name, write {option} {word}."
 
     def _complete_failure(self, ctx: click.Context, failure: Failure, output: str) -> None:
-        """Add the advice to read --help to a usage error, or the message prefix of Kafka's tool to any other
-        failure.
-        """
+        """Add the advice to read --help to a usage error, or the Kafka tool's message prefix to other failures."""
         suggestions.complete_advice(failure)
         if isinstance(failure, UsageError):
             has_action_word = ctx.meta.get(ACTION) in self.options_by_action

@@ -166,8 +166,9 @@ def current_command() -> list[str]:
 
 
 def command_name(typed: str) -> str:
-    """The name of a command, which may be typed as Kafka's script, with or without its directory:
-    bin/kafka-topics.sh.
+    """Return the name of a command, which may be typed as Kafka's script.
+
+    The script may be typed with or without its directory, as in bin/kafka-topics.sh.
     """
     return typed.rpartition("/")[2].removeprefix("kafka-").removesuffix(".sh")
 

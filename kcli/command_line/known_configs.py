@@ -17,8 +17,9 @@ def complete_config(kind: str, ctx: click.Context, incomplete: str) -> list[str]
 
 
 def _entity_configs(ctx: click.Context) -> Iterable[str]:
-    """Return the config names to complete for the entity type on the command line (broker, group, user, client; default
-    topic).
+    """Return the config names to complete for the entity type on the command line.
+
+    The type is broker, group, user, client or, by default, topic.
     """
     typed = {name for name, value in ctx.params.items() if value} | {*(ctx.params.get("entity_type") or ())}
     if typed & {"broker", "broker_defaults", "brokers"}:

@@ -258,9 +258,7 @@ def consumer_timed_out() -> str:
 
 
 def _no_client_message(tool: str) -> str:
-    """Return a tool's message for failing to create its producer, consumer or admin client, chosen by the tool's
-    name.
-    """
+    """Return a tool's message for failing to create its producer, consumer or admin client, by the tool's name."""
     client = next((client for client in ("producer", "consumer") if client in tool and "groups" not in tool), None)
     return f"Failed to construct kafka {client}" if client else "Failed to create new KafkaAdminClient"
 

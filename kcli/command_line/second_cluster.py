@@ -17,9 +17,7 @@ from kcli.errors import NO_BROKER, ConfigurationError, Failure
 
 
 class NamedCluster(NamedTuple):
-    """A cluster's connection, with the command-line `options` that specify it and the `label` that prefixes its
-    errors.
-    """
+    """A cluster's connection, with its command-line `options` and the `label` that prefixes its errors."""
 
     connection: Connection
     options: tuple[str, ...]
@@ -58,8 +56,9 @@ class NamedCluster(NamedTuple):
 
 
 def cluster_options(prefix: str, role: str) -> connecting.Decorator:
-    """Return a decorator that adds --PREFIX-context, --PREFIX-bootstrap-server and --PREFIX-config to select a second
-    cluster.
+    """Return a decorator that adds the options to select a second cluster.
+
+    The options are --PREFIX-context, --PREFIX-bootstrap-server and --PREFIX-config.
     """
     return connecting.together(
         click.option(

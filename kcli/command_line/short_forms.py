@@ -143,9 +143,7 @@ def may_omit_action(ctx: click.Context, *, has_own_syntax: bool) -> bool:
 
 
 def older_options(ctx: click.Context, matches: Collection[click.Option]) -> list[click.Option]:
-    """Resolve an ambiguous abbreviation in favor of the older options, so that adding an option does not break
-    scripts.
-    """
+    """Resolve an ambiguous abbreviation in favor of the older options, so that new options do not break scripts."""
     name = command_name(ctx)
     name = conventions.ALIASES.get(name, name)
     newer = {*conventions.NEWER_OPTIONS["*"], *conventions.NEWER_OPTIONS.get(name, ())}
@@ -182,8 +180,9 @@ def named_words(ctx: click.Context, words: Sequence[str], typed: Container[str])
 def _main_tokens(
     ctx: click.Context, words: Sequence[str], action: str | None, typed: Container[str]
 ) -> list[str] | None:
-    """Convert positional arguments to the command's main option, such as --topic=NAME; return None if they do not fit
-    it.
+    """Convert positional arguments to the command's main option, such as --topic=NAME.
+
+    Return None if the arguments do not fit that option.
 
     Raises UsageError if there are several and the option takes only one value.
     """

@@ -225,8 +225,9 @@ def _offsets_at(admin: Admin, partitions: Sequence[TopicPartition], time_ms: int
 
 
 def _advice(admin: Admin, failed: Mapping[TopicPartition, BrokerError]) -> tuple[str, ...]:
-    """Return hints for failed DeleteRecords partitions: similar names for unknown topics, and a note for compacted
-    topics.
+    """Return hints for the partitions where DeleteRecords failed.
+
+    Unknown topics get similar names, and compacted topics get a note.
     """
     compacted = sorted(
         {partition.topic for partition, error in failed.items() if error.code == ErrorCode.POLICY_VIOLATION}

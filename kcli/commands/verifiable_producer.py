@@ -1,5 +1,6 @@
-"""kcli verifiable-producer: produce increasing numbers, and print each result as JSON
-(bin/kafka-verifiable-producer.sh).
+"""kcli verifiable-producer: produce increasing numbers, and print each result as JSON.
+
+Kafka's script is bin/kafka-verifiable-producer.sh.
 
 A program that reads the lines can check that no acknowledged record is lost. The fields are Kafka's. Unlike Kafka's
 tool, it exits with 1 if a record could not be sent.

@@ -117,9 +117,7 @@ def read_pattern(text: str) -> list[int]:
 
 
 class _ShareRun(VerifiableRun):
-    """A run of the verifiable share consumer: reports and acknowledges records until --max-messages are
-    acknowledged.
-    """
+    """A verifiable share consumer run, which reports and acknowledges records until --max-messages are acknowledged."""
 
     def __init__(self, request: VerifiableShareRequest, mode: str, pattern: Sequence[int], config: ShareConfig) -> None:
         super().__init__()

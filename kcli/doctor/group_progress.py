@@ -52,9 +52,7 @@ def group_progress(admin: Admin, snapshot: Snapshot, failed: Failed) -> tuple[Gr
 
 
 def _offsets_over_time(groups: Iterable[GroupProgress], snapshot: Snapshot) -> list[GroupOffsets]:
-    """Pair each group's committed offsets with its offsets in the previous snapshot, skipping ended console
-    consumers.
-    """
+    """Pair each group's committed offsets with those in the previous snapshot, skipping ended console consumers."""
     previous = snapshot.earlier.previous or snapshot
     earlier = {group.group: group.committed for group in previous.groups or ()}
     watched_ms = snapshot.seen_ms - previous.seen_ms

@@ -153,9 +153,7 @@ def quorum(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
 
 
 def broker_clocks(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
-    """Estimate the brokers' clocks from the newest timestamps in __consumer_offsets, noting the local time of the
-    query.
-    """
+    """Estimate the brokers' clocks from the newest timestamps in __consumer_offsets, noting the query's local time."""
     topics = admin.describe_topics([OFFSETS_TOPIC])
     leaders = {
         TopicPartition(topic.name, partition.id): partition.leader for topic in topics for partition in topic.partitions

@@ -99,9 +99,7 @@ def text(
 
 
 def not_offered(snapshot: Snapshot, checks: Collection[str]) -> str:
-    """Return a message listing the checks that were fully or partly skipped, and the features that the cluster
-    lacks.
-    """
+    """Return a message that lists the fully or partly skipped checks, and the features that the cluster lacks."""
     names = ", ".join(checks_needing(snapshot.not_offered, checks))
     return f"Not checked, or only in part: {names}. This cluster does not offer: {', '.join(snapshot.not_offered)}."
 
@@ -125,8 +123,9 @@ def command_lines(finding: Finding, cluster_options: Sequence[str]) -> list[str]
 
 
 def _command_line(words: Sequence[str], cluster_options: Sequence[str]) -> str:
-    """Format a command with the cluster options, except for `kcli cluster start`, which finds its cluster by
-    directory.
+    """Format a command with the cluster options.
+
+    `kcli cluster start` gets none, since it finds its cluster by directory.
     """
     return line(words, () if tuple(words[:2]) == ("cluster", "start") else cluster_options)
 

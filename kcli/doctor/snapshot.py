@@ -119,8 +119,9 @@ def take_snapshot(
 
 
 def _with_policy(snapshot: Snapshot, connection: Connection) -> Snapshot:
-    """Add the operator's placement policy, so that deliberate choices (a demoted broker, a topic bound to one rack) are
-    not findings.
+    """Add the operator's placement policy, so that deliberate choices are not reported as findings.
+
+    Examples are a demoted broker and a topic bound to one rack.
     """
     try:
         policy = standing_policy(connection, snapshot.cluster and snapshot.cluster.id, replica_layout(snapshot))

@@ -43,8 +43,7 @@ def wait_for_stop(
     should_wait: Callable[[Forecast], bool],
     timeout_s: float | None,
 ) -> Forecast:
-    """Repeatedly predict the effects of stopping these nodes and racks, until the stop is harmless or the timeout
-    expires.
+    """Repeatedly predict the effects of stopping the nodes and racks, until the stop is harmless or time runs out.
 
     should_wait  whether to wait for a forecast's harmful effects to clear; the user is shown the reason
     Raises Failure if part of the cluster's state is unknown, since then no verdict is reliable.

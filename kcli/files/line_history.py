@@ -14,8 +14,9 @@ MOST_BYTES, LONGEST_REMEMBERED = 1 << 20, 1 << 16
 
 
 def open_history(name: str) -> "History":
-    """Return the input history stored as `name` in kcli's state directory, or an in-memory history if that is
-    unusable.
+    """Return the input history stored as `name` in kcli's state directory.
+
+    If the stored history is unusable, return an in-memory history.
     """
     from prompt_toolkit.history import FileHistory, InMemoryHistory  # takes long to import
 

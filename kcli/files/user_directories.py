@@ -1,5 +1,6 @@
-"""The directories for a user's data: contexts are in `config_directory`, journals and local clusters in
-`state_directory`.
+"""The directories for a user's data.
+
+Contexts are in `config_directory`; journals and local clusters are in `state_directory`.
 
 They follow the XDG base directory specification, which ignores relative paths in its variables. Users without a home
 directory, as in many containers, get a fixed one under the temporary directory.

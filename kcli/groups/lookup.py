@@ -32,9 +32,7 @@ STREAMS = GroupKind("streams", STREAMS_TYPE, plan.STREAMS_STATES, 89)
 
 @contextmanager
 def explain_unsupported(kind: GroupKind) -> Iterator[None]:
-    """Turn UNSUPPORTED_VERSION into a ConfigurationError error which says that the cluster has no groups of this
-    kind.
-    """
+    """Turn UNSUPPORTED_VERSION into a ConfigurationError saying that the cluster has no groups of this kind."""
     try:
         yield
     except BrokerError as error:
@@ -64,8 +62,9 @@ def list_groups(admin: Admin, failed: Failed, kind: GroupKind | None = None) -> 
 def choose_groups(
     admin: Admin, groups: Sequence[str], failed: Failed, kind: GroupKind | None = None, *, all_groups: bool
 ) -> tuple[str, ...]:
-    """Return the sorted, distinct groups of --group, or with `all_groups` all groups of a kind (None: consumer
-    groups).
+    """Return the sorted, distinct groups of --group, or all groups of a kind if `all_groups` is set.
+
+    A kind of None means consumer groups.
     """
     if all_groups:
         return tuple(group.id for group in list_groups(admin, failed, kind))

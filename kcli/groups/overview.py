@@ -96,9 +96,7 @@ def _as_group(group: StreamsGroup) -> Group:
 
 
 def _partitions(admin: Admin, group: Group, failed: lookup.Failed) -> list[PartitionRow]:
-    """Return a row for each partition that is assigned to a member of the group, or for which the group has an
-    offset.
-    """
+    """Return a row for each partition that is assigned to a group member, or for which the group has an offset."""
     list_offsets = admin.list_share_group_offsets if group.type == SHARE_TYPE else admin.list_group_offsets
     group_offsets = list_offsets([group.id])[group.id]
     if isinstance(group_offsets, BrokerError):

@@ -25,8 +25,9 @@ def warn_of_new_group(name: str, kind: str, suggestion: str | None) -> None:
 
 
 def show_dry_run(request: GroupsRequest, preview: Sequence[str]) -> None:
-    """Show an interactive user the preview of an offset reset; only its last line, the total, if Kafka's table is
-    visible.
+    """Show an interactive user the preview of an offset reset.
+
+    If Kafka's table is visible, show only the preview's last line, the total.
     """
     if confirmation.is_interactive() and not has_own_view(request):
         confirmation.show_plan(preview[-1:] if sys.stdout.isatty() and not request.export else preview)

@@ -96,9 +96,7 @@ def _surroundings(
 
 
 def _read_windows(admin: Admin, windows: Mapping[Place, range]) -> Mapping[Place, list[RecordOutline] | Failure]:
-    """Fetch and summarize the records in a range around each (partition, offset), using at most ROUNDS rounds of
-    fetches.
-    """
+    """Fetch and summarize the records in a range around each (partition, offset), in at most ROUNDS fetch rounds."""
     outlines: dict[Place, list[RecordOutline]] = {place: [] for place in windows}
     failures: dict[Place, Failure] = {}
     positions = {place: window.start for place, window in windows.items()}

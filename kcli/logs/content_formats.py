@@ -83,8 +83,9 @@ _DECODERS: dict[str, Decode] = {
 
 
 def coordinator_format(schema: str) -> ContentFormat:
-    """Return the format for __consumer_offsets, __transaction_state or __share_group_state; see
-    `coordinator_records`.
+    """Return the format for __consumer_offsets, __transaction_state or __share_group_state.
+
+    See `coordinator_records`.
     """
     from kcli.logs.internal_records import consumer_protocol
     from kcli.logs.internal_records import coordinator_records as records

@@ -1,6 +1,4 @@
-"""Single-line JSON as Jackson writes it: uppercase hex in Unicode escapes, and numbers as Double.toString formats
-them.
-"""
+"""Single-line JSON in Jackson's style: uppercase hex in Unicode escapes, and numbers in Double.toString format."""
 
 import re
 from typing import Any

@@ -1,5 +1,6 @@
-"""Finds a partition's directory, in a given directory or in the local cluster's log directories, and lists its
-segments.
+"""Finds a partition's directory and lists the partition's segments.
+
+The search covers a given directory or the local cluster's log directories.
 """
 
 import os

@@ -1,5 +1,6 @@
-"""Quickly finds the positions of the records in a valid batch. `checked_records` reads other batches, and explains
-errors.
+"""Quickly finds the positions of the records in a valid batch.
+
+`checked_records` reads other batches, and explains errors.
 
 The text of a segment is cut out at these positions without creating records: 0.8 ms for a thousand of them, where
 `checked_records` needs 4.6 ms.

@@ -115,8 +115,9 @@ def _difference(first: SegmentBatch, second: SegmentBatch) -> tuple[int, str, tu
 def _record_difference(
     first: SegmentBatch, second: SegmentBatch, headers: tuple[Header, Header]
 ) -> tuple[int, str, tuple[Any, Any]] | None:
-    """Return the offset, field and values of the first differing record; None if the records are equal or
-    unreadable.
+    """Return the offset, field and values of the first differing record.
+
+    Return None if the records are equal or unreadable.
     """
     for first_record, second_record in zip(_records(first, headers[0]), _records(second, headers[1]), strict=False):
         for name, kafka_name in _RECORD.items():

@@ -77,9 +77,7 @@ def plan_for(target: Target, manifest: Manifest, mode: Mode, *, is_applied: bool
 
 
 def _has_result(manifest: Manifest, state: State, mode: Mode, resource: Resource, field: str) -> bool:
-    """Return whether a field of a resource already has the value on the cluster that applying the manifest would give
-    it.
-    """
+    """Return whether a resource's field on the cluster already has the value that applying the manifest would set."""
     value = manifest.resources.get(resource, {}).get(field)
     is_controlled = value is not None or (mode.prune and kinds.is_managed(manifest.scope, resource))
     return is_controlled and value == state.get(resource, {}).get(field)

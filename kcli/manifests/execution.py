@@ -1,5 +1,6 @@
-"""Carries out a plan batch by batch: reread the state, write the journal, send, and wait until the cluster shows the
-result.
+"""Carries out a plan batch by batch.
+
+For each batch: reread the state, write the journal, send, and wait until the cluster shows the result.
 
 The first rejection or conflict ends the run, since later steps rely on earlier ones: nothing is revoked after a grant
 that failed.
@@ -37,8 +38,9 @@ Field = tuple[Resource, str]
 
 
 class Result(NamedTuple):
-    """The result of a run: the changes that the cluster accepted, and why the run stopped (no `failures` if it
-    completed).
+    """The result of a run: the changes that the cluster accepted, and why the run stopped.
+
+    A completed run has no `failures`.
     """
 
     made: tuple[Change, ...] = ()
@@ -102,9 +104,7 @@ class Execution:
         self._stop_requests = StopRequests()
 
     def run(self, credentials: Credentials, expected: Edits) -> Result:
-        """Carry out the plan, then verify that the cluster has both the results of its changes and the `expected`
-        values.
-        """
+        """Carry out the plan, then verify that the cluster has both the planned changes and the `expected` values."""
         failures = tuple[str, ...]()
         exit_code = SUCCESS
         outcome = journal.STOPPED
@@ -175,9 +175,7 @@ class Execution:
             raise _failure("The cluster rejected these changes:", render.rejections(rejections))
 
     def _no_longer_empty(self, changes: Sequence[Change]) -> list[str]:
-        """Return a conflict for each topic to delete that may have records now, although it was empty when the user
-        confirmed.
-        """
+        """Return a conflict for each topic to delete that was empty at the prompt, but may now have records."""
         deletions = (change for change in changes if change.step == Step.DELETE_TOPICS)
         empty = [change.resource.name for change in deletions if self._plan.costs[change.key].records == 0]
         counts = count_records(self._admin, dict.fromkeys(empty, LATEST))

@@ -54,9 +54,7 @@ def load(paths: Sequence[str], rejected_from: Severity = Severity.BROKEN_RULE) -
 
 
 def credentials(manifest: Manifest, changes: Iterable[Change]) -> tuple[dict[tuple[str, str], NewScram], list[str]]:
-    """Return the new SCRAM credentials by user and mechanism, and an error line for each password that cannot be
-    read.
-    """
+    """Return the new SCRAM credentials by user and mechanism, and an error line for each unreadable password."""
     salted = dict[tuple[str, str], NewScram]()
     errors = list[str]()
     for change in changes:
@@ -71,8 +69,9 @@ def credentials(manifest: Manifest, changes: Iterable[Change]) -> tuple[dict[tup
 
 
 def _password(node: Node) -> str:
-    """Resolve a password. Only the manifest itself can refer to an @file: a variable's value is literal, even with a
-    leading @.
+    """Resolve a password.
+
+    Only the manifest itself can refer to an @file: a variable's value is literal, even with a leading @.
     """
     text = str(node.value)
     expanded = layers.expand(text, os.environ)

@@ -53,8 +53,9 @@ class Run(NamedTuple):
 
 
 class Task(NamedTuple):
-    """What a manifest run sets out to do, for its journal entry: the action, the manifest's digest and files, or the
-    entry to undo.
+    """The purpose of a manifest run, for the run's journal entry.
+
+    A task holds the action, the manifest's digest and files, or the entry to undo.
     """
 
     what: str

@@ -56,8 +56,9 @@ def _config_changes(plan: Plan) -> ConfigChanges:
 
 
 def with_validation(admin: Admin, plan: Plan) -> tuple[Plan, bool]:
-    """Validate the plan on the cluster; return it with the rejections, and whether an outdated read may explain
-    them.
+    """Validate the plan on the cluster.
+
+    Return the plan with the rejections, and whether an outdated read may explain the rejections.
     """
     if plan.rejections:
         return plan, False
@@ -136,8 +137,9 @@ class _Preview:
         return {change.key: by_topic[change.resource.name] for change in changes if change.resource.name in by_topic}
 
     def _reject_partitions_of_moving_topics(self) -> None:
-        """Reject adding partitions during a reassignment: they would get the first partition's inflated replica
-        count.
+        """Reject adding partitions during a reassignment.
+
+        The new partitions would get the first partition's inflated replica count.
         """
         growing = {change.resource for change in self._changes(Step.ADD_PARTITIONS)}
         # Topics whose replicas the plan changes wait for their moves.

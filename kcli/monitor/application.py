@@ -43,8 +43,7 @@ STATUS = {
 
 
 class Access(NamedTuple):
-    """Decides who may change clusters from the monitor's web page: users with the editor password or with the secret
-    key.
+    """Decides who may change clusters from the monitor's web page: users with the editor password or secret key.
 
     key  a secret in the printed URL, unknown to other web pages; if None, only editors may make changes
     """
@@ -126,9 +125,7 @@ class _Routes:
         }
 
     def session(self, request: Request) -> Response:
-        """Return the clusters, the user, why changes are not allowed (if so), and the shown cluster's protection
-        mark.
-        """
+        """Return the clusters, the user, any reason why changes are blocked, and the cluster's protection level."""
         user: User | None = request.scope.get("user")
         # An unknown cluster is reported later, when the page requests its data.
         shown = self._clusters.get(request.query_params.get("cluster", ""), next(iter(self._clusters.values())))
@@ -147,9 +144,7 @@ class _Routes:
         )
 
     def sign_in(self, request: Request) -> Response:
-        """Respond with an HTTP authentication challenge, so that a user with the viewer role can sign in as an
-        editor.
-        """
+        """Respond with an HTTP authentication challenge, so that a viewer can sign in as an editor."""
         user: User | None = request.scope.get("user")
         return password_request() if user and user.role == VIEWER else RedirectResponse("/", 303)
 

@@ -189,9 +189,7 @@ class ClusterQueries:
         return self._table(lambda admin: security_rows.users(admin.describe_user_scram_credentials()), *words)
 
     def acls(self, fields: Fields) -> Row:
-        """Return all ACLs, or the ACLs that apply to one topic or group, and the valid operations of each resource
-        type.
-        """
+        """Return all ACLs or those that apply to one topic or group, and each resource type's valid operations."""
         kind = fields.get("kind")
         name = fields.get("name", "")
         if kind is not None and kind not in permissions.OPTIONS:
@@ -266,8 +264,9 @@ def _level_name(feature: str, level: int) -> str:
 
 
 def _release(features: Features) -> str | None:
-    """Return a broker's release, inferred from its highest supported metadata.version, or None if it has no such
-    feature.
+    """Return a broker's release, inferred from the highest metadata.version that the broker supports.
+
+    Return None if the broker has no such feature.
     """
     newest = next((feature.highest for feature in features.features if feature.name == METADATA_VERSION), None)
     return None if newest is None else _level_name(METADATA_VERSION, newest)

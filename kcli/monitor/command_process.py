@@ -38,8 +38,9 @@ ANSWERED_QUESTION = re.compile(r"^[^\n]* \[[yY]/[nN]\]: [yn]\n", re.MULTILINE)
 
 
 def kcli_arguments(words: Sequence[str], connection: Connection, files: ExitStack) -> tuple[list[str], int]:
-    """Return the argv of a kcli process for this cluster, and the file descriptor of the client config that it must
-    inherit.
+    """Return the argv of a kcli process for this cluster, and the file descriptor of the client config.
+
+    The process must inherit that file descriptor.
 
     connection  the monitor's own connection, so that a changed context cannot lead to another cluster
     """

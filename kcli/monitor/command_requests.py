@@ -1,5 +1,6 @@
-"""Handles the web page's change requests: show a form's command, run it, respond to its prompt, stop it, list
-changes.
+"""Handles the web page's change requests.
+
+A request shows a form's command, runs it, responds to its prompt, stops it, or lists changes.
 """
 
 import secrets
@@ -64,9 +65,7 @@ class CommandRequests:
         return _status(self.start(self.command(fields), editor, fields))
 
     def mark(self) -> Mark | None:
-        """Return whether the cluster is marked read-only or protected in the user's contexts, as a Mark; None if it is
-        neither.
-        """
+        """Return the cluster's Mark (read-only or protected) in the user's contexts, or None if there is no mark."""
         connection = self._original_cluster.connection
         state = self._poll_loop.status.state
         cluster_id = state.poll.cluster.id if state else None
@@ -81,8 +80,9 @@ class CommandRequests:
         return None
 
     def start(self, command: FormCommand, editor: Editor, fields: Fields) -> Change:
-        """Start a command. Raises ChangesNotAllowed if the cluster is read-only, or protected and `fields` lack the
-        context name.
+        """Start a command.
+
+        Raises ChangesNotAllowed if the cluster is read-only, or if it is protected and `fields` lack the context name.
         """
         if rejection := self.rejection():
             raise rejection

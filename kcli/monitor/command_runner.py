@@ -162,8 +162,9 @@ class Change:
 
 
 def _undo_form(receipts: IO[bytes]) -> dict[str, str] | None:
-    """Return the undo form's fields for the command's last journal entry that still exists (rejected ones are
-    removed).
+    """Return the undo form's fields for the command's last journal entry that still exists.
+
+    Rejected entries are removed from the journal.
     """
     receipts.seek(0)
     for line in reversed(receipts.read().decode().splitlines()):
@@ -194,8 +195,9 @@ class CommandRunner:
         return self._changes.get(change_id)
 
     def start(self, command: FormCommand, audited: AuditedCommand, cluster: MonitoredCluster) -> Change:
-        """Start a change. At MAX_RUNNING, decline the oldest pending prompt (its tab may be closed), or raise
-        TooManyCommands.
+        """Start a change.
+
+        At MAX_RUNNING, decline the oldest pending prompt (its tab may be closed), or raise TooManyCommands.
         """
         with self._lock:
             ended = [change_id for change_id, change in self._changes.items() if not change.thread.is_alive()]

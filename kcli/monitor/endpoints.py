@@ -1,6 +1,4 @@
-"""The endpoints of one cluster that are served from its last poll: JSON for the web page, and metrics for
-Prometheus.
-"""
+"""The endpoints served from one cluster's last poll: JSON for the web page, and metrics for Prometheus."""
 
 from collections.abc import Iterable, Sequence
 
@@ -141,8 +139,9 @@ class Endpoints:
         }
 
     def history(self, query: QueryParams) -> Row:
-        """Return a chart's time series for the query's `kind` (cluster, topic, group or broker), `name` and
-        measures.
+        """Return a chart's time series for the query's `kind`, `name` and measures.
+
+        `kind` is cluster, topic, group or broker.
         """
         hours = _number(query.get("hours", ""))
         span_ms = (hours if hours in CHART_HOURS else 1) * HOUR

@@ -28,8 +28,9 @@ def limited(events: Events, slots: threading.Semaphore, rejection: Failure) -> E
 
 
 class EventStream(Response):
-    """An HTTP response that streams events as JSON lines, produced in worker threads. A Failure becomes a final
-    `failure` line.
+    """An HTTP response that streams events as JSON lines, produced in worker threads.
+
+    A Failure becomes a final `failure` line.
 
     is_ending  returns whether the monitor is shutting down
     """

@@ -86,8 +86,9 @@ class History:
     def values(
         self, series: Sequence[Series], since_ms: int, now_ms: int
     ) -> tuple[list[int], list[list[float | None]]]:
-        """Return sample times and each series' values at those times (None: unknown), in the finest retained
-        resolution.
+        """Return sample times and each series' values at those times, in the finest retained resolution.
+
+        An unknown value is None.
         """
         span = next((span for span, retention in RETENTION.items() if now_ms - since_ms <= retention), HOUR)
         query = "select at_ms from samples where span = ? and at_ms >= ? order by at_ms"

@@ -94,8 +94,9 @@ def finding_row(finding: Finding, cluster_options: Sequence[str]) -> Row:
 
 
 def page_finding(finding: Finding, cluster_options: Sequence[str]) -> Row:
-    """Return a doctor finding as JSON for the web page, with its message split so that resource names can be
-    highlighted.
+    """Return a doctor finding as JSON for the web page.
+
+    The message is split so that resource names can be highlighted.
     """
     message = doctor.format_message(finding.message, finding.facts, sentences.marked, sentences.count)
     return {**finding_row(finding, cluster_options), "sentence": sentences.parts(message)}
@@ -332,8 +333,9 @@ def stuck_by_group(snapshot: Snapshot | None) -> dict[str, Sequence[StuckPartiti
 def stuck_rows(
     lag: GroupLag, stuck_partitions: Mapping[str, Sequence[StuckPartition]], cluster_options: Sequence[str]
 ) -> list[Row]:
-    """Return JSON rows for a group's stuck partitions, omitting any whose committed offset has moved since it was found
-    stuck.
+    """Return JSON rows for a group's stuck partitions.
+
+    A partition is omitted if its committed offset has moved since the partition was found stuck.
     """
     stuck_of_group = stuck_partitions.get(lag.group, ())
     committed = (

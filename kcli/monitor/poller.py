@@ -122,8 +122,9 @@ class Poller:
             self._slow_poll_at = clock_ms
 
     def read_unread_records(self, poll: Poll) -> Mapping[TopicPartition, list[LogPiece]]:
-        """Fetch the oldest unconsumed records of each group's most lagging partition; their timestamps give the lag in
-        time.
+        """Fetch the oldest unconsumed records of each group's most lagging partition.
+
+        The records' timestamps give the lag in time.
 
         A partition is fetched again only after a group has advanced in it, so a stalled group costs one request.
         """

@@ -59,9 +59,7 @@ def users(credentials: Mapping[str, Sequence[Scram] | BrokerError]) -> list[Row]
 
 
 def acls(all_acls: Iterable[Acl]) -> list[Row]:
-    """Return a row for each set of ACLs that differ only in operation, with the fields of the form that removes
-    them.
-    """
+    """Return a row for each set of ACLs that differ only in operation, with the form fields for removing the set."""
     operations: dict[Acl, list[str]] = {}
     for pattern, entry in sorted(all_acls, key=lambda acl: (acl.entry.principal, acl)):
         operations.setdefault(Acl(pattern, entry._replace(operation="")), []).append(entry.operation)

@@ -110,8 +110,9 @@ def describe_size(size: float, replicated: float) -> str:
 
 
 def find_room(writing: Writing, topics: Sequence[TopicStorage], free_bytes: int | None, check_ms: int) -> Room:
-    """Check whether a run that writes to these topics in turn fits on the disk. Raises ConfigurationError if it cannot
-    fit.
+    """Check whether a run that writes to these topics in turn fits on the disk.
+
+    Raises ConfigurationError if the run cannot fit.
 
     topics      empty if nothing is known about the topics
     free_bytes  the free space of a local cluster; None for other clusters, whose operators may have other plans

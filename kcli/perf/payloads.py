@@ -97,8 +97,9 @@ def random_letters(size: int, largest: int = 0, *, seed: int = 0, wide: bool = F
 
 
 def drawn_letters(size: int, records: int, seed: int, key_range: int = 0) -> Payloads:
-    """Return the random A-Z payloads that Kafka's perf tool generates for `seed`, with random keys below `key_range` if
-    set.
+    """Return the random A-Z payloads that Kafka's perf tool generates for `seed`.
+
+    If `key_range` is set, the payloads have random keys below `key_range`.
     """
     rng = SplittableRandom(seed)
     draw_keys = random_keys(rng, key_range) if key_range else None

@@ -1,5 +1,6 @@
-"""Apply a reassignment plan: prepare the run, prompt the user, write the journal entry, run it, and record the
-outcome.
+"""Apply a reassignment plan.
+
+Prepare the run, prompt the user, write the journal entry, run the plan, and record the outcome.
 """
 
 from kcli.client.admin import Admin

@@ -103,9 +103,7 @@ class GoalCheck:
         return False
 
     def _hidden_topics(self, topics: Collection[str]) -> list[str]:
-        """Return the topics that the user is not authorized to describe, as opposed to deleted topics with leftover
-        logs.
-        """
+        """Return the topics that the user is not authorized to describe, not deleted topics with leftover logs."""
         hidden = []
         for topic in topics:
             try:

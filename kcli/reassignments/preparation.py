@@ -55,8 +55,7 @@ class PreparedRun(NamedTuple):
 
     @property
     def purpose(self) -> EndState:
-        """Return the conditions to verify at the end of the run: drained directories, demoted brokers and preferred
-        leaders.
+        """Return the conditions to verify after the run: drained directories, demoted brokers and preferred leaders.
 
         New preferred leaders are required for a rollback, or for a plan that only reorders replicas.
         """

@@ -28,9 +28,7 @@ class Stop(NamedTuple):
 
     @property
     def reordered(self) -> set[TopicPartition]:
-        """Return the partitions whose original replica order was restored after an earlier `reassign stop` was
-        interrupted.
-        """
+        """Return the partitions whose original replica order was restored after an interrupted `reassign stop`."""
         return {*self.half_stopped} - {*self.run.state.failed, *self.run.decision.skipped}
 
     def end(self, admin: Admin) -> throttles.ClearedThrottles:

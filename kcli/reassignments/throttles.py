@@ -173,8 +173,9 @@ class ClearedThrottles(NamedTuple):
 def clear_throttles(
     admin: Admin, plan: ReassignmentPlan, *, controllers: bool = False, replicas: Collection[int] = ()
 ) -> ClearedThrottles:
-    """Clear the throttles of all brokers and of the plan's topics, and print that, like Kafka's tool. Raises
-    BrokerError.
+    """Clear the throttles of all brokers and of the plan's topics, and report the clearing as Kafka's tool does.
+
+    Raises BrokerError.
 
     controllers  whether `admin` is connected to controllers. Controllers list no brokers, but can alter the configs of
                  any broker, even a dead one. So the plan's brokers and `replicas` (the moves' sources) are cleared

@@ -82,8 +82,9 @@ def parse_end(text: str, now_ms: int, start_ms: int) -> TypedTimestamp | None:
 
 
 def doubtful_number(number: int, offset_option: str | None = None) -> DoubtfulNumber | None:
-    """Return a warning if a number is unlikely to be a time in ms: it is in 1970 or centuries away, or looks like a
-    date.
+    """Return a warning if a number is unlikely to be a time in ms.
+
+    Such a number falls in 1970 or centuries away, or looks like a date.
 
     Returns None if the number is plausible.
 

@@ -126,9 +126,7 @@ def plain_config(name: str, value: str) -> str:
 
 
 def explain_config_units(configs: Mapping[str, str]) -> str | None:
-    """Return advice for the first config whose unit `plain_config` could not convert, or None if there is no such
-    config.
-    """
+    """Return advice for the first config whose unit `plain_config` could not convert, or None if there is none."""
     for name, value in configs.items():
         if value[:1].isdigit() and value[-1:].isalpha():
             if name.endswith(SIZE_CONFIGS):

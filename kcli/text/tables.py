@@ -146,8 +146,9 @@ def _fitted_lines(
 
 
 def _narrowed_widths(headings: Sequence[str], rows: Rows, right: Container[int], columns: int) -> list[int] | None:
-    """Return column widths that fit the terminal by narrowing the widest columns, or None if that would be
-    unreadable.
+    """Return column widths that fit the terminal by narrowing the widest columns.
+
+    Return None if the narrowed table would be unreadable.
     """
     cell_widths = column_widths([[""] * len(headings), *rows])
     natural = [max(_width(heading), width) for heading, width in zip(headings, cell_widths, strict=True)]

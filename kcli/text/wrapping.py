@@ -16,8 +16,9 @@ def wrap_sentence(line: str, columns: int | None, indent: str = "") -> list[str]
 
 
 def wrap_notice(text: str, columns: int) -> str:
-    """Wrap a message for a terminal. A kcli command that ends a long line moves to separate lines, so that it can be
-    pasted.
+    """Wrap a message for a terminal.
+
+    A kcli command that ends a long line moves to separate lines, so that the command can be pasted.
 
     Rows of tables stay as they are.
     """

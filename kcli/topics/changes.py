@@ -67,8 +67,9 @@ class TopicCreation(_Topics[bool]):
         return {name: name in topics for name in keys}
 
     def is_unchanged(self, previous: bool, actual: bool) -> bool:
-        """Always return True: no check for concurrent changes is needed, since CreateTopics never overwrites a
-        topic.
+        """Always return True, since CreateTopics never overwrites a topic.
+
+        No check for concurrent changes is needed.
         """
         return True
 

@@ -116,9 +116,7 @@ def _decoder(source: Source, name: str) -> Decoder:
 
 
 class Packers(dict[int, Callable[..., bytes]]):
-    """A cache of `struct` pack functions, keyed by array length, for fixed-size fields followed by an array of
-    numbers.
-    """
+    """A cache of `struct` pack functions, by array length, for fixed-size fields followed by an array of numbers."""
 
     def __init__(self, formats: tuple[str, str]) -> None:
         super().__init__()

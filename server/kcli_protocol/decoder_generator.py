@@ -43,9 +43,7 @@ class Source:
 
 
 class Run:
-    """Collects consecutive fixed-size fields, so that the generated decoder reads them with one `struct` unpack
-    call.
-    """
+    """Collects consecutive fixed-size fields for the generated decoder to read with one `struct` unpack call."""
 
     def __init__(self, source: Source) -> None:
         self.source = source

@@ -151,9 +151,7 @@ def _present(source: Source, struct: Struct, field: Field, value: str, run: Run,
 
 
 def _numbers(source: Source, kind: str, value: str, run: Run, compact: bool, depth: int) -> None:
-    """Generate code that encodes an array of numbers in one pack call with its length and the pending fields in
-    `run`.
-    """
+    """Generate code that encodes a number array, its length and the pending fields in `run` in one pack call."""
     count = source.fresh("n")
     source.add(depth, f"{count} = len({value})")
     if compact:

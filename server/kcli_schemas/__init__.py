@@ -1,5 +1,6 @@
-"""Schema handling shared by client and broker: Avro schema text, and conversion between `.proto` text and
-descriptors.
+"""Schema handling shared by client and broker.
+
+The package covers Avro schema text, and conversion between `.proto` text and descriptors.
 """
 
 import re

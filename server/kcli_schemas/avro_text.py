@@ -1,5 +1,6 @@
-"""Validates an Avro schema, and formats it as Avro's Java library does, so equal schemas get equal text, ids and
-GUIDs.
+"""Validates an Avro schema, and formats the schema as Avro's Java library does.
+
+Equal schemas therefore get equal text, ids and GUIDs.
 """
 
 import json

@@ -89,8 +89,7 @@ class _Writer:
         groups_before: Iterable[FieldDescriptorProto],
         groups_after: Iterable[FieldDescriptorProto],
     ) -> bool:
-        """Return whether printing proto2 groups before and after the other messages of a scope would reorder its
-        messages.
+        """Return whether printing proto2 groups before and after a scope's other messages would reorder messages.
 
         Always false unless the text has to be exact.
         """
@@ -234,8 +233,9 @@ class _Writer:
 
 
 def _option_numbers(compiled: CompiledProto) -> dict[int, tuple[Message, list[int]]]:
-    """Return the order in which options appear in the .proto source, as {id(options message): (message, field
-    numbers)}.
+    """Return the order in which options appear in the .proto source.
+
+    The result is {id(options message): (message, field numbers)}.
 
     The value includes the message because its `id()` is stable only while something refers to it.
     """

@@ -24,8 +24,9 @@ CLAIMS = {
 
 
 def is_set(configs: Mapping[str, str]) -> bool:
-    """Return whether the configs specify a JWT assertion (a file or an issuer claim) for OAuth client
-    authentication.
+    """Return whether the configs specify a JWT assertion for OAuth client authentication.
+
+    The assertion is specified by a file or an issuer claim.
     """
     return bool(configs.get(FILE) or configs.get(CLAIMS["iss"]))
 

@@ -47,8 +47,9 @@ EncodeResponse = Callable[[bytes, str | None, int], Bytes]
 def service(
     broker: Broker, peer: ConnectionPeer, listener: str, plane: int, access: ListenerAccess | None = None
 ) -> Service:
-    """Return the request handler for a new connection, which authenticates the client first if the listener requires
-    it.
+    """Return the request handler for a new connection.
+
+    The handler authenticates the client first if the listener requires authentication.
 
     plane   which APIs the listener serves: apis.BROKER or apis.CONTROLLER
     access  how clients authenticate; None: all clients are served anonymously

@@ -363,8 +363,9 @@ class _ConfigValidator:
         return tuple(voters)
 
     def check_guards(self) -> None:
-        """Fail startup if a configured authorizer or policy class cannot be loaded, as the user relies on its
-        checks.
+        """Fail startup if a configured authorizer or policy class cannot be loaded.
+
+        The user relies on the checks of that class.
         """
         for name, without in GUARDS.items():
             class_name = self.word(name)

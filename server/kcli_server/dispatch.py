@@ -204,8 +204,9 @@ class ClientSession:
         return RequestContext(version, client_id, self.client, self._plane == CONTROLLER, self._advertised, meter)
 
     def _fall_back(self, correlation_id: int) -> Bytes:
-        """Respond to an unsupported ApiVersions version with the supported range, in version 0, which all clients
-        decode.
+        """Respond to an unsupported ApiVersions version with the supported range.
+
+        The response is in version 0, which all clients decode.
         """
         oldest = route(self._plane, ApiKey.API_VERSIONS, 0)
         assert oldest is not None

@@ -96,8 +96,9 @@ class Disk(Protocol):
     def read(self, path: str) -> bytes: ...
 
     def replace(self, path: str, data: bytes) -> None:
-        """Replace the content of `path`, atomically and durably: temporary file, sync, rename, sync of the
-        directory.
+        """Replace the content of `path`, atomically and durably.
+
+        The steps are: write a temporary file, sync it, rename it, and sync the directory.
         """
         ...
 

@@ -47,8 +47,9 @@ class ScramCredentials:
         return scram.Credential(seed[: len(example.salt)], random_key, random_key, example.iterations)
 
     async def reject_empty_password(self, mechanism: str, credential: scram.Credential) -> None:
-        """Raise AuthenticationFailed if the password is empty, as when a variable was not set: any client could then
-        authenticate.
+        """Raise AuthenticationFailed if the password is empty, as when a variable was not set.
+
+        An empty password would let any client authenticate.
 
         Brokers see only salted passwords, so the check takes as long as salting a password. That is why it is done when
         a user authenticates, and not when thousands of credentials are stored.

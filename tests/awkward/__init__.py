@@ -1,3 +1,4 @@
-"""Tests of every command on a cluster in a difficult state (the "awkward cluster"), with each permission removed in
-turn.
+"""Tests of every command on a cluster in a difficult state (the "awkward cluster").
+
+Each permission is removed in turn.
 """

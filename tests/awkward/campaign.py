@@ -1,6 +1,4 @@
-"""Runs command lines in each form (script, terminal, JSON) and with each account, and reports runs that break a
-rule.
-"""
+"""Runs command lines in each form (script, terminal, JSON) with each account, and reports rule violations."""
 
 import logging
 import multiprocessing

@@ -101,9 +101,7 @@ class AwkwardCluster(Cluster):
         )
 
     async def _registry_facts(self):
-        """Return the length of the _schemas log as a proxy for the registry's contents, which require
-        authentication.
-        """
+        """Return the _schemas log's length as a proxy for the registry's contents, which require authentication."""
         leader = self[0].broker.image.topics["_schemas"].partitions[0].leader
         return {("schemas",): self[leader].broker.partition("_schemas", 0).leo}
 

@@ -102,8 +102,10 @@ _SINGLE_RESOURCES = {Resource.TOPIC: "orders", Resource.GROUP: "billing"}
 
 
 def restricted_accounts(used, needed):
-    """Yield accounts to test a command with: one lacking each `used` permission, one with only `needed`, one with
-    none.
+    """Yield the accounts to test a command with.
+
+    For each `used` permission, one account lacks that permission. One account has only `needed`, and one has no
+    permissions.
     """
     for permission in sorted(used):
         yield Account(f"without {permission}", denied=frozenset([permission]))

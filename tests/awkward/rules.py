@@ -142,9 +142,7 @@ def _is_subsequence(words, others):
 
 
 def _compare_documents(value, truth, *, hides, path=""):
-    """Return the JSON paths whose values contradict the super user's document, and the paths that are missing or
-    null.
-    """
+    """Return the JSON paths whose values contradict the super user's document, and the missing or null paths."""
     if value == truth or VOLATILE_FIELDS.search(path.rpartition(".")[2]):
         return [], []
     if value is None:

@@ -23,7 +23,8 @@ LONG_PAUSES = 0.3
 
 @dataclass
 class Fault:
-    """
+    """A fault in a chaos test.
+
     seconds            how long the nodes stay down
     calm               whether all replicas were in sync before the fault
     begun_ns, ended_ns monotonic times when the fault was injected, and when all nodes were back

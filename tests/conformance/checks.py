@@ -43,9 +43,7 @@ class Bench:
 
     @cached_property
     def pair(self) -> tuple[Node, Node]:
-        """A kcli broker and a Kafka broker, both allowing short sessions, for clients that must behave alike on
-        both.
-        """
+        """A kcli broker and a Kafka broker that allow short sessions, for clients that must behave alike on both."""
         configs = {"group.min.session.timeout.ms": "1000", "num.partitions": "4"}
         directory = Path(tempfile.mkdtemp(dir=self.directory))  # a new one when the last try failed
         ours, theirs = (kind(directory / kind.__name__, configs) for kind in (Broker, kafka.KafkaBroker))

@@ -122,9 +122,7 @@ def _compare(topics: RandomTopics, bootstrap: str, starts: dict | None = None) -
 
 
 def _start_kafka_on(cluster: LocalCluster, directory: Path, topics: RandomTopics, starts: dict) -> str:
-    """Start Apache Kafka on the clone's files, and check its records, its group's offsets, and that it accepts
-    writes.
-    """
+    """Start Apache Kafka on the clone's files, and check the records, the group's offsets, and that writes work."""
     kafka, name = KafkaBroker(directory), topics.names["transactions"]
     shutil.copytree(cluster.directory(0).data, kafka.data)
     try:

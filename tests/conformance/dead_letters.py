@@ -1,5 +1,4 @@
-"""kcli dead-letters on the dead-letter records of real frameworks: a Connect worker, Streams, Spring, and a share
-group.
+"""kcli dead-letters on the records of real frameworks: a Connect worker, Streams, Spring, and a share group.
 
 Each framework fails on the one record of its topic. The record is replayed, fails again, and is then skipped because of
 --max-attempts.

@@ -1,5 +1,6 @@
-"""How Java clients react to each kind of fault, and that correct Java and librdkafka applications survive random
-faults.
+"""Tests of how Java clients react to each kind of fault.
+
+They also check that correct Java and librdkafka applications survive random faults.
 """
 
 import subprocess

@@ -100,7 +100,8 @@ class TheirMember(Member):
 
 @dataclass(frozen=True)
 class Arrangement:
-    """
+    """The arrangement of the nodes in a mixed cluster.
+
     kinds      the implementation of each node: OURS or THEIRS
     dynamic    the first node is formatted --standalone, the others join it
     crosswise  each node is formatted by the other side's storage tool

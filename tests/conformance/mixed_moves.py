@@ -12,9 +12,7 @@ VALUES = [b"%06d" % n + b"." * 500 for n in range(4000)]  # two segments of SMAL
 
 
 def in_place(kind: str) -> Step:
-    """Return a step in which the other implementation takes over the directory of a node of `kind`, then hands it
-    back.
-    """
+    """Return a step in which the other implementation takes over, then hands back, a `kind` node's directory."""
 
     def step(cluster: Mixed) -> str:
         topic = cluster.create(cluster.nodes[0], "in-place", 3)

@@ -160,8 +160,9 @@ class Campaign:
         self._expect(lambda: not self._throttle_configs(), "all throttles to be cleared")
 
     def _restart_receiver(self, meter: CopyMeter, command: RunningKcli) -> None:
-        """Restart the receiving broker in mid-copy: at startup it exits if it cannot parse the throttled replica
-        lists.
+        """Restart the receiving broker in mid-copy.
+
+        At startup, the broker exits if it cannot parse the throttled replica lists.
         """
         until(
             lambda: meter.received[RECEIVER] > TOTAL_BYTES / 4 or command.process.poll() is not None,

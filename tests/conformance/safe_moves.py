@@ -26,8 +26,9 @@ POLL_INTERVAL = ("--interval", "100")
 
 
 class Moved(Cluster):
-    """A cluster with two topics: `orders` has 2 MB per partition and a replica of each on broker 3; `audit` has
-    none.
+    """A cluster with two topics, `orders` and `audit`.
+
+    `orders` has 2 MB per partition and a replica of each partition on broker 3; `audit` has none.
     """
 
     def __init__(self, directory: Path, make: type[Node]) -> None:

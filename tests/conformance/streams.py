@@ -39,9 +39,7 @@ def count_words(protocol: str) -> Callable[[Bench], str]:
 
 
 def move(bench: Bench) -> str:
-    """A data directory moves from Apache Kafka to our server and back; each time, the application has just been
-    killed.
-    """
+    """Move a data directory from Apache Kafka to our server and back, each time just after killing the application."""
     written, data = Counter[bytes](), None
     for part, kind in enumerate((kafka.KafkaBroker, Broker, kafka.KafkaBroker)):
         node = kind(bench.directory / f"streams-{part}")

@@ -55,8 +55,9 @@ def source(tmp_path_factory) -> Iterator[Side]:
 
 @pytest.fixture(scope="module")
 def target(tmp_path_factory) -> Iterator[Side]:
-    """A cluster whose registry uses the first IDs for other schemas, and has a different first version of subject
-    money.
+    """A cluster whose registry uses the first IDs for other schemas.
+
+    The registry also has a different first version of subject money.
     """
     for side in started(tmp_path_factory.mktemp("target")):
         side.registry.register("money", avro("Money", euros="int"))

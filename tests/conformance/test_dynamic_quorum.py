@@ -1,5 +1,6 @@
-"""Dynamic quorums (KIP-853), whose voters are stored in the metadata log: formatting, adding, removing and replacing
-voters.
+"""Dynamic quorums (KIP-853): formatting, and adding, removing and replacing voters.
+
+The voters of a dynamic quorum are stored in the metadata log.
 """
 
 import contextlib
@@ -126,9 +127,7 @@ def test_controllers_are_added_to_and_removed_from_a_dynamic_quorum(
 
 
 def test_reformatted_voter_is_an_observer_until_it_rejoins(tmp_path: Path, stack: contextlib.ExitStack) -> None:
-    """The voter's vote was on the lost disk, so the node becomes an observer, logs why, and rejoins if auto-join is
-    on.
-    """
+    """The vote was on the lost disk, so the node becomes an observer, logs why, and rejoins if auto-join is on."""
     directories = {n: uuid_text(UUID(int=(n << 100) + n)) for n in (1, 2, 3)}
     nodes = [Member(tmp_path / str(n), n, 0) for n in directories]
     voters = ",".join(f"{n.node_id}@{HOST}:{n.controller_port}:{directories[n.node_id]}" for n in nodes)

@@ -1,6 +1,4 @@
-"""kcli console-consumer as a group member: partitions are shared, taken over, and resumed after the last printed
-record.
-"""
+"""kcli console-consumer in a group: partitions are shared, taken over, and resumed after the last printed record."""
 
 import json
 import re

@@ -162,9 +162,7 @@ def write_program(path: Path, fork_server: socket.socket) -> None:
 
 
 def run_pages(pages: list[str], home: Path) -> dict[str, str]:
-    """Run the commands of pages on one new machine, whose home directory is empty, and return what each page
-    printed.
-    """
+    """Run the commands of pages on one new machine with an empty home directory, and return each page's output."""
     environment = {
         "HOME": str(home),
         "PATH": f"{home / 'bin'}{os.pathsep}{os.environ['PATH']}",

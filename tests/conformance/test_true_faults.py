@@ -1,5 +1,6 @@
-"""Leader and coordinator moves, injected errors made real (`for_real`), held and corrupt requests, with real
-clients.
+"""Real clients with leader and coordinator moves, injected errors made real, and held and corrupt requests.
+
+Injected errors are made real with `for_real`.
 """
 
 import json

@@ -34,8 +34,9 @@ class SmallKafkaBroker(kafka.KafkaBroker):
 
 
 def walk(make: Make, *, theirs: bool) -> Callable[[Bench], str]:
-    """Return a check that replays the recorded reassignment on nodes from `make`, with Kafka's tools if `theirs`, else
-    kcli.
+    """Return a check that replays the recorded reassignment on nodes from `make`.
+
+    The check uses Kafka's tools if `theirs`, and otherwise kcli.
     """
 
     def check(bench: Bench) -> str:
@@ -56,8 +57,9 @@ def walk(make: Make, *, theirs: bool) -> Callable[[Bench], str]:
 
 
 def side_by_side(bench: Bench) -> str:
-    """Compare the output of kcli and Kafka's tool for moves between brokers and between log directories on Kafka's
-    nodes.
+    """Compare the output of kcli and Kafka's tool for moves between brokers and between log directories.
+
+    The moves run on Kafka's nodes.
     """
     directory = bench.directory / "side-by-side"
     directory.mkdir()

@@ -47,8 +47,9 @@ class Timeline:
 
 
 def build_batch(records: str, timestamp: int, codec: str, **producer: Any) -> bytes:
-    """Build a batch from a key list such as `a,b-,c+,_`, where `-` marks a tombstone, `+` a large value, and `_` a null
-    key.
+    """Build a batch from a key list such as `a,b-,c+,_`.
+
+    `-` marks a tombstone, `+` a large value, and `_` a null key.
     """
     return build.build(
         [

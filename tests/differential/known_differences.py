@@ -23,9 +23,7 @@ def agree(program: Sequence[str], kafka_result: str, kcli_result: str) -> bool:
 
 
 def ends_comparison(step: str, kafka_result: str) -> bool:
-    """Return whether Apache Kafka has lost the log's producer state, as it does on restart if all records are
-    deleted.
-    """
+    """Return whether Apache Kafka has lost the log's producer state, as on a restart with all records deleted."""
     log_start = _log_start(kafka_result)
     has_records = any(int(batch["last"]) >= log_start for batch in _BATCH.finditer(kafka_result))
     return step == "restart" and log_start > 0 and not has_records
@@ -52,8 +50,9 @@ def _log_start(result: str) -> int:
 
 
 def _without_base_timestamp_if_compacted(line: str) -> str:
-    """Drop a compacted batch's base timestamp and size: Apache Kafka re-encodes the remaining records, but kcli copies
-    them.
+    """Drop a compacted batch's base timestamp and size.
+
+    Apache Kafka re-encodes the remaining records, but kcli copies them.
     """
     batch = _BATCH.search(line)
     if batch and 0 < len(_RECORD.findall(line)) <= int(batch["last"]) - int(batch["first"]):
@@ -62,8 +61,9 @@ def _without_base_timestamp_if_compacted(line: str) -> str:
 
 
 def _without_deleted_part(line: str, log_start: int) -> str:
-    """Drop the header and deleted records of a batch that contains the log start offset, because only kcli compacts
-    them.
+    """Drop the header and deleted records of a batch that contains the log start offset.
+
+    Only kcli compacts those records.
     """
     batch = _BATCH.search(line)
     if not batch or not int(batch["first"]) < log_start <= int(batch["last"]):
@@ -73,9 +73,7 @@ def _without_deleted_part(line: str, log_start: int) -> str:
 
 
 def _without_first_snapshot(result: str) -> str:
-    """Drop the first segment's producer snapshot: Apache Kafka deletes it at startup, but kcli keeps it for
-    truncations.
-    """
+    """Drop the first segment's producer snapshot, which Kafka deletes at startup but kcli keeps for truncations."""
     return re.sub(r"^((?:\d+\.index )?(\d+)\.log) \2\.snapshot", r"\1", result, flags=re.MULTILINE)
 
 

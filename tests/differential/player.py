@@ -133,8 +133,9 @@ class Player:
     # -- producers
 
     def produce(self, by: str, records: str, time: str, codec: str = "none", odd: str = "") -> str:
-        """Produce a batch. `odd` is one of ODDITIES or SEQUENCE_ODDITIES, or `twice` to list the partition twice in the
-        request.
+        """Produce a batch.
+
+        `odd` is one of ODDITIES or SEQUENCE_ODDITIES, or `twice` to list the partition twice in the request.
         """
         producer = self._producer(by)
         epoch = producer.epoch + {"new_epoch": by in IDEMPOTENT, "old_epoch": -(producer.epoch > 0)}.get(odd, 0)

@@ -121,8 +121,9 @@ class _Generator:
         return f"{step} odd={oddity}" if oddity else step
 
     def _retention_cutoff(self) -> int:
-        """Return a past time with no record in the following hour, since retention uses the clock, which runs while a
-        step waits.
+        """Return a past time with no record in the following hour.
+
+        Retention uses the clock, which runs while a step waits.
         """
         candidates = [PAST - 100, *(min(time + 3, -DAY) for time in self._batch_times)]
         return self._rng.choice(

@@ -43,9 +43,7 @@ def port() -> int:
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node], port: int) -> Iterator[Node]:
-    """A secured node. Clients of its plain listener are anonymous; they may describe the topic `seen`, and read
-    `read`.
-    """
+    """A secured node whose plain listener's clients are anonymous, and may describe topic `seen` and read `read`."""
     node = broker_kind(tmp_path_factory.mktemp("guarded"))
     inner = f"INNER://{HOST}:{port}"
     node.properties |= {

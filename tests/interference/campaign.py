@@ -43,9 +43,7 @@ class Tally(NamedTuple):
 
 
 def import_commands():
-    """Import all modules up front; otherwise each command, which runs in a fork of this process, would import them
-    again.
-    """
+    """Import all modules up front, so that each command, run in a fork of this process, need not import them again."""
     for package in (kcli, kcli_protocol, kcli_server.handlers):
         for module in pkgutil.walk_packages(package.__path__, f"{package.__name__}."):
             if not NOT_IMPORTED.search(module.name):

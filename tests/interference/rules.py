@@ -16,8 +16,9 @@ IDENTIFYING = ("Metadata", "DescribeCluster", "GET /v1/metadata/id")
 
 
 class Judge:
-    """Checks a run against `clean`, the undisturbed run, and `colleague_first`, the runs that start after each kind of
-    concurrent change.
+    """Checks a run against the runs `clean` and `colleague_first`.
+
+    `clean` is the undisturbed run. `colleague_first` has the runs that start after each kind of concurrent change.
     """
 
     def __init__(self, stage, clean, colleague_first):
@@ -121,8 +122,9 @@ class Judge:
             yield f"undo has changed the colleague's topic: {sorted(touched, key=str)}"
 
     def _visibility(self, case, observed):
-        """Return whether the command had read the resource before the concurrent change, and whether it could see that
-        change in time.
+        """Return whether the command had read the resource before the change, and could see the change in time.
+
+        These are two separate results, both about the concurrent change.
 
         It could if it was at a prompt, if it reads the resource again before it sends a change, or if it sends none.
         """

@@ -130,9 +130,7 @@ class Stage:
         return line.replace("{cluster}", str(directory))
 
     def facts(self):
-        """Return the cluster's facts, with each topic ID replaced by who created the topic, since IDs differ between
-        runs.
-        """
+        """Return the cluster's facts, with each topic ID replaced by the topic's creator, as IDs vary between runs."""
         facts = self.site.wait(self.site.clusters[0].facts())
         labels = {key: self._topic_ids.get(value, "new") for key, value in facts.items() if key[0] == "topic"}
         return {key: value for key, value in (facts | labels).items() if key[0] not in self.scenario.ignored}

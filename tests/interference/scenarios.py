@@ -1,5 +1,6 @@
-"""A scenario for each command that changes a cluster: its command line, its cluster, and a colleague's concurrent
-change.
+"""A scenario for each command that changes a cluster: a command line, a cluster, and a colleague's change.
+
+The colleague's change is concurrent with the command.
 """
 
 import asyncio

@@ -40,9 +40,7 @@ class KafkaRequest:
         return topic is None or not names or topic in names
 
     def error(self, *, is_timeout):
-        """Build an error response; None if the response has no error field, so that the connection is closed
-        instead.
-        """
+        """Build an error response; None if the response has no error field, so the connection is closed instead."""
         if self.name == "DescribeTopicPartitions" and not self.message.topics:
             return None
         key, version = self._header.api_key, self._header.version

@@ -14,8 +14,9 @@ from tests.moves.maintenance import Maintenance
 
 
 def size_of(seed):
-    """Return a seed's cluster size: of 100 seeds, one has 100 brokers and 20,000 partitions, and nine up to 30
-    brokers.
+    """Return a seed's cluster size.
+
+    Of 100 seeds, one has 100 brokers and 20,000 partitions, and nine have up to 30 brokers.
     """
     return "large" if seed % 100 == 99 else "medium" if seed % 10 == 9 else "small"
 

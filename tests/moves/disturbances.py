@@ -78,9 +78,7 @@ class Disturbances:
         self._counts["bursts"] += 1
 
     def _tool(self):
-        """Imitate Kafka's tool: --execute --throttle for an empty partition, which moves at once, and later
-        --verify.
-        """
+        """Imitate Kafka's tool: --execute --throttle for an empty partition, which moves at once; later --verify."""
         cluster = self._cluster
         if self._tool_topic is not None:
             return

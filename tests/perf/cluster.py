@@ -1,5 +1,7 @@
-"""Three of our nodes compared with three of Apache Kafka's: startup time, how long writes stall when a leader dies or
-stops, throughput with replication, and the cost of 10,000 partitions.
+"""Compares three of our nodes with three of Apache Kafka's.
+
+Measures startup time, how long writes stall when a leader dies or stops, throughput with replication, and the cost of
+10,000 partitions.
 """
 
 import sys

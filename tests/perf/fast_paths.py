@@ -36,8 +36,9 @@ class Cluster(NamedTuple):
 
     @property
     def cpu_s(self) -> float:
-        """The nodes' total CPU seconds, at nanosecond resolution; `measures.cpu_s` resolves only hundredths of a
-        second.
+        """The nodes' total CPU seconds, at nanosecond resolution.
+
+        `measures.cpu_s` resolves only hundredths of a second.
         """
         threads = [thread for node in self.nodes for thread in Path(f"/proc/{node.pid}/task").iterdir()]
         return sum(int((thread / "schedstat").read_text().split()[0]) for thread in threads) / 1e9

@@ -1,5 +1,6 @@
-"""What a test with a dedicated cluster waits for: the time from an empty directory to the first record that a group
-reads.
+"""Measures the time from an empty directory to the first record that a group reads.
+
+A test with a dedicated cluster waits this long.
 """
 
 import tempfile

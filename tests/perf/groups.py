@@ -140,9 +140,7 @@ def tools(bench: Bench) -> Iterator[Row]:
 
 
 def share(node: Node, config: dict[str, Any]) -> tuple[float, float]:
-    """Return the seconds until all partitions are assigned, and until they are reassigned after one consumer is
-    killed.
-    """
+    """Return the seconds until all partitions are assigned, and until reassignment after one consumer is killed."""
     group = f"group-{uuid4().hex[:8]}"
     configs = {"bootstrap.servers": node.bootstrap, "group.id": group, "log_level": 0, **config}
     command = [sys.executable, "-c", VICTIM, json.dumps(configs)]
@@ -170,9 +168,7 @@ def share(node: Node, config: dict[str, Any]) -> tuple[float, float]:
 
 
 def _shared(consumers: Sequence[Any], elsewhere: int) -> bool:
-    """Return whether the consumers share all partitions evenly, except for `elsewhere` partitions held by another
-    consumer.
-    """
+    """Return whether the consumers share all partitions evenly, except `elsewhere` that another consumer holds."""
     counts = []
     for consumer in consumers:
         consumer.poll(0)

@@ -25,8 +25,9 @@ LEFT = -1
 
 
 def classic(bootstrap: str, topic: str, partitions: int, times: int) -> float:
-    """Return the milliseconds per classic-protocol rebalance, from the first JoinGroup until all members have
-    partitions.
+    """Return the milliseconds per classic-protocol rebalance.
+
+    A rebalance lasts from the first JoinGroup until all members have partitions.
     """
     group = f"group-{uuid4().hex[:8]}"
     subscription = embedded.encode(embedded.Subscription([topic]), 1)
@@ -102,9 +103,7 @@ class Member:
 
 
 def modern(bootstrap: str, topic: str, partitions: int, times: int) -> float:
-    """Return the milliseconds per KIP-848 rebalance, in which a member leaves and the others take over, or it
-    rejoins.
-    """
+    """Return the milliseconds per KIP-848 rebalance, in which a member rejoins, or leaves and the others take over."""
     group = f"group-{uuid4().hex[:8]}"
     with ExitStack() as stack:
         members = [Member(stack.enter_context(RawClient(bootstrap)), group, topic) for _ in range(MEMBERS)]

@@ -1,6 +1,4 @@
-"""Each system's tools on its own broker, over TLS and over TLS with SCRAM authentication; and three brokers with
-TLS.
-"""
+"""Each system's tools on its own broker, over TLS with and without SCRAM; and three brokers with TLS."""
 
 from collections.abc import Iterator
 from functools import partial

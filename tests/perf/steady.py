@@ -57,8 +57,9 @@ class System:
 
     @contextmanager
     def topic(self, load: Load) -> Iterator[str]:
-        """Create a topic, and wait for its files to be deleted after use, so that the next run need not wait for the
-        disk.
+        """Create a topic, and after use wait until its files are deleted.
+
+        The next run then need not wait for the disk.
         """
         with topic(self._cluster, load.partitions, len(self.nodes)) as name:
             if isinstance(self._cluster, Trio):

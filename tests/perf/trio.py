@@ -74,8 +74,9 @@ class Trio:
     # -- topics
 
     def create(self, names: Iterable[str], partitions: int, **config: str) -> None:
-        """Create topics and wait for them, in several requests: Kafka's controller accepts at most 10,000 records at
-        once.
+        """Create topics in several requests, and wait for the topics.
+
+        Kafka's controller accepts at most 10,000 records at once.
         """
         configs = {key.replace("_", "."): value for key, value in config.items()}
         topics = [

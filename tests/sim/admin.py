@@ -44,8 +44,9 @@ class Admin:
                 await self.create(f"extra{self._number}", rng.randint(1, 3), {})
 
     async def create(self, name: str, partitions: int, config: dict[str, str]) -> None:
-        """Create a topic, retrying until it succeeds. TOPIC_ALREADY_EXISTS on a retry means that an earlier attempt
-        did.
+        """Create a topic, retrying until the request succeeds.
+
+        TOPIC_ALREADY_EXISTS on a retry means that an earlier attempt succeeded.
         """
         configs = [create_topics.CreatableTopicConfig(key, value) for key, value in config.items()]
         topic = create_topics.CreatableTopic(name, partitions, 1, configs=configs)

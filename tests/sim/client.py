@@ -1,6 +1,4 @@
-"""A Kafka client for simulated clusters: one connection, any version that the broker supports, calls with a
-deadline.
-"""
+"""A Kafka client for simulated clusters: one connection, any version the broker supports, calls with a deadline."""
 
 import asyncio
 from collections.abc import Callable, Sequence

@@ -105,8 +105,9 @@ class Judge:
             assert start < self.log.leo or start == self.log.log_start_offset, f"{self.words}: epoch {epoch}"
 
     def _producers(self, written: list[bytearray], remaining: list[bytearray]) -> None:
-        """Check that the producer state has all that the remaining batches imply; it may also reflect deleted
-        batches.
+        """Check that the producer state has all that the remaining batches imply.
+
+        The state may also reflect deleted batches.
         """
         expected, _ = _replayed(written)
         rest, aborted = _replayed(remaining)

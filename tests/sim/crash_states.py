@@ -1,5 +1,6 @@
-"""Recovers a log from the disk states that a crash can leave, and checks the result. A seed is one sequence of
-operations.
+"""Recovers a log from the disk states that a crash can leave, and checks the result.
+
+A seed is one sequence of operations.
 
 A `Life` is a random sequence of appends, rolls, syncs, truncations, retention, restarts and deletions. Before a change
 to the disk, states are sampled that a crash at that point might leave (unsynced writes lost, torn or reordered;
@@ -282,8 +283,7 @@ class Life:
         self._forget_open()
 
     def _cut(self, cut: Callable[..., None]) -> None:
-        """Truncate at once or in the background. In the background, the log may be needed before the truncation is
-        done."""
+        """Truncate at once, or in the background, where the log may be needed before the truncation is done."""
         cut(in_background=self.rng.random() < 0.7)
         while self.log.truncation is not None:
             draw = self.rng.random()

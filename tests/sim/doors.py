@@ -1,6 +1,4 @@
-"""Clock, Rng and Workers of the simulator: the server's system interfaces in virtual time, with seeded random
-numbers.
-"""
+"""The simulator's Clock, Rng and Workers: the server's system interfaces, with virtual time and seeded randomness."""
 
 import asyncio
 import pickle

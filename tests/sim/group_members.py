@@ -74,9 +74,7 @@ class Ledger:
                 self.ousted.setdefault((owner, generation, partition), self.time)
 
     def reads(self, reader: "Member", partitions: Iterable[Place]) -> None:
-        """Record that `reader` got partitions, and assert that no other member with a possibly live session has
-        them.
-        """
+        """Record that `reader` got partitions, and assert that no other member whose session may be live has them."""
         now = asyncio.get_running_loop().time()
         for member in self.members:
             shared = set() if member is reader else member.owned.intersection(partitions)
@@ -84,8 +82,9 @@ class Ledger:
             assert not (shared and has_session), f"{sorted(shared)} are read by {member.name} and by {reader.name}"
 
     def assert_sole_owner(self, member: str, generation: int, partitions: Iterable[Place], sent_at: int) -> None:
-        """Assert that a member whose generation was confirmed had not lost its partitions before its request at
-        `sent_at`.
+        """Assert that a member with a confirmed generation had not lost its partitions before `sent_at`.
+
+        `sent_at` is the time of the member's request.
         """
         for partition in partitions:
             since = self.ousted.get((member, generation, partition), sent_at)

@@ -1,6 +1,8 @@
-"""A seeded simulation of groups: whole nodes, and consumers that join, leave, die and pause, while brokers crash and
-links are cut. Each time a consumer joins as a new member it picks one of the two protocols, so groups are upgraded and
-downgraded all the time. One group is a Kafka Streams group, whose members run tasks instead (`streams_members`).
+"""A seeded simulation of groups on whole nodes.
+
+Consumers join, leave, die and pause, while brokers crash and links are cut. Each time a consumer joins as a new member
+it picks one of the two protocols, so groups are upgraded and downgraded all the time. One group is a Kafka Streams
+group, whose members run tasks instead (`streams_members`).
 
     report = run(seed)      # raises AssertionError that says what went wrong; one seed, one trace
 

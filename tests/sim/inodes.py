@@ -53,9 +53,7 @@ class Inode:
         self._unsynced.clear()
 
     def fail_sync(self) -> None:
-        """Simulate a failed sync: the changes stay visible, but no later sync writes them (the pages count as
-        clean).
-        """
+        """Simulate a failed sync: the changes stay visible, but no later sync writes them, as the pages seem clean."""
         self._unsynced.clear()
 
     @property

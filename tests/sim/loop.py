@@ -154,9 +154,7 @@ class SimLoop(asyncio.SelectorEventLoop):
                     self.call_exception_handler({"message": "a callback failed", "exception": error})
 
     def run_in_executor(self, executor: Any, func: Any, *args: Any) -> Any:  # type: ignore[override]
-        """Run `func` on the loop instead of in a thread, now or after a delay: threads would make a run
-        unrepeatable.
-        """
+        """Run `func` on the loop, now or after a delay, because a thread would make a run unrepeatable."""
         finished, process = self.create_future(), current_process()
 
         def work() -> None:

@@ -36,8 +36,9 @@ class Changes:
         self._configs[topic], self._counts[topic] = {None}, {partitions}
 
     async def change(self, client: Client, rng: Random, topic: str) -> bool:
-        """Change a topic that no other client is changing; return whether the change was acknowledged. Raises
-        Broken.
+        """Change a topic that no other client is changing, and return whether the change was acknowledged.
+
+        Raises Broken.
         """
         self.open.add(topic)
         (count,) = self._counts[topic]

@@ -96,8 +96,9 @@ class Judges:
         assert (request.last.epoch, request.last.offset) >= (last_epoch, disk.end), "a vote for a lesser log"
 
     def judge_change(self, disk: Disk, controls: tuple[control.Control, ...], epoch: RaftEpoch) -> None:
-        """Check that one voter changes at a time, after the previous change and an entry of the leader's epoch are
-        committed.
+        """Check that one voter changes at a time.
+
+        The previous change and an entry of the leader's epoch must be committed first.
         """
         if not isinstance(controls[0], control.Voters):
             return

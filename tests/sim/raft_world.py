@@ -1,5 +1,7 @@
-"""Seeded simulation of Raft nodes, with disks that lose unflushed data, a network that drops, duplicates and reorders
-messages (raft_wire.py), and invariant checks (raft_judges.py).
+"""A seeded simulation of Raft nodes.
+
+It has disks that lose unflushed data, a network that drops, duplicates and reorders messages (raft_wire.py), and
+invariant checks (raft_judges.py).
 
 A crash can occur between any two effects. The disk keeps the persisted state, the flushed log, and a random prefix of
 the unflushed entries. The checks see all disks and logs, but not the internals of the Raft core.
@@ -49,8 +51,9 @@ def snapshot_bytes(history: VoterHistory, committed: list[Entry], end: int) -> b
 
 
 class World(Wire, Judges):
-    """A simulated Raft quorum of `voters` initial voters and `observers` fetch-only nodes. With `dynamic`, the voter
-    set is stored in the log and can change.
+    """A simulated Raft quorum of `voters` initial voters and `observers` fetch-only nodes.
+
+    With `dynamic`, the voter set is stored in the log and can change.
 
     corruption  sometimes one disk loses written records; no other disk does before these are restored
     """
@@ -357,9 +360,7 @@ class World(Wire, Judges):
             )
 
     def inject_random_event(self) -> None:
-        """Perform a random action: an append, voter change, network partition or repair, crash, resignation or
-        snapshot.
-        """
+        """Perform a random append, voter change, network partition or repair, crash, resignation or snapshot."""
         draw = self.rng.random()
         leading = self.leading()
         if self.dynamic and leading and self.rng.random() < 0.1:

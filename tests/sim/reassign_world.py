@@ -214,8 +214,9 @@ class World(replicated_world.World):
         await super()._in_sync()
 
     async def _cancel_endless_moves(self) -> None:
-        """Cancel reassignments that list a replica as both adding and removing, which a second reassignment can cause,
-        as in Apache Kafka.
+        """Cancel reassignments that list a replica as both adding and removing.
+
+        A second reassignment can cause this state, as in Apache Kafka.
         """
         for topic, index, partition in [*self.image.all_partitions()]:
             if {*partition.adding_replicas} & {*partition.removing_replicas}:

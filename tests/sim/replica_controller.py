@@ -121,8 +121,9 @@ class Controller:
         self.commit(*brokers.unfence_broker(self.image, STATIC, replica.node).records)
 
     def recover(self) -> None:
-        """Run unclean recovery: if no replica is known to have every record, elect the one with the longest log once
-        all have reported their logs.
+        """Run unclean recovery if no replica is known to have every record.
+
+        Once all replicas have reported their logs, the one with the longest log is elected.
         """
         self.commit(*recovered(self.image, STATIC, TOPIC, self._world.replicas))
 
@@ -131,8 +132,9 @@ class Controller:
         self.commit(*elect_leaders.elect_leaders(self.image, STATIC, request).records)
 
     def proposal(self, replica: "Replica", partition: Partition, proposed: ProposeIsr) -> Callable[[], bool]:
-        """Return a function that sends or resends the AlterPartition request, and returns False once the proposal is
-        obsolete.
+        """Return a function that sends or resends the AlterPartition request.
+
+        The function returns False once the proposal is obsolete.
 
         A response applies only to its own proposal, as on a single connection. Duplicate requests can arrive at any
         time, even after another copy was rejected.

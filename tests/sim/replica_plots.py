@@ -245,8 +245,9 @@ class Plots:
         return known and registration.leader >= 0 and len(registration.isr) == len(NODES) and len(ends) == 1
 
     def _prepare_isr_expansion(self, joiner: "Replica", leader: "Replica", other: "Replica") -> "list[Message]":
-        """Commit records without `joiner`, let it catch up, and return the undelivered proposals to add it to the
-        ISR.
+        """Commit records without `joiner`, let it catch up, and return the undelivered proposals to add it.
+
+        The proposals add `joiner` to the ISR.
         """
         self._fence(joiner)
         self._deliver_metadata(leader)

@@ -1,6 +1,7 @@
-"""A seeded simulation of one partition: three replicas with the production logic and logs, on a network that loses,
-repeats and reorders messages. Brokers are fenced, are killed and lose their page cache; metadata reaches each with a
-delay.
+"""A seeded simulation of one partition, whose three replicas use the production logic and logs.
+
+The network loses, repeats and reorders messages. Brokers are fenced, are killed and lose their page cache; metadata
+reaches each broker with a delay.
 
     tally = run(seed)           # raises AssertionError on an anomaly; the same seed gives the same trace
 

@@ -192,9 +192,7 @@ class World(quorum_world.World):
         return LeaderClient(network, self.rng, lambda: self._leader_of(place))
 
     def _leader_of(self, place: Place) -> Led:
-        """Return the partition's leader and leader epoch; a random broker if it has no leader, with epoch -1 if
-        unknown.
-        """
+        """Return the partition's leader (a random broker if there is none) and leader epoch (-1 if unknown)."""
         topic = self.image.topics.get(place.topic)
         registration = None if topic is None else topic.partitions[place.index]
         if registration is None:

@@ -156,9 +156,7 @@ class World(replicated_world.World):
             self.report.dead_letters += len(offsets)
 
     def _offsets_in_dead_letters(self, place: Place) -> set[int]:
-        """Return the source offsets in the dead-letter records of `place`, which has a dead-letter partition to
-        itself.
-        """
+        """Return the source offsets in the dead-letter records of `place`, which has its own dead-letter partition."""
         replica = self.nodes[self.nodes.brokers[0]].broker.partition(DEAD_LETTERS, place.index)
         offsets, position = set[int](), 0
         while position < replica.hw:

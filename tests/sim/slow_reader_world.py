@@ -37,9 +37,7 @@ _number = Struct(">i")
 
 @dataclass
 class Report:
-    """Counts of one run: complete (`whole`) and interrupted (`cut_short`) responses, and log `changes` except
-    appends.
-    """
+    """Counts of one run: complete (`whole`) and interrupted (`cut_short`) responses, and non-append log `changes`."""
 
     records: int = 0
     whole: int = 0

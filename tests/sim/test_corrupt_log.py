@@ -1,6 +1,4 @@
-"""A voter whose metadata log lost its tail votes for no candidate that lacks the lost records, and logs the
-corruption.
-"""
+"""A voter whose metadata log lost its tail logs the corruption, and votes for no candidate without the lost records."""
 
 import asyncio
 from random import Random

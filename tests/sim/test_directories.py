@@ -1,5 +1,6 @@
-"""Brokers with two disks each (KIP-858): the controller tracks each replica's directory, and the replicas on a lost
-disk.
+"""Brokers with two disks each (KIP-858).
+
+The controller tracks each replica's directory, and the replicas on a lost disk.
 
 One controller (node 0), three brokers, one partition on brokers 1, 2, 3 with min.insync.replicas 2.
 """

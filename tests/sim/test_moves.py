@@ -58,9 +58,7 @@ async def described(three: Three, broker: int) -> dict[str, list[tuple[int, bool
 
 
 def directories(three: Three, broker: int) -> dict[str, list[str]]:
-    """List the partition directories of topic t in each log directory, without the unique ID of future or deleted
-    logs.
-    """
+    """List topic t's partition directories in each log directory, without the unique ID of future or deleted logs."""
     disk = three.nodes.nodes[broker].disk
     return {
         path: [f"{name.split('.')[0]}{'-' + name.rsplit('-', 1)[1] if '.' in name else ''}" for name in disk.list(path)

@@ -1,6 +1,4 @@
-"""The cost of recovering from a power cut of a whole cluster, until all replicas of every partition are in sync
-again.
-"""
+"""The cost of recovering from a power cut of a whole cluster, until every partition's replicas are all in sync."""
 
 import asyncio
 import sys
@@ -58,9 +56,7 @@ def _steps(partitions: int) -> int:
 
 
 def test_isr_recovery_after_a_power_cut_scales_linearly_with_partitions(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Regression: each fetch once checked all ISR changes waiting to be proposed, so recovery grew faster than
-    linearly.
-    """
+    """Regression: recovery grew faster than linearly, as each fetch checked all ISR changes waiting to be proposed."""
     monkeypatch.setattr(isr_changes, "PARTITIONS_PER_REQUEST", 10)
     few, many = _steps(60), _steps(240)
     assert many < 5 * few

@@ -1,6 +1,4 @@
-"""Group consumers whose output is read slowly, or not at all: every record is printed once, whenever a consumer
-stops.
-"""
+"""Group consumers whose output is read slowly or never: every record is printed once, whenever a consumer stops."""
 
 import pytest
 

@@ -13,9 +13,7 @@ TOPICS = 30
 
 
 def test_replicas_rejoin_the_isr_promptly_after_their_broker_restarts() -> None:
-    """The replicas fetch before their broker is eligible for the ISR, and a leader holds an idle fetch for half a
-    second.
-    """
+    """The replicas fetch before their broker is eligible for the ISR, and a leader holds an idle fetch for 500 ms."""
 
     async def main() -> None:
         nodes = SimNodes(Random(5), combined=3)

@@ -1,6 +1,4 @@
-"""Throttled replication in virtual time: it runs at the configured rate; in-sync replicas are not throttled
-(KIP-73).
-"""
+"""Throttled replication (KIP-73) in virtual time runs at the configured rate, and exempts in-sync replicas."""
 
 import asyncio
 from random import Random

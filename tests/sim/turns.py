@@ -1,5 +1,7 @@
-"""Runs blocking code, such as kcli's, in a simulation. The code runs in a separate thread while the simulation is
-paused, and the simulation advances only while that code waits. So each seed gives one order of events.
+"""Runs blocking code, such as kcli's, in a simulation.
+
+The code runs in a separate thread while the simulation is paused, and the simulation advances only while that code
+waits. So each seed gives one order of events.
 
     turns = Turns()
     result = await turns.run(work)                   # in the world: `work` is called in the thread

@@ -114,8 +114,9 @@ class World(replicated_world.World):
         return None if registration is None or registration.leader == NO_LEADER else int(registration.leader)
 
     def _epoch_of(self, place: Place) -> int:
-        """Return the partition's highest leader epoch seen so far; a client never goes back to an earlier one
-        (KIP-320).
+        """Return the partition's highest leader epoch seen so far.
+
+        A client never goes back to an earlier epoch (KIP-320).
         """
         topic = self.image.topics.get(place.topic)
         registration = None if topic is None else topic.partitions.get(place.index)
@@ -194,8 +195,9 @@ class World(replicated_world.World):
         await quorum_world.World._judge(self)
 
     async def _all_ended(self, hosts: Hosts) -> None:
-        """Wait until the LSO reaches the high watermark in every partition: each open transaction must time out and
-        abort.
+        """Wait until the LSO reaches the high watermark in every partition.
+
+        Each open transaction must time out and abort.
         """
         try:
             async with asyncio.timeout(ENDED_S):

@@ -18,8 +18,9 @@ CLIENT, SECRET, KEY_ID = "kcli", "a: secret", "1"
 
 
 class AuthorizationServer:
-    """
-    troubles  HTTP statuses of the next responses, before it issues tokens again
+    """An authorization server for tests.
+
+    troubles  HTTP statuses of the next responses, before the server issues tokens again
     lasts     expires_in of its responses
     """
 

@@ -120,8 +120,9 @@ class Dialogue:
         return bool(group.group_state in ("PreparingRebalance", "CompletingRebalance"))
 
     def _ask(self, member: Member, options: Words) -> str:
-        """Send JoinGroup; a new member first gets its member id. Returns the error if the request is rejected at
-        once.
+        """Send JoinGroup, and return the error if the request is rejected at once.
+
+        A new member first gets its member id.
         """
         protocols = []
         for number, name in enumerate(options.get("with", "range").split(",")):

@@ -10,8 +10,9 @@ from kcli_protocol import values
 
 
 def frozen_value_class(cls):
-    """Return a frozen dataclass that pickles like the unfrozen one, as tests exchange instances with worker
-    processes.
+    """Return a frozen dataclass that pickles like the unfrozen class.
+
+    Tests exchange instances with worker processes.
     """
     frozen = dataclass(cls, frozen=True, slots=True)
     del frozen.__getstate__

@@ -10,7 +10,8 @@ from zipfile import ZipFile
 
 @dataclass(frozen=True)
 class FieldSchema:
-    """
+    """The schema of a message field.
+
     kind       a primitive type, or the name of a struct
     null_from  the first version in which the field can be null
     default    in the schema's own notation; None if it has none

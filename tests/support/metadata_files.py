@@ -1,5 +1,6 @@
-"""python -m tests.support.metadata_files: write sample metadata log files, with every kind of record, into this
-directory.
+"""Writes sample metadata log files, with every kind of record, into this directory.
+
+Usage: python -m tests.support.metadata_files
 
 rich.checkpoint, first.log          a snapshot, and a segment from the first record on
 log/__cluster_metadata-0            a whole log: an old snapshot, and two segments that go on from there

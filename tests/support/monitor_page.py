@@ -1,6 +1,4 @@
-"""Runs kcli monitor as a process, and drives its page as a user does: by the roles and labels that a screen reader
-sees.
-"""
+"""Runs kcli monitor as a process, and drives its page like a user, by the roles and labels a screen reader sees."""
 
 import signal
 import subprocess

@@ -52,8 +52,9 @@ class PartitionLog:
         return OK, self.batches[-1][0]
 
     def read(self, offset: int, max_bytes: int = 1 << 30) -> bytes:
-        """Read whole batches from the batch that holds `offset`; the first is returned even if it exceeds
-        `max_bytes`.
+        """Read whole batches, starting with the batch that holds `offset`.
+
+        The first batch is returned even if it exceeds `max_bytes`.
         """
         batches: list[bytes] = []
         for base, data in self.batches:

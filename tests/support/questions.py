@@ -92,9 +92,7 @@ class RequestRunner:
         return "\n".join(_grouped(lines))
 
     def _send(self, key: int, version: int, body: str) -> Any:
-        """Send a request and return the response, or None if the broker closes the connection, which is then
-        reopened.
-        """
+        """Send a request and return the response; if the broker closes the connection, reconnect and return None."""
         text = body.replace("$v", str(version))
         for name, value in self._known.items():
             text = text.replace(f"${name}", value)

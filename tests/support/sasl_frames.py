@@ -20,8 +20,9 @@ def plain(password: str = "pencil") -> dict[str, str]:
 def broker(
     *responses: bytes, key: Path | None = None, certificate: Path | None = None, clients: Path | None = None
 ) -> Iterator[tuple[int, list[bytes]]]:
-    """Serve one connection, replying to each frame with the next response. Yield the port and the list of received
-    frames.
+    """Serve one connection, replying to each frame with the next response.
+
+    Yields the port and the list of received frames.
 
     clients  the CA file for client certificates, which are then required
     """

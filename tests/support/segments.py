@@ -1,5 +1,6 @@
-"""Segment files for testing the tools that read them. `python -m tests.support.segments` writes them to the current
-directory.
+"""Segment files for testing the tools that read them.
+
+`python -m tests.support.segments` writes the files to the current directory.
 
 The bytes are the same each time, so that the output of Kafka's tool can be recorded. Compressed batches are stored
 literally, because another library version may compress differently.
@@ -88,9 +89,7 @@ def mixed() -> bytes:
 
 
 def cluster_metadata() -> bytes:
-    """Return a metadata segment: a LeaderChange record, records of several types and versions, and unreadable
-    records.
-    """
+    """Return a metadata segment with a LeaderChange, records of several types and versions, and unreadable records."""
     values = [
         encode_as(metadata.TopicRecord("orders", ORDERS), 0),
         encode_as(metadata.PartitionRecord(0, ORDERS, (1, 2), (1,), leader=1, leader_recovery_state=1), 2),

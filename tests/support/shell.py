@@ -1,5 +1,6 @@
-"""A user's shell in which kcli has a private directory, so its contexts, journals and local cluster end with the
-shell.
+"""A user's shell in which kcli has a private directory.
+
+kcli's contexts, journals and local cluster therefore end with the shell.
 """
 
 import json

@@ -25,7 +25,8 @@ UNVERIFIED = {f"{CONFIG}allow.unverified.{claim}": "true" for claim in ("audienc
 
 
 class Case(NamedTuple):
-    """
+    """A test case for a token.
+
     owner     the authenticated principal; None: the token is rejected
     claims    what differs from CLAIMS; None: the claim is missing
     header    what differs from {"alg": ..., "kid": the signer's name}; None: the parameter is missing

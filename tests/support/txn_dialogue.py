@@ -57,8 +57,9 @@ class TxnDialogue:
     """Runs one script against one broker."""
 
     def __init__(self, bootstrap: str, prefix: str = "") -> None:
-        """Connect. `prefix` is added to transactional IDs, groups and topics, so that several scripts can share a
-        broker.
+        """Connect to the broker.
+
+        `prefix` is added to transactional IDs, groups and topics, so that several scripts can share a broker.
         """
         self._client, self._prefix = RawClient(bootstrap), prefix
         self._ids: list[int] = []

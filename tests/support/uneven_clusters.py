@@ -79,8 +79,9 @@ def with_noise(layout: ReplicaLayout, random: Random) -> ReplicaLayout:
 
 
 class Balance(NamedTuple):
-    """How balanced a cluster is. The first three fields are the highest broker's load over the mean; the spreads are
-    (highest - lowest) / mean.
+    """Measures of how balanced a cluster is.
+
+    The first three fields are the highest broker's load over the mean; the spreads are (highest - lowest) / mean.
 
     The last two fields are the worst and the mean per-topic difference between brokers' counts, beyond the unavoidable
     remainder.

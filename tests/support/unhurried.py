@@ -9,9 +9,7 @@ TICK_S = 1e-6  # floating-point sums may fall just short of a deadline
 
 
 class Unhurried(Network):
-    """A Network whose clock is frozen while a response may arrive, and skips ahead when only waiting for time to
-    pass.
-    """
+    """A Network whose clock is frozen while a response may arrive, and skips ahead when only time needs to pass."""
 
     def __init__(self, connection: Connection, **others: Any) -> None:
         self.passed_s = 1.0

@@ -66,8 +66,9 @@ def _call(step: records.Step, place: records.Place, run: records.Run) -> None:
 
 
 def unplaced(step: records.Step, got: records.Printed) -> records.Printed:
-    """Return the output with <placed> for partitions that have a valid initial placement, if the record uses that
-    placeholder.
+    """Return the output with <placed> for partitions that have a valid initial placement.
+
+    This applies only if the record uses that placeholder.
     """
     if not step.kafka or "<placed>" not in step.kafka.out:
         return got

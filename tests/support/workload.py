@@ -42,7 +42,8 @@ class Workload:
         max_unacknowledged: int = MAX_UNACKNOWLEDGED,
         configs: Mapping[str, Any] | None = None,
     ) -> None:
-        """
+        """Set up the workload.
+
         rate                records per second of each producer; None: unlimited
         max_unacknowledged  the maximum number of unacknowledged records of each producer
         configs             producer configs; the configs that the history needs override them

@@ -95,9 +95,7 @@ def _hosts_with_other_verdict(acls: Collection[Acl], question: AccessQuestion) -
 
 
 def _matches(acl_host: str, host: str) -> bool:
-    """Return whether an ACL's host covers `host`, which is an IP address, a CIDR range, or * for any unlisted
-    address.
-    """
+    """Return whether an ACL's host covers `host`: an IP address, a CIDR range, or * for any unlisted address."""
     return acl_host in (EVERY, host) or (is_range(acl_host) and range_contains(acl_host, host))
 
 

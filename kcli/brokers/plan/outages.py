@@ -46,15 +46,17 @@ class AffectedPartition(NamedTuple):
 
     @property
     def can_recover(self) -> bool:
-        """Return whether the partition can reach min.insync.replicas without the stopped brokers, once its other
-        replicas catch up.
+        """Return whether the partition can reach min.insync.replicas without the stopped brokers.
+
+        This assumes that its other replicas catch up.
         """
         return len(self.in_sync) + len(self.awaited) >= self.min_isr
 
 
 class RemainingQuorum(NamedTuple):
-    """The quorum after the nodes stop: `in_sync` voters keep voting; `awaited` voters are not stopped, but down or
-    behind.
+    """The quorum after the nodes stop.
+
+    `in_sync` voters keep voting; `awaited` voters are not stopped, but are down or behind.
     """
 
     voters: tuple[int, ...]

@@ -22,9 +22,7 @@ class DeletionPreview(NamedTuple):
     empty_topics: Sequence[str] = ()
 
     def require_still_empty(self, admin: Admin) -> None:
-        """After a prompt, raise ConfigurationError unless the topics that the preview treated as empty are still
-        empty.
-        """
+        """After a prompt, raise ConfigurationError unless the topics previewed as empty are still empty."""
         if prompts.was_confirmed():
             for name, count in count_records(admin, dict.fromkeys(self.empty_topics, LATEST)).items():
                 if count != 0:

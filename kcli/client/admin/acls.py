@@ -36,9 +36,7 @@ def create_acls(kafka: Routing, acls: Collection[Acl]) -> Mapping[Acl, BrokerErr
         return dict(zip(acls_to_create, map(_creation_error, response.results), strict=True))
 
     def find_results(acls_to_create: Collection[Acl]) -> dict[Acl, None]:
-        """Return the requested ACLs that now exist, to learn the outcome of a CreateAcls request whose response was
-        lost.
-        """
+        """Return the requested ACLs that now exist, to learn the outcome after a lost CreateAcls response."""
         return dict.fromkeys({*acls_to_create}.intersection(describe_acls(kafka)))
 
     return kafka.at_controller(acls, send, find_results=find_results)

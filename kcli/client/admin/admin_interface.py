@@ -280,9 +280,7 @@ class Admin(Protocol):
     def describe_producers(
         self, partitions: Collection[TopicPartition], broker: int | None = None
     ) -> Mapping[TopicPartition, tuple[ActiveProducer, ...] | BrokerError]:
-        """Return the active producers of each partition, sorted by id, from its leader or from the replica on
-        `broker`.
-        """
+        """Return each partition's active producers, sorted by id, from its leader or the replica on `broker`."""
 
     def abort_transaction(
         self, partition: TopicPartition, producer_id: int, producer_epoch: int, coordinator_epoch: int
@@ -308,8 +306,9 @@ class Admin(Protocol):
     def describe_user_scram_credentials(
         self, users: Collection[str] | None = None
     ) -> Mapping[str, tuple[Scram, ...] | BrokerError]:
-        """Return the SCRAM credentials of these users, omitting users without any, or of all users if `users` is
-        None.
+        """Return the SCRAM credentials of `users`, or of all users if `users` is None.
+
+        Users without credentials are omitted.
         """
 
     def alter_user_scram_credentials(self, user: str, new: Sequence[NewScram], gone: Sequence[str]) -> None:
@@ -325,8 +324,9 @@ class Admin(Protocol):
         """The metrics that clients have recently sent to a broker; None if it does not return them."""
 
     def describe_acls(self, pattern: ResourcePattern | None = None, principal: str | None = None) -> tuple[Acl, ...]:
-        """The ACLs of these resources and of this principal; None matches all. Raises BrokerError: there is no
-        authorizer.
+        """Return the ACLs of these resources and this principal; None matches all.
+
+        Raises BrokerError if there is no authorizer.
 
         A service may report a principal in another spelling, unless the request specifies that principal.
         """

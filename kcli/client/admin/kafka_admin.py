@@ -60,9 +60,7 @@ else:
 
 
 class _Method(Generic[Parameters, Result]):
-    """A descriptor that loads a method's implementation on use, while keeping its signature visible to the type
-    checker.
-    """
+    """A descriptor that loads a method's implementation on use, but shows its signature to the type checker."""
 
     def __init__(self, load_function: Callable[[], Callable[Concatenate[Routing, Parameters], Result]]) -> None:
         self.load_function = load_function

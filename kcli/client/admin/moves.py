@@ -117,8 +117,9 @@ def alter_partition_reassignments(
         }
 
     def find_results(partitions: list[TopicPartition]) -> dict[TopicPartition, None]:
-        """Return the partitions whose reassignment is already canceled, so that the cancellation is not retried and
-        rejected.
+        """Return the partitions whose reassignment is already canceled.
+
+        This keeps the cancellation from being retried and rejected.
         """
         moving = {reassignment.key for reassignment in list_partition_reassignments(kafka)}
         return {partition: None for partition in partitions if targets[partition] is None and partition not in moving}

@@ -89,8 +89,9 @@ class Routing(RetryingRequests):
         find_results: FindResults[Key, Result] | None = None,
         size: Callable[[Key], float] = lambda _: 1,
     ) -> dict[Key, Result | BrokerError]:
-        """Send requests to the controller. KRaft brokers forward them; with ZooKeeper, other brokers return
-        NOT_CONTROLLER.
+        """Send requests to the controller.
+
+        KRaft brokers forward the requests; with ZooKeeper, other brokers return NOT_CONTROLLER.
 
         size  returns the number of metadata changes that the request for a key causes
         """

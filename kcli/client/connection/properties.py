@@ -32,8 +32,9 @@ _SHOWN = re.compile(
 
 
 def load(path: str) -> dict[str, str]:
-    """Read a properties file, and warn of ambiguous lines on standard error. Raises ConfigurationError: it cannot be
-    read.
+    """Read a properties file, and warn of ambiguous lines on standard error.
+
+    Raises ConfigurationError if the file cannot be read.
 
     Values are returned as they are in the file; `resolve_configs` processes them as Kafka's clients do.
     """
@@ -111,8 +112,9 @@ def read_secret(value: str) -> str:
 
 
 def advice_on_value(value: str) -> str | None:
-    """Return advice for an invalid value with quotes, a comment or a trailing separator, as in other formats; else
-    None.
+    """Return advice for an invalid value with quotes, a comment or a trailing separator, as in other formats.
+
+    Return None for any other value.
     """
     if value.strip().startswith(tuple(QUOTES)):
         return "Write values without quotes."

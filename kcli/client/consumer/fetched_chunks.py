@@ -150,9 +150,7 @@ class ChunkSplitter:
         return chunks
 
     def _is_visible(self, data: memoryview) -> bool:
-        """Return whether to deliver this transactional or control batch, given the isolation level and `markers`
-        rule.
-        """
+        """Return whether the isolation level and `markers` rule let this transactional or control batch through."""
         head = header(data)
         return self._visibility.is_visible(head) or (self._rules.markers and head.is_control)
 

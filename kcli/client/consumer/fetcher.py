@@ -152,9 +152,7 @@ class Fetcher:
         return self._partitions[partition].position
 
     def position_epoch(self, partition: TopicPartition) -> int:
-        """Return the leader epoch of the batch before the position, or NO_EPOCH if `poll` has not returned any
-        batch.
-        """
+        """Return the leader epoch of the batch before the position, or NO_EPOCH if `poll` has returned no batch."""
         return self._partitions[partition].position_epoch
 
     @property
@@ -214,8 +212,9 @@ class Fetcher:
             self._partitions[partition].wait_until_ms = now_ms + self._network.configs.request_timeout_ms
 
     def _duration_lookup(self, partition: TopicPartition) -> int:
-        """Return the next ListOffsets timestamp for auto.offset.reset=by_duration: first LATEST, then now minus the
-        duration.
+        """Return the next ListOffsets timestamp for auto.offset.reset=by_duration.
+
+        LATEST comes first, then the current time minus the duration.
         """
         if self._partitions[partition].end_before_lookup is None:
             return LATEST

@@ -67,8 +67,9 @@ class OffsetRequests:
     def request(
         self, times: Mapping[TopicPartition, int], on_offsets: Callable[[Mapping[TopicPartition, FoundOffset]], None]
     ) -> list[TopicPartition]:
-        """Send ListOffsets requests and return the partitions included. The leaders of the rest are busy or
-        unavailable.
+        """Send ListOffsets requests, and return the partitions included.
+
+        The leaders of the other partitions are busy or unavailable.
 
         `on_offsets` receives the offsets, or a retriable error if there is no response.
         """

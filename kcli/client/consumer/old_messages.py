@@ -89,8 +89,9 @@ def read_message(frame: Buffer) -> OldMessage:
 
 
 def unwrapped(outer: OldMessage, decompress: Decompress) -> list[OldMessage]:
-    """Return the inner messages of a compressed message, with their log offsets and timestamps, or else the message
-    itself. Raises UnreadableMessage, and what `decompress` raises.
+    """Return a compressed message's inner messages, with their log offsets and timestamps.
+
+    An uncompressed message is itself returned. Raises UnreadableMessage, and what `decompress` raises.
     """
     if not outer.codec:
         return [outer]

@@ -326,9 +326,7 @@ def _read_same_size_run(
 def run_pattern(
     stride: int, size: int, delta_size: int, offset_size: int
 ) -> tuple[re.Pattern[bytes], Callable[[bytes], Iterator[tuple[bytes]]]]:
-    """Return a regex for a run of equal-size records without key and headers, and a function that unpacks the
-    values.
-    """
+    """Return a regex for a run of equal-size records without key or headers, and a function to unpack the values."""
     value_size = zigzag(size)
     body = 1 + delta_size + offset_size + 1 + len(value_size) + size + 1
     length = zigzag(body)

@@ -138,8 +138,9 @@ class UnknownConfig(NamedTuple):
 def unknown_configs(
     texts: Iterable[str], also: Callable[[], Container[str]] = tuple, *, addressed: bool = False
 ) -> list[UnknownConfig]:
-    """Return the configs that no Kafka client has. Raises ConfigurationError if there are so many that the file is
-    probably wrong.
+    """Return the configs that no Kafka client has.
+
+    Raises ConfigurationError if there are so many that the file is probably wrong.
 
     also       returns further known names; only called if needed
     addressed  the cluster's address is given elsewhere, so a misspelled bootstrap.servers cannot affect the connection

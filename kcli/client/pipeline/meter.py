@@ -80,8 +80,9 @@ class Meter:
         self.add(CLIENT, "rebalance", self._last["rebalance"] - since_ms)
 
     def close(self) -> None:
-        """Record how long the client ran, and how long ago each timed event was (whole seconds, as in Kafka; -1:
-        never).
+        """Record how long the client ran, and how long ago each timed event was.
+
+        The time since an event is in whole seconds, as in Kafka; -1 means never.
         """
         now_ms = self.now_ms()
         self.set(CLIENT, "lived", now_ms - self._began)

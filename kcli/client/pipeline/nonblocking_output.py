@@ -60,9 +60,7 @@ class NonblockingOutput:
 
 
 def pipe_portion(data: memoryview) -> memoryview:
-    """Return the prefix that a pipe accepts at once, cut after a whole line, so that a reader never gets half a
-    line.
-    """
+    """Return the prefix that a pipe accepts at once, cut after a whole line so that no reader gets half a line."""
     if len(data) <= select.PIPE_BUF:
         return data
     return data[: bytes(data[: select.PIPE_BUF]).rfind(b"\n") + 1 or select.PIPE_BUF]

@@ -146,9 +146,7 @@ class PartitionQueue:
         self._buffer_use.held_bytes += queued.size
 
     def _adjust_size(self, ratio: float) -> None:
-        """Adjust the target size so that compressed batches reach batch.size, assuming this batch's compression
-        ratio.
-        """
+        """Adjust the target size so that batches reach batch.size when compressed at this batch's ratio."""
         size = self._batch_size
         self.target_size = max(size, min(int(size / ratio * COMPRESSION_MARGIN), MAX_COMPRESSION_RATIO * size))
 

@@ -98,9 +98,7 @@ class SingleBatchRequest:
         return self._prefix + header, records, self._end
 
     def success_offsets(self, responses: Iterable[Buffer | None]) -> list[int]:
-        """Return the base offsets of the leading responses that report plain success, stopping at the first that does
-        not.
-        """
+        """Return the base offsets of the responses before the first one that does not report plain success."""
         offsets = list[int]()
         layout = self._success_layout
         for response in responses if self._compact else ():

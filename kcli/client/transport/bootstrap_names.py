@@ -1,5 +1,6 @@
-"""Waits until a bootstrap server's name resolves, for clients that start before their cluster
-(bootstrap.resolve.timeout.ms).
+"""Waits until a bootstrap server's name resolves (bootstrap.resolve.timeout.ms).
+
+This is for clients that start before their cluster.
 
 Source: KIP-909.
 """

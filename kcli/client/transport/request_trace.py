@@ -1,5 +1,6 @@
-"""The tracer of this process, which gets all requests and responses: `--explain` uses it to find missing
-permissions.
+"""The tracer of this process, which gets all requests and responses.
+
+`--explain` uses the tracer to find missing permissions.
 """
 
 from __future__ import annotations

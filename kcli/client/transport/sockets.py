@@ -125,9 +125,7 @@ def early_end(address: Address, error: OSError, during: str) -> Failure:
 
 
 def sasl_advice(configs: Mapping[str, str]) -> str | None:
-    """Return advice for a broker that responds to ApiVersions but disconnects at the next request, as a SASL port
-    does.
-    """
+    """Return advice for a broker that responds to ApiVersions and then disconnects, as a SASL port does."""
     protocol = configs.get("security.protocol", "PLAINTEXT").upper()
     if protocol.startswith("SASL"):
         return None

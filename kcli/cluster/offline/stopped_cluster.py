@@ -166,8 +166,9 @@ class StoppedCluster:
         raise Failure(f"The brokers that had the replicas of {tp} were removed from this cluster.")
 
     def _longest_replica(self, tp: TopicPartition) -> StoppedNode:
-        """Return the node with the highest leader epoch and log end offset of a partition; the preferred leader wins
-        ties.
+        """Return the node with the highest leader epoch and log end offset of a partition.
+
+        The preferred leader wins ties.
         """
 
         def extent(node: StoppedNode) -> tuple[int, int]:
@@ -208,9 +209,7 @@ class StoppedCluster:
         return TopicPartition(OFFSETS_TOPIC, partition_for(group, len(self._image.topics[OFFSETS_TOPIC].partitions)))
 
     def choose_leaders(self, min_epochs: Mapping[TopicPartition, int]) -> None:
-        """Make each partition's longest replica its next leader, with a new leader epoch of at least the given
-        minimum.
-        """
+        """Make each partition's longest replica its next leader, with a new epoch of at least the given minimum."""
         leaders = {tp: (self._longest_replica(tp).id, epoch) for tp, epoch in min_epochs.items()}
         self._image = metadata_changes.choose_leaders(self._image, leaders)
 

@@ -143,8 +143,9 @@ def entries(access: EntryOptions, operations: Iterable[str]) -> tuple[AclEntry, 
 
 
 def unmatched_hosts(acls: Iterable[Acl]) -> dict[str, str | None]:
-    """Return the ACL hosts that can match no client, each with its brokers' spelling, or None if it is not an
-    address.
+    """Return the ACL hosts that can match no client, each with the brokers' spelling of that host.
+
+    The spelling is None if the host is not an address.
     """
     hosts = dict.fromkeys(acl.entry.host for acl in acls if acl.entry.host != EVERY and not is_range(acl.entry.host))
     return {host: normalized for host in hosts if (normalized := address(host)) != host}
@@ -183,8 +184,9 @@ def removals(entries_of: Entries) -> tuple[AclRemoval, ...]:
 
 
 def others(removals: Iterable[AclRemoval], existing: Mapping[ResourcePattern, Iterable[Acl]]) -> tuple[Acl, ...]:
-    """Return existing ACLs with the same principal, permission and resource as `removals`, to suggest if none
-    matched.
+    """Return existing ACLs with the same principal, permission and resource as `removals`.
+
+    These ACLs are suggested if no ACL matched.
     """
     similar = {
         acl

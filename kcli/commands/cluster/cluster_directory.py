@@ -145,8 +145,9 @@ def chosen_nodes(cluster: LocalCluster, ids: Sequence[int]) -> list[NodeDirector
 
 
 def report(cluster: LocalCluster, text: str, **more_data: object) -> Report:
-    """Build the report of a command that changed nodes: `text` as text output, and the cluster's status plus
-    `more_data` as JSON.
+    """Build the report of a command that changed nodes.
+
+    The text output is `text`; the JSON output is the cluster's status plus `more_data`.
     """
     known_clusters.note_cluster(cluster)
     rows = local.node_rows(cluster)

@@ -1,6 +1,4 @@
-"""kcli cluster leader, coordinator: show which broker has this role in a local cluster, or move it to another
-broker.
-"""
+"""kcli cluster leader, coordinator: show which broker of a local cluster has this role, or move the role."""
 
 from functools import partial
 

@@ -14,9 +14,7 @@ SELECTION_OPTIONS = ("request", "topic", "partition", "group", "transactional-id
 
 
 def selection_options(function: Function) -> Function:
-    """Decorate a command with the options that filter Kafka requests by API, topic, partition, group, client and
-    broker.
-    """
+    """Add the options that filter Kafka requests by API, topic, partition, group, client and broker to a command."""
     decorators = (
         click.option(
             "--request",

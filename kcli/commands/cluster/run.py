@@ -117,9 +117,7 @@ def _start(cluster: LocalCluster, requested: ClusterOptions) -> None:
 
 
 def _environment(cluster: LocalCluster) -> dict[str, str]:
-    """Return the command's environment: the user's, with variables for this cluster replacing those for another
-    cluster.
-    """
+    """Return the user's environment for the command, with this cluster's variables replacing another cluster's."""
     config = librdkafka_config(cluster)
     urls = node_configs.registry_urls([local.read_node(directory) for directory in cluster.directories()]).values()
     variables = {CLIENT_VARIABLES[name]: value for name, value in config.items()}

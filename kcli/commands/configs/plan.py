@@ -329,8 +329,9 @@ def secret(configs: Iterable[ConfigEntry], names: Iterable[str]) -> list[str]:
 
 
 def source(kind: str, name: str) -> str | None:
-    """Return the ConfigSource of configs set directly on this entity, such as DYNAMIC_TOPIC_CONFIG; None for
-    loggers.
+    """Return the ConfigSource of configs set directly on this entity, such as DYNAMIC_TOPIC_CONFIG.
+
+    Return None for loggers.
     """
     return "DYNAMIC_DEFAULT_BROKER_CONFIG" if kind == "brokers" and not name else OWN_SOURCES.get(kind)
 

@@ -24,8 +24,9 @@ class Backlog:
         return min((lookup.request_missing() for lookup in incomplete), default=FOREVER_MS)
 
     def limit(self, chunk: FetchedChunk) -> None:
-        """Trim `chunk` to the partition's end offset for --until latest, so that later records are not printed or
-        committed.
+        """Trim `chunk` to the partition's end offset for --until latest.
+
+        This keeps later records from being printed or committed.
 
         If the end offset is not known yet, the chunk was fetched before the lookup and needs no trimming.
         """

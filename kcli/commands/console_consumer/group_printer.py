@@ -49,9 +49,7 @@ class GroupPrinter(Printer, GroupListener):
         super().print_chunk(chunk)
 
     def print_batch(self, batch: FetchedBatch) -> None:
-        """Print a batch, unless its partition was revoked while earlier batches from the same fetch were being
-        written.
-        """
+        """Print a batch, unless its partition was revoked while writing earlier batches of the same fetch."""
         if batch.key not in self._given_up:
             super().print_batch(batch)
 

@@ -137,8 +137,9 @@ class MemberReader(TaskReader):
         return False
 
     def _warn_of_closed_output(self) -> None:
-        """Warn if the output was closed early, as by `| head`: all records that the pipe accepted are committed, read
-        or not.
+        """Warn if the output was closed early, as by `| head`.
+
+        All records that the pipe accepted are committed, whether or not they were read.
         """
         printer = self.printer
         if printer.count and printer.remaining > 0 and self._out.is_closed and not is_script_call():

@@ -1,5 +1,6 @@
-"""The properties of kafka-avro-console-producer and its siblings. They specify a schema, which is registered if it is
-new.
+"""The properties of kafka-avro-console-producer and its siblings.
+
+The properties specify a schema, which is registered if it is new.
 
 Source: SchemaMessageReader of Confluent's Schema Registry.
 """

@@ -75,8 +75,9 @@ class EncodingParser:
         return data
 
     def _check_tombstone(self, key: bytes, printed: PrintedPart, number: int) -> None:
-        """Warn if a tombstone may miss older records: keys include their schema id, so it matches only one schema
-        version.
+        """Warn if a tombstone may miss older records.
+
+        Keys include their schema id, so a tombstone matches only one schema version.
         """
         version = self._encoders[KEY].version or 1
         if version > 1 and key != printed.data:
@@ -96,9 +97,7 @@ class EncodingParser:
 
 
 def _original_payload(part: str, printed: PrintedPart, headers: Headers) -> bytes | None:
-    """Return the original bytes of a printed key or value without the schema id framing, or None if they are
-    unavailable.
-    """
+    """Return a printed key's or value's original bytes without the schema id framing, or None if unavailable."""
     if printed.data is None or not printed.has_frame:
         return printed.data
     frame = framing.frame_of(printed.data, headers, part)

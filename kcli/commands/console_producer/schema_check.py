@@ -1,5 +1,6 @@
-"""Warns if a printed record's bytes would decode differently in the target cluster, since schema ids are per
-registry.
+"""Warns if a printed record's bytes would decode differently in the target cluster.
+
+This can happen because schema ids are per registry.
 """
 
 from collections.abc import Collection, Iterator, Mapping

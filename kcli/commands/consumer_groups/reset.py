@@ -88,8 +88,9 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
 
 
 def _skipped_record_notes(admin: Admin, without_record: Sequence[TopicPartition], plans: Resets) -> tuple[str, ...]:
-    """Return notes on the unread records that groups would skip in partitions with no record at or after the requested
-    time.
+    """Return notes on unread records that groups would skip.
+
+    The notes cover partitions with no record at or after the requested time.
     """
     if not without_record:
         return ()
@@ -122,8 +123,9 @@ def _split_by_activity(
 def _partitions_to_reset(
     admin: Admin, topics: Iterable[str], committed: Mapping[str, Offsets], failed: lookup.Failed, *, all_topics: bool
 ) -> dict[str, tuple[TopicPartition, ...]]:
-    """Return the partitions to reset for each group: those of --topic, or with --all-topics all existing partitions
-    that have a committed offset.
+    """Return the partitions to reset for each group.
+
+    These are the partitions of --topic or, with --all-topics, all existing partitions that have a committed offset.
 
     Raises Failure: a topic does not exist.
     """

@@ -258,8 +258,9 @@ class Copier:
         written: Mapping[TopicPartition, int],
         rejections: Mapping[TopicPartition, RejectedRecords],
     ) -> Round:
-        """Remove the records that the target broker rejected from `packed`, and return `current` with them listed as
-        rejected.
+        """Remove the records that the target broker rejected from `packed`.
+
+        Return `current` with those records listed as rejected.
 
         Raises BrokerError if more than MAX_REJECTED records have been rejected.
         """

@@ -23,9 +23,7 @@ class TargetWrite(NamedTuple):
 
 
 class Round(NamedTuple):
-    """One resumable step of a copy: the source offset ranges, their target topics, the writes, and any rejected
-    records.
-    """
+    """One resumable step of a copy: source offset ranges, their target topics, writes, and any rejected records."""
 
     ranges: Sequence[OffsetRange]
     routes: Mapping[str, Route]

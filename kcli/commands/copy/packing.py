@@ -70,8 +70,9 @@ class Packed:
         return left
 
     def leave_out(self, left: Iterable[LeftRecords]) -> None:
-        """Remove the records at the source offsets in `left` from the target batches, re-encoding only affected
-        batches.
+        """Remove the records at the source offsets in `left` from the target batches.
+
+        Only the affected batches are re-encoded.
         """
         left_offsets = defaultdict[TopicPartition, list[int]](list)
         for part, _ in sorted(left):

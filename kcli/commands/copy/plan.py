@@ -107,8 +107,9 @@ def reject_loops(sources: Mapping[str, Topic], targets: Mapping[str, Topic]) -> 
 
 
 def new_topic(name: str, source: Topic, config_values: Sequence[ConfigEntry], brokers: int) -> NewTopic:
-    """Return a NewTopic modeled on `source`, with at most `brokers` replicas, or the default if its replicas are
-    unknown.
+    """Return a NewTopic modeled on `source`, with at most `brokers` replicas.
+
+    The default replication factor applies if the source's replicas are unknown.
     """
     replicas = min(len(source.partitions[0].replicas), brokers)
     configs = {
@@ -124,8 +125,9 @@ def new_topic(name: str, source: Topic, config_values: Sequence[ConfigEntry], br
 
 
 def needed_overrides(source: Sequence[ConfigEntry], target: Mapping[str, str | None]) -> dict[str, str]:
-    """Return the config overrides that keep the target cluster's defaults from deleting, rejecting or altering copied
-    records.
+    """Return the config overrides that protect copied records from the target cluster's defaults.
+
+    Those defaults could delete, reject or alter the records.
     """
     needed = {config.name: config.value for config in source if config.name in KEPT_DEFAULTS and config.value}
     # Copies are older than their originals were when the source accepted them.

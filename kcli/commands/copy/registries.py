@@ -113,8 +113,9 @@ class SchemaCheck:
             raise SchemasDiffer(render.few_sentences(differences), render.SCHEMA_CHOICES)
 
     def translate(self, batch: FetchedBatch, selected: list[Record] | None) -> list[Record] | None:
-        """Check the schema ids of the batch's records, and return None to leave them unchanged (see
-        `packing.Translate`).
+        """Check the schema ids of the batch's records, and return None to leave the records unchanged.
+
+        See `packing.Translate`.
         """
         records = records_with_schemas(batch) if selected is None else selected
         self.check({use: None for record in records for use, _ in self._source.named_by(batch.topic, record)})
@@ -143,8 +144,9 @@ class SchemaTransfer:
         return str(subject)
 
     def check(self, uses: Iterable[SchemaUse]) -> None:
-        """Check that the source schemas are compatible with their subjects in the target registry, without registering
-        them.
+        """Check that the source schemas are compatible with their subjects in the target registry.
+
+        The schemas are not registered.
 
         Only the oldest missing schema of each subject is checked.
         """
@@ -169,8 +171,9 @@ class SchemaTransfer:
             self.registered[use] = Registered(schema_id, self._target.schema_by_id(schema_id, subject).guid)
 
     def translate(self, batch: FetchedBatch, selected: list[Record] | None) -> list[Record] | None:
-        """Return the records with the target registry's schema ids, or None if no id changes (see
-        `packing.Translate`).
+        """Return the records with the target registry's schema ids, or None if no id changes.
+
+        See `packing.Translate`.
         """
         records = records_with_schemas(batch) if selected is None else selected
         copies = [self._copy_of(batch.topic, record) for record in records]
@@ -185,9 +188,7 @@ class SchemaTransfer:
         return copy
 
     def _oldest_first(self, uses: Iterable[SchemaUse]) -> list[SchemaUse]:
-        """Sort schemas by source version, so that a subject's latest version is also the latest in the target
-        registry.
-        """
+        """Sort schemas by source version, so that a subject's latest version is also latest in the target registry."""
         return sorted(uses, key=lambda use: self._source.schemas[use].version)
 
     def _register(self, subject: str, schema: Schema) -> int:
@@ -204,8 +205,9 @@ class SchemaTransfer:
             raise SchemasDiffer(*render.schema_rejected(subject, error.message)) from error
 
     def _for_target(self, schema: Schema, *, registers: bool) -> Schema | None:
-        """Return the schema with its references rewritten to the target registry's versions, or None if one is missing
-        there.
+        """Return the schema with its references rewritten to the target registry's versions.
+
+        Return None if a reference is missing from that registry.
         """
         references = []
         for reference in schema.references:
@@ -244,8 +246,9 @@ def _find(registry: SchemaSource, schema_id: int | str, subject: str) -> Schema 
 
 
 def _canonical_form(registry: SchemaSource, schema: Schema) -> dict[str, object]:
-    """Return a comparable form of a schema and its references, ignoring whitespace and the references' subjects and
-    versions.
+    """Return a comparable form of a schema and its references.
+
+    Whitespace and the references' subjects and versions are ignored.
     """
     return {name: _content(part) for name, part in {**referenced_schemas(registry, schema), "": schema}.items()}
 

@@ -58,8 +58,10 @@ class CopyPlan(NamedTuple):
 
 
 class CopyResult(NamedTuple):
-    """The outcome of a copy. `totals` includes the `earlier_records` of interrupted runs, but not the `unconfirmed`
-    records, which may also have arrived.
+    """The outcome of a copy.
+
+    `totals` includes the `earlier_records` of interrupted runs, but not the `unconfirmed` records, which may also have
+    arrived.
 
     is_checked  whether the target has confirmed at the end that it still has the copies
     schemas     how many schemas of the target registry this run's copies refer to; None if ids were not rewritten

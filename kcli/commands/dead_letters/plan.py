@@ -119,8 +119,9 @@ class OffsetSet:
 
 
 def needs_original(dead_letter: DeadLetter) -> bool:
-    """Return whether the failed record must be fetched from its source topic, because the dead-letter copy may lack its
-    value or headers.
+    """Return whether the failed record must be fetched from its source topic.
+
+    The fetch is needed when the dead-letter copy may lack the record's value or headers.
     """
     return dead_letter.record.value is None or (
         dead_letter.cause.format is not None and not dead_letter.cause.format.keeps_headers
@@ -142,9 +143,7 @@ def record_to_replay(dead_letter: Record, original: Record | None) -> Record | N
 
 
 def is_younger(timestamp_ms: int, dead_letter: Record) -> bool:
-    """Return whether a record with this timestamp is newer than the dead-letter record, and so cannot be its
-    original.
-    """
+    """Return whether a record with this timestamp is newer than the dead-letter record, so not its original."""
     return timestamp_ms > dead_letter.timestamp + CLOCK_SKEW_MS
 
 

@@ -101,8 +101,9 @@ class Replay:
         return result
 
     def _load_journal(self) -> bool:
-        """Load the log of replayed records; if the last replay was interrupted, check which of its records were
-        produced.
+        """Load the log of replayed records.
+
+        If the last replay was interrupted, check which of its records were produced.
 
         Returns whether the last replay was interrupted while producing.
         """

@@ -132,8 +132,9 @@ def plan_changes(
 def _check_features(
     sessions: Sessions, states: Mapping[str, HostState], changes: Mapping[str, HostChange], copied: Collection[str]
 ) -> None:
-    """Check that the server version to be deployed supports the cluster's metadata.version; otherwise nodes would not
-    start.
+    """Check that the server version to be deployed supports the cluster's metadata.version.
+
+    Otherwise the nodes would not start.
 
     Raises Failure.
 

@@ -230,8 +230,9 @@ def _regrouped(windows: Sequence[StatsWindow], edges_ms: Sequence[float]) -> lis
 
 
 def _joined_latencies(runs: Sequence[NamedResult], summary_field: str, histogram_field: str) -> Latencies | None:
-    """Merge the runs' latency histograms; return None if a run has none, since percentiles cannot be merged without
-    it.
+    """Merge the runs' latency histograms.
+
+    Return None if a run has no histogram, since percentiles cannot be merged without one.
     """
     joined = Latencies()
     for name, result in runs:

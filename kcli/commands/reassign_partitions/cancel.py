@@ -79,8 +79,9 @@ def _log_dir_cancellations(replicas: Iterable[ReplicaKey]) -> list[str]:
 def _cancel_reassignments(
     admin: Admin, plan: ReassignmentPlan, moves: Iterable[Reassignment], *, controllers: bool
 ) -> tuple[dict[str, object], str]:
-    """Cancel the plan's active reassignments; return the report data, and the error text for any rejected
-    partitions.
+    """Cancel the plan's active reassignments.
+
+    Return the report data, and the error text for any rejected partitions.
     """
     partitions = {target.key for target in plan.targets}
     active = {move.key for move in moves if move.key in partitions and (move.adding or move.removing)}

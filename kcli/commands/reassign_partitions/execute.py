@@ -167,9 +167,7 @@ def _warn_of_full_disks(plan: ReassignmentPlan, replicas: Mapping[TopicPartition
 
 
 def _previous_targets(current: Iterable[TargetReplicas], moves: Iterable[Reassignment]) -> tuple[TargetReplicas, ...]:
-    """Return the assignment to roll back to: the current replicas, without those that a reassignment is still
-    adding.
-    """
+    """Return the assignment to roll back to: the current replicas, except those that a reassignment is still adding."""
     before = {move.key: replicas_if_cancelled(move) for move in moves}
     return tuple(
         TargetReplicas(*target.key, before[target.key], (ANY,) * len(before[target.key]))

@@ -59,8 +59,9 @@ PLACE_EXAMPLES = """
 
 
 def _parse_places(context: click.Context, parameter: click.Parameter, words: tuple[str, ...]) -> Cordons:
-    """Parse BROKER[:DIRECTORY] arguments into the directories to drain by broker, with ALL_LOG_DIRS for a whole
-    broker.
+    """Parse BROKER[:DIRECTORY] arguments into the directories to drain, by broker.
+
+    ALL_LOG_DIRS stands for a whole broker.
     """
     places: dict[int, tuple[str, ...]] = {}
     for word in words:

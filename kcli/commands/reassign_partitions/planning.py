@@ -160,9 +160,7 @@ class Planner(NamedTuple):
 
 
 class PlanInput(NamedTuple):
-    """The input of a reassignment planner: the layout of a cluster or snapshot, and each topic's
-    min.insync.replicas.
-    """
+    """A reassignment planner's input: the layout of a cluster or snapshot, and each topic's min.insync.replicas."""
 
     cluster: ClusterLayout
     min_isr: Mapping[str, int]

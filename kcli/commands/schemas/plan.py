@@ -54,8 +54,9 @@ def parse_reference(text: str) -> tuple[str, str, int | str]:
 
 
 def guess_type(path: str, text: str, subject_type: str | None) -> str:
-    """Guess a schema's type from the file's name, its content, or the subject's type; default to Avro, like
-    registries.
+    """Guess a schema's type from the file's name, its content, or the subject's type.
+
+    The default is Avro, as in registries.
     """
     if path.lower().endswith(".avsc"):
         return AVRO

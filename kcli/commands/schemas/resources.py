@@ -153,8 +153,9 @@ class VersionDeletion(_OfRegistry[Versions]):
         return {subject: self.versions(subject, arguments.active_versions(self.registry, subject), existing)}
 
     def versions(self, subject: str, active: Collection[int], existing: Collection[int]) -> Versions:
-        """Return the subject's versions with their schema ids, since a version number is reused after a permanent
-        deletion.
+        """Return the subject's versions with their schema ids.
+
+        The ids are needed because a version number is reused after a permanent deletion.
         """
         numbers = [number for number in self._identified if number in existing]
         ids = {number: self.registry.version(subject, number, deleted=True).id for number in numbers}
@@ -177,8 +178,9 @@ class VersionDeletion(_OfRegistry[Versions]):
 
 
 def _unless_missing(request: Callable[[], list[int]]) -> list[int]:
-    """Return the versions from `request`, or [] on a 404: the client may have retried a deletion that had already
-    succeeded.
+    """Return the versions from `request`, or [] on a 404.
+
+    The client may have retried a deletion that had already succeeded.
     """
     try:
         return request()

@@ -131,8 +131,9 @@ def command(connection: Connection, query: str | None, output: str, request: Sql
 
 
 def _import_libraries() -> None:
-    """Import the libraries without the modules that kcli sql does not use, which would take a quarter of its startup
-    time.
+    """Import the libraries without the modules that kcli sql does not use.
+
+    Those modules would take a quarter of the command's startup time.
     """
     fast_reader.postpone_rest_of_aiokafka()
     import_without("pyarrow", optional="numpy")

@@ -91,8 +91,9 @@ def parse(node: exp.Expr, column_of: ColumnOf, evaluate: Evaluate) -> Condition:
 
 
 def window_in(condition: Condition, partition: int) -> Window | None:
-    """Return the smallest window that covers all records that the condition selects in a partition, or None if it
-    selects none.
+    """Return the smallest window that covers all records that the condition selects in a partition.
+
+    Return None if the condition selects no records.
     """
     if isinstance(condition, Window):
         is_empty = any(interval.first > interval.last for interval in condition)

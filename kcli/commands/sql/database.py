@@ -32,8 +32,9 @@ Database = duckdb.DuckDBPyConnection
 
 @contextmanager
 def open_database(memory_bytes: int | None, *, read_only: bool, temp_bytes: int | None = None) -> Iterator[Database]:
-    """Open a temporary DuckDB database. Data beyond `memory_bytes` spills to a directory private to this user. Raises
-    Setup.
+    """Open a temporary DuckDB database.
+
+    Data beyond `memory_bytes` spills to a directory private to this user. Raises Setup.
 
     temp_bytes  the size limit of the spill directory; None allows most of its disk
     """
@@ -103,8 +104,9 @@ def running_statement(database: Database) -> Iterator[None]:
 
 
 def set_clock(database: Database, now_ms: int) -> None:
-    """Pin now() to `now_ms`, so that it is the same when records are selected and when the statement runs, maybe
-    minutes later.
+    """Pin now() to `now_ms`.
+
+    This keeps now() the same when records are selected and when the statement runs, maybe minutes later.
     """
     for function in CLOCK_FUNCTIONS:
         database.execute(f"CREATE OR REPLACE TEMP MACRO {function}() AS make_timestamptz({now_ms * 1000})")

@@ -72,8 +72,9 @@ def _sort_keys(ordered: exp.Ordered) -> list[exp.Expr]:
 
 
 def _values_of(operand: exp.Expr) -> str | None:
-    """Return SQL that selects `operand` as column `item` from the rows that its enclosing SELECT reads; None if it has
-    no SELECT.
+    """Return SQL that selects `operand` as column `item` from the rows that its enclosing SELECT reads.
+
+    Return None if `operand` has no enclosing SELECT.
     """
     select = operand.find_ancestor(exp.Select)
     if select is None:

@@ -99,8 +99,9 @@ def _find_topic(name: str, topics: Collection[str]) -> str | None:
 
 
 def _topic_of(table: exp.Table, topics: Collection[str]) -> str | None:
-    """Return the topic that a table refers to; None for a function, a table that the statement defines, or a
-    non-topic.
+    """Return the topic that a table refers to.
+
+    Return None for a function, a table that the statement defines, or any other non-topic.
     """
     if table.db or not isinstance(table.this, exp.Identifier):
         return None
@@ -133,8 +134,9 @@ def _check_usage(tree: exp.Expr, table: exp.Table, topic: str) -> None:
 
 
 def _selection(table: exp.Table, evaluate: Evaluate) -> Condition:
-    """Return the record filter that the enclosing SELECT's WHERE clause implies for a topic; EVERY_RECORD if none is
-    safe.
+    """Return the record filter that the enclosing SELECT's WHERE clause implies for a topic.
+
+    Return EVERY_RECORD if no filter is safe.
     """
     select = table.parent
     while isinstance(select, exp.From | exp.Join | exp.Table):

@@ -51,8 +51,7 @@ def _steps_of_part(part: str, fields: Collection[str] | None) -> list[str]:
 
 
 def _steps_of_fields(fields: Collection[str]) -> list[str]:
-    """Return SELECT lists that strip the JSON objects in column `text` down to `fields`, and add the column
-    `is_document`.
+    """Return SELECT lists that reduce the JSON objects in column `text` to `fields`, and add column `is_document`.
 
     Each object is parsed only once.
     """

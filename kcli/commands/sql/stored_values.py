@@ -71,8 +71,9 @@ class StoredValues:
         return structure
 
     def _scalar_examples(self, path: Path) -> str | None:
-        """Return SQL that selects one example per JSON type of a top-level field; None unless all its values are
-        scalars.
+        """Return SQL that selects one example per JSON type of a top-level field.
+
+        Return None unless all the field's values are scalars.
 
         This is faster than grouping the values by structure.
         """

@@ -203,8 +203,9 @@ class TopicReading:
                 storing.result()
 
     def _load_until_limit(self, chunks: Iterator[Chunk], size: Estimate) -> None:
-        """Load records until the statement returns enough rows for its LIMIT, retrying whenever the record count has
-        doubled.
+        """Load records until the statement returns enough rows for its LIMIT.
+
+        The statement is retried whenever the record count has doubled.
 
         If the first chunk is not enough, the user may be prompted to confirm the size of the read.
         """

@@ -51,8 +51,9 @@ def other_owners(application: str, topics: Iterable[str], groups: Iterable[str])
 
 
 def _has_store(application: str, topic: str) -> bool:
-    """Return whether `topic` has the form APPLICATION-STORE-SUFFIX: `shop-store-changelog` does for `shop`, not for
-    `shop-store`.
+    """Return whether `topic` has the form APPLICATION-STORE-SUFFIX.
+
+    `shop-store-changelog` has this form for the application `shop`, but not for `shop-store`.
     """
     prefix = f"{application}-"
     return topic.startswith(prefix) and INTERNAL.fullmatch(topic, len(prefix)) is not None

@@ -77,9 +77,7 @@ def failed_topics(rejections: Mapping[str, Mapping[str, BrokerError]]) -> list[d
 
 
 def _internal_topics(admin: Admin, names: Sequence[str]) -> tuple[dict[str, tuple[str, ...]], str]:
-    """Return each group's internal topics to delete, and Kafka's notes on those skipped because of their nonstandard
-    names.
-    """
+    """Return each group's internal topics to delete, and Kafka's notes on those skipped for nonstandard names."""
     groups = describe.describe_groups(admin, names, {}) if names else {}
     topics = {name: plan.own_topics(name, group.internal) for name, group in groups.items()}
     notes = [render.not_inferred(name, topic) for name, (_, others) in topics.items() for topic in others]

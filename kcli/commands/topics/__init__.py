@@ -107,8 +107,9 @@ class TopicsRequest(NamedTuple):
         return self.topics_with_overrides or not {plan.UNDER_MIN_ISR, plan.AT_MIN_ISR}.isdisjoint(self.conditions())
 
     def hides_internal(self) -> bool:
-        """Return whether to summarize internal topics in one line, as kcli's terminal view does unless they are
-        requested.
+        """Return whether to summarize internal topics in one line.
+
+        kcli's terminal view does so unless internal topics are requested.
         """
         is_requested = self.internal or self.topic is not None or self.topic_id is not None
         return options.shows_terminal_view() and not is_requested
@@ -468,8 +469,9 @@ def _topic_configs(
 def _describe_details(
     admin: Admin, topics: Sequence[Topic], configs: Mapping[str, Sequence[ConfigEntry]]
 ) -> tuple[tuple[TopicDescription, ...], str | None]:
-    """Return the topic descriptions with configs and reassignments, and the error from listing reassignments, or
-    None.
+    """Return the topic descriptions with configs and reassignments, and any error from listing reassignments.
+
+    The error is None if there was none.
     """
     if not topics:
         return (), None

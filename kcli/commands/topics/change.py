@@ -72,7 +72,7 @@ def delete(admin: Admin, chosen: ChosenTopics) -> Errors[str]:
 
 
 def _is_attended(chosen: ChosenTopics) -> bool:
-    """Return whether a user can be asked to confirm the topic change.
+    """Return whether a user can be prompted to confirm the topic change.
 
     A script on a terminal is prompted only if it selects topics by regular expression or changes internal topics.
     """

@@ -218,9 +218,7 @@ def _same_group(group: GroupProgress, snapshot: Snapshot, earlier: Snapshot | No
 
 
 def _is_stuck_in_rebalance(group: GroupProgress, snapshot: Snapshot) -> bool:
-    """Return whether the group is rebalancing in both snapshots and committed nothing in between, despite having
-    lag.
-    """
+    """Return whether the group is rebalancing in both snapshots and, despite lag, committed nothing in between."""
     previous = _same_group(group, snapshot, snapshot.earlier.previous)
     if previous is None or previous.state not in REBALANCING or group.state not in REBALANCING:
         return False

@@ -84,8 +84,9 @@ def _full_sizes(snapshot: Snapshot, sizes: Sizes, rates: Sizes) -> dict[TopicPar
 
 
 def _shortage(layout: ReplicaLayout, space: Mapping[int, int], sizes: Sizes) -> Finding | None:
-    """Return a finding if a broker's disks are too small for `sizes`, with all brokers or after losing a broker or
-    rack.
+    """Return a finding if a broker's disks are too small for `sizes`.
+
+    This is checked with all brokers, and after losing a broker or rack.
     """
     needs = Counter[int]()
     topic_sizes = Counter[str]()

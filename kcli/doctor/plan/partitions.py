@@ -40,9 +40,7 @@ class LeaderlessPartition(NamedTuple):
 
 
 def offline(snapshot: Snapshot) -> Iterator[Finding]:
-    """Report partitions whose leader is unreachable, and leaderless partitions grouped by the brokers that could
-    lead.
-    """
+    """Report partitions with an unreachable leader, and leaderless ones grouped by the brokers that could lead."""
     for broker in sorted(snapshot.unreachable):
         if led := [tp for tp, partition in snapshot.partitions if partition.leader == broker]:
             message = "The leader, broker {broker}, is unreachable from this machine: {partitions}."
@@ -242,9 +240,7 @@ def replication(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def internal(snapshot: Snapshot) -> Iterator[Finding]:
-    """Report internal topics with a single replica, and missing ones whose configured replication factor is too
-    high.
-    """
+    """Report internal topics with one replica, and missing ones whose configured replication factor is too high."""
     existing = {topic.topic.name: topic for topic in snapshot.topics or ()}
     unsafe = sorted(name for name, topic in existing.items() if topic.topic.internal and _has_one_replica(topic))
     if unsafe and len(snapshot.alive) > 1:

@@ -187,9 +187,7 @@ def versions(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _newness(apis: tuple[tuple[int, tuple[int, int]], ...]) -> tuple[int, int]:
-    """Return a sort key that ranks a broker's release by its number of APIs, then by the sum of their highest
-    versions.
-    """
+    """Return a sort key for a broker's release: its number of APIs, then the sum of their highest versions."""
     return len(apis), sum(newest for _, (_, newest) in apis)
 
 

@@ -115,8 +115,9 @@ def _peak_of(load: str) -> Callable[[Skew], float]:
 
 
 def _uneven_counts(brokers: Iterable[int], spread: float, holders: Iterable[int]) -> dict[str, Fact]:
-    """Return the brokers with an above-average count, and the highest and lowest count; empty if the counts are
-    balanced.
+    """Return the brokers with an above-average count, and the highest and lowest count.
+
+    The result is empty if the counts are balanced.
 
     `holders` has one broker id for each replica or leader.
     """

@@ -260,8 +260,9 @@ def differences(records: Sequence[RecordOutline], index: int) -> Iterator[Differ
 
 
 def _difference_kind(form: Form, usual: Form, known: Mapping[Form, int]) -> str | None:
-    """Classify how a record's format `form` differs from the `usual` format of its neighbors; None if it is
-    harmless.
+    """Classify how a record's format `form` differs from the `usual` format of the neighboring records.
+
+    Return None if the difference is harmless.
     """
     if form == NULL:
         return MISSING

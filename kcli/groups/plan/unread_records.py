@@ -53,9 +53,7 @@ class LogPiece:
         self._records_from = [*accumulate((batch.size for batch in reversed(batches)), initial=0)][::-1]
 
     def unread(self, offset: int) -> tuple[int, int | None]:
-        """Return the number of records at or after `offset`, and the first record's timestamp (None without
-        records).
-        """
+        """Return the number of records at or after `offset`, and the first such record's timestamp (None if none)."""
         index = bisect_right(self._ends, offset)
         count, first_ms = self._batches[index].rest(offset)
         if count:

@@ -35,8 +35,9 @@ class Window(NamedTuple):
 
 
 def footer(lines: Sequence[str], window: Window) -> tuple[tuple[str, ...], Window]:
-    """Truncate a table's footer `lines` to their share of the terminal; return them and the space left for the
-    table.
+    """Truncate a table's footer `lines` to the footer's share of the terminal.
+
+    Return the truncated lines and the space left for the table.
     """
     assert window.lines is not None
     heights = [-(-len(line) // window.columns) for line in lines]

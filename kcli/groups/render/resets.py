@@ -69,9 +69,7 @@ def no_record_warnings(partitions: Iterable[TopicPartition]) -> str:
 
 
 def skipped_record_notes(skipped: Mapping[str, Mapping[TopicPartition, int]]) -> tuple[str, ...]:
-    """Return a note for each group whose reset to a timestamp skips unread records, because no record is that
-    recent.
-    """
+    """Return a note for each group whose reset to a timestamp skips unread records, as no record is that recent."""
     return tuple(
         f"{group}: no record has that timestamp or a later one, so {sum(counts.values())} unread record(s) are "
         f"skipped: {few_of([str(partition) for partition in counts])}"

@@ -15,8 +15,9 @@ _KINDS = {"subscription": Subscription, "assignment": Assignment}
 
 
 def with_decoded_members(group: dict[str, Any]) -> dict[str, Any]:
-    """Return a group metadata record's value with its subscriptions and assignments decoded; unreadable ones stay as
-    is.
+    """Return a group metadata record's value with the subscriptions and assignments decoded.
+
+    Unreadable ones are left unchanged.
     """
     if group.get("protocolType") != PROTOCOL_TYPE or "members" not in group:
         return group

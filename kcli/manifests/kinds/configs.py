@@ -44,9 +44,7 @@ class ConfigsKind(Kind):
         return ConfigResource(self.noun, name)
 
     def own_source(self, name: str) -> str:
-        """Return the config source that brokers report for a config set on the resource itself rather than
-        inherited.
-        """
+        """Return the config source that brokers report for a config set directly on the resource, not inherited."""
         return f"DYNAMIC_{self.noun.upper()}_CONFIG"
 
     def read_file(self, reader: NodeReader, node: Node, path: Path) -> Values:

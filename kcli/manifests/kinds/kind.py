@@ -44,8 +44,9 @@ class Batch(NamedTuple):
 
 
 class Kind(ABC):
-    """A kind of manifest resource, such as topics or ACLs: how it is named, parsed, read from a cluster, compared and
-    changed.
+    """A kind of manifest resource, such as topics or ACLs.
+
+    A kind defines how its resources are named, parsed, read from a cluster, compared and changed.
 
     section            the top-level name in a manifest
     noun               what messages call one resource
@@ -68,8 +69,9 @@ class Kind(ABC):
 
     @abstractmethod
     def read_cluster(self, admin: Admin, query: Query) -> Mapping[str, Values]:
-        """Read the queried resources from the cluster, and return their fields by name. Other resources may be
-        included.
+        """Read the queried resources from the cluster, and return their fields by name.
+
+        Other resources may be included.
 
         Raises Failure: the cluster does not report them.
         """
@@ -117,9 +119,7 @@ class Kind(ABC):
     # What a manifest manages
 
     def owner(self, name: str) -> tuple[str, str]:
-        """Return which pattern list in the manifest's `manages` section applies to a resource, and the name to match
-        against it.
-        """
+        """Return the pattern list in the manifest's `manages` section for a resource, and the name to match."""
         return self.section, name
 
     def is_internal(self, name: str) -> bool:
@@ -198,8 +198,9 @@ class Kind(ABC):
         return ()
 
     def why_permanent(self, field: str, old: str | None) -> str | None:
-        """Return why undo cannot restore a field's previous value, in words that follow "Cannot be restored", or
-        None.
+        """Return why undo cannot restore a field's previous value, or None.
+
+        The reason is worded to follow "Cannot be restored".
         """
         return None
 

@@ -75,9 +75,7 @@ class Topics(ConfigsKind):
         return None
 
     def read_section(self, reader: NodeReader, document: Mapping[str, Node], scope: Scope | None) -> State:
-        """Parse the topics of a manifest, first parsing the `defaults` and `require` sections, which apply to every
-        topic.
-        """
+        """Parse a manifest's topics, after the `defaults` and `require` sections, which apply to every topic."""
         if "defaults" in document:
             reader.defaults = super().read_file(reader, document["defaults"], ("defaults",))
         self._read_rules(reader, document.get("require"))
@@ -202,8 +200,9 @@ def moves_in_progress(admin: Admin) -> dict[TopicPartition, Reassignment]:
 
 
 def _replicas(topic: Topic, moves: Mapping[TopicPartition, Reassignment]) -> str:
-    """Return a topic's replication factor, or its range if partitions differ, not counting replicas still being
-    added.
+    """Return a topic's replication factor, or the range of factors if the partitions differ.
+
+    Replicas that are still being added are not counted.
     """
     counts = {
         len(move.replicas) - len(move.adding)

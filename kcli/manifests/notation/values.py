@@ -1,5 +1,6 @@
-"""Converts between human-readable values (7d, 20MB/s) and their canonical forms, which are compared and sent to
-brokers.
+"""Converts between human-readable values (7d, 20MB/s) and their canonical forms.
+
+The canonical forms are compared and sent to brokers.
 """
 
 import math

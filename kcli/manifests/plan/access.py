@@ -122,8 +122,9 @@ def _users_without_passwords(state: State, changes: Sequence[Change]) -> list[st
 
 
 def warnings(access: AccessChange, uses: Collection[Use], *, may_allow_without_acl: bool) -> Iterator[str]:
-    """Yield a warning for each active client, and each principal that it may use, that the ACL changes would lock
-    out.
+    """Yield a warning for each active client that the ACL changes would lock out.
+
+    Each principal that the client may use gets a separate warning if that principal would be locked out.
     """
     lost = dict[tuple[str, str, str], list[str]]()
     for use in uses:

@@ -1,5 +1,6 @@
-"""Merges several manifest files into one document: variables are expanded, names normalized, and later values
-override.
+"""Merges several manifest files into one document.
+
+Variables are expanded, names are normalized, and later values override earlier ones.
 """
 
 import re

@@ -54,8 +54,9 @@ def is_truncated_export(text: str, documents: Sequence[Node]) -> bool:
 
 
 def with_safeguards(plan: Plan, manifest: Manifest, own: Authentication, brokers: Authentication) -> Plan:
-    """Return the --prune plan with a rejection added for each deletion that looks accidental or would lock out kcli or
-    the brokers.
+    """Return the --prune plan with a rejection added for each unsafe deletion.
+
+    A deletion is unsafe if it looks accidental, or would lock out kcli or the brokers.
     """
     removals = [change for change in plan.changes if None in change.new.values()]
     sections = {change.resource.section for change in removals}

@@ -51,9 +51,7 @@ def with_changes(record: Record, changes: Iterable[Change]) -> Record:
 
 
 def with_topic_ids(record: Record, state: State) -> Record:
-    """Return the record with its missing topic IDs filled in, so that `undo` cannot touch another topic of that
-    name.
-    """
+    """Return the record with missing topic IDs filled in, so `undo` cannot touch another topic of the same name."""
     result = dict(record)
     for resource, fields in record.items():
         if resource.section == TOPICS and resource in state:

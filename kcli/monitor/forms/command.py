@@ -85,8 +85,9 @@ def previewed(
 
 
 def option(name: str, value: str) -> Words:
-    """Return the arguments for an option: `name=value` if the value begins with a dash, and none if the value is
-    empty.
+    """Return the arguments for an option.
+
+    A value that begins with a dash gives `name=value`, and an empty value gives no arguments.
     """
     if not value:
         return ()
@@ -128,8 +129,9 @@ def choice(fields: Fields, name: str, choices: Mapping[str, Choice], missing: st
 
 
 def topic_name(fields: Fields, name: str = "topic") -> str:
-    """Return a field that must be one legal topic name, since the tools would treat other strings as regular
-    expressions.
+    """Return a field that must be one legal topic name.
+
+    The tools would treat other strings as regular expressions.
     """
     topic = text(fields, name, "Enter the name of a topic")
     if not LEGAL.fullmatch(topic):

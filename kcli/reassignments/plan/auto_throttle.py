@@ -101,8 +101,9 @@ def lagging_brokers(topics: Iterable[Topic], before: ReplicaSizes, after: Replic
 
 
 def _growth(replica: ReplicaKey, before: ReplicaSizes, after: ReplicaSizes) -> int | None:
-    """Return how many bytes a replica has grown; None if a size is unknown, or retention or compaction has shrunk
-    it.
+    """Return how many bytes a replica has grown.
+
+    Return None if a size is unknown, or if retention or compaction has shrunk the replica.
     """
     if replica not in before.sizes or replica not in after.sizes or after.sizes[replica] < before.sizes[replica]:
         return None

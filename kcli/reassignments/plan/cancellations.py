@@ -95,8 +95,9 @@ def _isr_if_cancelled(partition: Partition, move: Reassignment | None) -> set[in
 
 
 def _keeps_min_isr(partition: TopicPartition, view: RoundView) -> bool:
-    """Return whether canceling keeps min.insync.replicas in sync; if that is unknown, whether it keeps the whole
-    ISR.
+    """Return whether canceling keeps min.insync.replicas replicas in sync.
+
+    If that is unknown, return whether canceling keeps the whole ISR.
     """
     if partition.topic not in view.goal.min_isr or partition not in view.cluster.moves:
         return _keeps_isr(partition, view)

@@ -98,8 +98,9 @@ def stale_plan(changes: Sequence[tuple[TopicPartition, Replicas, Replicas]]) -> 
 
 
 def conflicting_plan(conflicts: Sequence[tuple[TopicPartition, Replicas, Replicas]]) -> Failure:
-    """Return the failure for partitions that are moving elsewhere, given as (partition, planned, actual
-    destination).
+    """Return the failure for partitions that are moving elsewhere.
+
+    Each conflict is given as (partition, planned destination, actual destination).
     """
     lines = [
         f"{partition} is moving to {_ids(actual)}, not to {_ids(planned)}" for partition, planned, actual in conflicts

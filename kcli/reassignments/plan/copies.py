@@ -56,8 +56,9 @@ class Copy(NamedTuple):
 
     @property
     def links(self) -> dict[Link, int]:
-        """Return how many times the partition's data is transferred, by (broker, "sends", "receives" or
-        "relocates").
+        """Return how many times the partition's data is transferred, by (broker, direction).
+
+        The direction is "sends", "receives" or "relocates".
         """
         links: dict[Link, int] = {(broker, "receives"): 1 for broker in self.destinations}
         if links and self.leader is not None:
@@ -66,8 +67,9 @@ class Copy(NamedTuple):
 
     @property
     def writes(self) -> dict[Link, int]:
-        """Return the throttled bandwidth that produce traffic uses on Apache Kafka, in bytes/s by (broker,
-        direction).
+        """Return the throttled bandwidth that produce traffic uses on Apache Kafka.
+
+        The result is in bytes/s, by (broker, direction).
         """
         return {
             link: self.write_rate * (times + self.followers if link[1] == "sends" else times)

@@ -196,8 +196,9 @@ def disk_uses(
     sizes: Mapping[TopicPartition, int],
     log_dirs: LogDirs,
 ) -> list[DiskUse]:
-    """Return the disk space that each move needs and frees, omitting new replicas whose broker may choose a
-    directory.
+    """Return the disk space that each move needs and frees.
+
+    New replicas whose broker may choose a directory are omitted.
     """
     places = replica_places(log_dirs)
     only_open = {broker: choices[0] for broker in log_dirs if len(choices := open_paths(log_dirs, broker)) == 1}

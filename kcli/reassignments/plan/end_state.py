@@ -44,7 +44,9 @@ def remaining_replicas(drained: Cordons, partitions: Partitions, log_dirs: LogDi
 
 
 def with_wrong_leader(end_state: EndState, partitions: Partitions) -> list[TopicPartition]:
-    """Return the partitions led by a demoted broker, and those in `end_state.leaders` not led by their preferred
+    """Return the partitions that have the wrong leader.
+
+    These are the partitions led by a demoted broker, and those in `end_state.leaders` not led by their preferred
     replica.
     """
     return sorted(

@@ -66,9 +66,7 @@ def resumed_entry(entries: Entries, plan: ReassignmentPlan, undoes: str | None) 
 
 
 def with_entry(plan: ReassignmentPlan, entry: RecordedReassignment) -> ReassignmentPlan:
-    """Return the plan, supplemented with the assignments, topic IDs and disk limit in its first attempt's journal
-    entry.
-    """
+    """Return the plan with the assignments, topic IDs and disk limit added from the first attempt's journal entry."""
     recorded = plan_of(entry)
     return plan._replace(
         targets=_merged(plan.targets, recorded.targets),
@@ -141,9 +139,7 @@ def cordons_to_restore(entries: Entries, undone: RecordedReassignment) -> Cordon
 
 
 def previous_orders(entries: Entries, present: Mapping[TopicPartition, Replicas]) -> dict[TopicPartition, Replicas]:
-    """Return the replica lists in `present`, in the original order for partitions whose journaled reassignment is
-    unfinished.
-    """
+    """Return the replica lists in `present`, in the original order where a journaled reassignment is unfinished."""
     last = {
         target.key: (entry, target.replicas)
         for entry in reversed(entries)
@@ -177,7 +173,5 @@ def orders_if_cancelled(entries: Entries) -> dict[tuple[TopicPartition, str | No
 
 
 def unreleased_claims(entries: Entries) -> Claims:
-    """Return, for each throttle config that a journal entry has not yet restored, the newest record of its previous
-    value.
-    """
+    """Return the newest record of the previous value of each throttle config not yet restored by a journal entry."""
     return {key: claim for entry in reversed(entries) for key, claim in entry.claims.items()}

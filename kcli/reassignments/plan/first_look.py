@@ -44,8 +44,9 @@ def _present_replicas(plan: ReassignmentPlan, cluster: Observation) -> dict[Topi
 
 
 def goal_of(plan: ReassignmentPlan, cluster: Observation, *, force: bool, is_begun: bool) -> Goal:
-    """Return the Goal for executing a plan. Raises Failure if another client has reassigned, or is reassigning, its
-    partitions.
+    """Return the Goal for executing a plan.
+
+    Raises Failure if another client has reassigned, or is reassigning, the plan's partitions.
 
     force     reassign the conflicting partitions anyway
     is_begun  the plan resumes or undoes a journal entry; a conflict fails only its partition, if others remain to move

@@ -55,9 +55,7 @@ class Readings:
         return 1000 * self.gained / self.span_ms if self.span_ms else 0
 
     def has_shrunk(self, reading: Reading) -> bool:
-        """Whether retention or compaction has shrunk the logs since the last reading, or a new replica has
-        restarted.
-        """
+        """Whether retention or compaction shrank the logs since the last reading, or a new replica has restarted."""
         last = self._readings[-1]
         return reading.total < last.total or reading.total - reading.lacking < last.total - last.lacking
 

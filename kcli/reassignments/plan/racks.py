@@ -13,8 +13,9 @@ def crowding(racks: Sequence[Hashable]) -> int:
 
 
 def even_counts(factor: int, rack_sizes: Iterable[int]) -> list[tuple[int, int]]:
-    """Return each rack's (minimum, maximum) replica count for an evenly spread partition, given its number of
-    brokers.
+    """Return each rack's (minimum, maximum) replica count for an evenly spread partition.
+
+    `rack_sizes` gives the number of brokers in each rack.
     """
     sizes = [*rack_sizes]
     level = 0

@@ -71,8 +71,9 @@ class LogHistory(NamedTuple):
 
 
 def window_rate(history: LogHistory, window_ms: int) -> Rate:
-    """Return the mean write rate in the window, or since the first record if the partition is younger than the
-    window.
+    """Return the mean write rate in the window.
+
+    If the partition is younger than the window, return the mean rate since the first record.
     """
     if history.window_start.offset < 0:
         return Rate(0, is_sampled=window_ms < _MIN_SPAN_MS)

@@ -13,8 +13,7 @@ from kcli.reassignments.plan.waits import Wait
 
 
 class RoundView:
-    """The read-only inputs of one iteration of the reassignment loop: the goal, the run's state and the observed
-    cluster.
+    """The read-only inputs of one reassignment loop iteration: the goal, the run's state and the observed cluster.
 
     `now_ms` is from a monotonic clock.
 
@@ -68,9 +67,7 @@ class RoundView:
         )
 
     def missing_brokers(self, target: TargetReplicas) -> list[int]:
-        """Return the brokers that a move needs in order to finish, but that are not alive or have the replica
-        offline.
-        """
+        """Return the brokers that a move needs in order to finish, but that are down or have the replica offline."""
         controller = self.cluster.controller
         described = self.cluster.partitions[target.key]
         replicas = self.cluster.replicas(target.key)
@@ -81,9 +78,7 @@ class RoundView:
         return [broker for broker in needed if broker in described.offline or broker not in controller.alive]
 
     def broker_wait(self, brokers: Iterable[int]) -> Wait | None:
-        """Return a Wait that says why the lowest-numbered of these brokers is unavailable; None if `brokers` is
-        empty.
-        """
+        """Return a Wait that says why the lowest-numbered of `brokers` is unavailable; None if `brokers` is empty."""
         broker = min(brokers, default=None)
         if broker is None:
             return None

@@ -14,8 +14,9 @@ from kcli.reassignments.plan.waits import Wait
 
 
 class Goal(NamedTuple):
-    """The fixed parameters of a reassignment run. The target assignments are in `RunState`, since their order may
-    change.
+    """The fixed parameters of a reassignment run.
+
+    The target assignments are in `RunState`, since their order may change.
 
     origins         each partition's replicas at the start; a partition that another client moves is left alone
     former          the replicas before the first attempt; a preferred leader that has changed since is elected
@@ -51,9 +52,7 @@ class Submission(NamedTuple):
 
 
 class Contradiction(NamedTuple):
-    """Since when, and for how many polls, a partition's metadata has disagreed with the controller's reassignment
-    list.
-    """
+    """Since when, and for how many polls, a partition's metadata has contradicted the controller's reassignments."""
 
     since_ms: int
     rounds: int = 0

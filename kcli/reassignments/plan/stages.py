@@ -124,9 +124,7 @@ def _may_be_relocating(target: TargetReplicas, view: RoundView) -> bool:
 
 
 def _status_at_rest(target: TargetReplicas, view: RoundView) -> Status:
-    """Return the status (pending, failed or skipped) of a partition that is not being reassigned and is not at its
-    target.
-    """
+    """Return the status (pending, failed or skipped) of a partition that is neither moving nor at its target."""
     partition = target.key
     goal = view.goal
     replicas = view.cluster.partitions[partition].replicas

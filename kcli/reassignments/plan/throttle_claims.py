@@ -30,8 +30,9 @@ ConfigChanges = dict[ConfigKey, ConfigChange]
 
 
 class ThrottleUse(NamedTuple):
-    """The data transfers to throttle: replication between brokers, and the brokers that move replicas between log
-    directories.
+    """The data transfers to throttle.
+
+    These are replication between brokers, and the brokers that move replicas between log directories.
     """
 
     routes: Mapping[TopicPartition, ReplicationRoute] = {}
@@ -180,8 +181,9 @@ def _own_replicas(
 
 
 class Release(NamedTuple):
-    """The config changes that restore throttle configs, and the throttles left because they are unreadable or still
-    needed.
+    """The config changes that restore throttle configs, and the throttles left in place.
+
+    A throttle is left if it is unreadable or still needed.
     """
 
     changes: ConfigChanges

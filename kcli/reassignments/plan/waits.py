@@ -23,8 +23,9 @@ class Wait(NamedTuple):
 
 
 class Waits:
-    """Tracks how long partitions have waited for a broker or for disk space. Partitions with the same Wait share a
-    timer.
+    """Tracks how long partitions have waited for a broker or for disk space.
+
+    Partitions with the same Wait share a timer.
 
     since_ms    when each wait began; a wait is forgotten unless it is added again in each iteration
     reportable  the partitions of each wait that has lasted long enough to be reported

@@ -28,9 +28,7 @@ class FormatOptions(NamedTuple):
     value_type: str | None
 
     def of(self, part: str) -> tuple[str | None, str | None, str | None]:
-        """Return the (format, schema, Protobuf message type) options for keys if `part` is KEY, otherwise for
-        values.
-        """
+        """Return the (format, schema, Protobuf message type) options for keys if `part` is KEY, else for values."""
         if part == KEY:
             return self.key_format, self.key_schema, self.key_type
         return self.value_format, self.value_schema, self.value_type
@@ -80,8 +78,9 @@ def _is_subject(name: str) -> bool:
 
 
 def take_registry_configs(connection: Connection, properties: dict[str, str]) -> Connection:
-    """Move the schema registry configs from formatter or reader properties (as in Confluent's tools) to the
-    connection.
+    """Move the schema registry configs from formatter or reader properties to the connection.
+
+    Confluent's tools take these configs as such properties.
     """
     moved = {}
     for name in list(properties):
@@ -92,9 +91,7 @@ def take_registry_configs(connection: Connection, properties: dict[str, str]) ->
 
 
 def with_confluents_default(connection: Connection) -> Connection:
-    """Return the connection with a schema registry URL: the configured one, a discovered one, or Confluent's
-    default.
-    """
+    """Return the connection with a schema registry URL: configured, discovered, or Confluent's default."""
     from kcli.records.registry import discovery
 
     if registry_configs.URL in connection.configs:

@@ -53,8 +53,9 @@ class ConsoleReader(ABC):
         """Flush the output, report the number of records, and return the exit code."""
 
     def _count_lines(self, count: int, *, is_explained: bool = False) -> list[str]:
-        """Return Kafka's final record count line. For a short-form command at a terminal, report only if no records
-        were read.
+        """Return Kafka's final record count line.
+
+        For a short-form command at a terminal, report only if no records were read.
 
         is_explained  whether another line says why there are no records
         """
@@ -66,8 +67,9 @@ class ConsoleReader(ABC):
         self._warn(failure)
 
     def _report_timeout(self) -> None:
-        """Report the expiry of --timeout-ms as an error, as Kafka's tools do, because some scripts look for that
-        message.
+        """Report the expiry of --timeout-ms as an error, as Kafka's tools do.
+
+        Some scripts look for that message.
         """
         if is_script_call():
             from kcli.command_line import script_failures

@@ -266,8 +266,7 @@ def is_printed_record(line: bytes) -> bool:
 
 
 class StartOffset(NamedTuple):
-    """Where a consumer starts: at an `offset`, at the `last` N records, at a time (`when`), or at earliest or latest
-    (`word`).
+    """Where a consumer starts: at an `offset`, the `last` N records, a time (`when`), or earliest/latest (`word`).
 
     at_least  start at this offset, clamped to each partition's start and end
     """

@@ -118,8 +118,9 @@ class Cause(NamedTuple):
 
 
 class HeaderReader:
-    """Reads dead-letter headers in the known frameworks' formats, or under user-specified names, which take
-    precedence.
+    """Reads dead-letter headers in the known frameworks' formats, or under user-specified names.
+
+    User-specified names take precedence.
     """
 
     def __init__(self, origin_header: str | None = None, reason_header: str | None = None) -> None:

@@ -120,8 +120,9 @@ class RecordFilter(NamedTuple):
         return not missing
 
     def positions(self, records: bytes) -> Iterator[int] | None:
-        """Return the ascending byte positions of possible matches in a batch. Only the records at these positions can
-        match.
+        """Return the ascending byte positions of possible matches in a batch.
+
+        Only the records at these positions can match.
 
         Return None if every record has to be decoded.
         """

@@ -29,9 +29,7 @@ class _Window:
 
 
 class LastRecords:
-    """Finds where the last N records of each partition begin, by fetching and counting batches backwards from the
-    end.
-    """
+    """Finds where each partition's last N records begin, by fetching and counting batches backwards from the end."""
 
     def __init__(self, requested: int) -> None:
         self._requested = requested

@@ -52,8 +52,9 @@ class MatchSearch:
         return not self._not_read_to_end
 
     def rounds(self) -> Iterator[list[FoundRecord] | None]:
-        """Yield the matches whose order is final after each round of reading, and None at intervals during a long
-        round.
+        """Yield the matches whose order is final after each round of reading.
+
+        During a long round, yield None at intervals.
         """
         while self._needed and (pieces := self.merge.next_pieces()):
             yield from self._read_pieces(pieces)
@@ -113,8 +114,9 @@ class _Piece:
         merge.add(covered, matches, reached_ms, self.size)
 
     def _covered(self) -> tuple[OffsetRange, int | None]:
-        """Return the offsets searched up to the last kept match (all, if under the limit), and the last timestamp
-        searched.
+        """Return the offsets searched up to the last kept match, and the last timestamp searched.
+
+        If the matches are under the limit, all searched offsets are returned.
         """
         if len(self.matches) < self._needed:
             return self.offsets, self._reached_ms

@@ -88,15 +88,14 @@ class Merge(Generic[Item]):
         return items
 
     def remaining(self) -> list[OffsetRange]:
-        """Return the ranges that a later merge must read to continue: the unread offsets, and matches that were not
-        taken.
-        """
+        """Return the ranges that a later merge must read to continue: the unread offsets, and matches not taken."""
         ranges = [self._remaining(partition) for partition in self._partitions.values()]
         return [part for part in ranges if part.length > 0]
 
     def reached_ms(self) -> int | None:
-        """Return the timestamp up to which all partitions have been searched, or None if unknown or the search is
-        complete.
+        """Return the timestamp up to which all partitions have been searched.
+
+        Return None if the timestamp is unknown or the search is complete.
         """
         times = [
             partition.matches[0].time_ms if partition.matches else partition.reached_ms

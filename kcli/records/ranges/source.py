@@ -195,9 +195,7 @@ class RangeSource:
         return {partition: lookup.found[partition].offset for partition in times}
 
     def open_transactions(self, partitions: Sequence[TopicPartition]) -> list[str]:
-        """Return warnings about partitions in which an open transaction hides records from this read_committed
-        reader.
-        """
+        """Return warnings about partitions where an open transaction hides records from this read_committed reader."""
         if not self._configs.committed:
             return []
         ends = self.offsets(dict.fromkeys(partitions, LATEST), committed=False)

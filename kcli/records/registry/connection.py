@@ -39,8 +39,9 @@ _OAUTH_CONFIGS = {
 
 
 class RegistryConnection:
-    """How to reach a schema registry and authenticate to it. Raises ConfigurationError if a config is missing or
-    invalid.
+    """How to reach and authenticate to a schema registry.
+
+    Raises ConfigurationError if a config is missing or invalid.
 
     urls       the instances of one registry, without user names and passwords
     timeout_s  for one request with its complete response
@@ -77,8 +78,9 @@ class RegistryConnection:
             raise ConfigurationError(f"{PREFIX}ssl.*: {error.message}", error.advice) from error
 
     def _timeout_s(self) -> float:
-        """Return the request timeout: the sum of the connect and read timeouts, which Confluent's clients apply
-        separately.
+        """Return the request timeout: the sum of the connect and read timeouts.
+
+        Confluent's clients apply the two timeouts separately.
         """
         texts = {name: self._configs[name] for name in TIMEOUTS if name in self._configs}
         for name, text in texts.items():

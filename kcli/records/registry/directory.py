@@ -23,8 +23,9 @@ SchemaId = int | str  # a number, or a GUID
 
 
 class SchemaDirectory:
-    """A SchemaSource backed by a directory, which need not exist before `save`. Raises ConfigurationError if its file
-    is unreadable.
+    """A SchemaSource backed by a directory, which need not exist before `save`.
+
+    Raises ConfigurationError if the source's file is unreadable.
 
     schemas   by context and id, and by context and GUID
     versions  by subject and version
@@ -65,9 +66,7 @@ class SchemaDirectory:
         return self._schema(guid, subject, sorted(context for context, name in self.schemas if name == guid))
 
     def _schema(self, schema_id: SchemaId, subject: str, other_contexts: list[str]) -> Schema:
-        """Look up a schema id, first in the registry contexts where `subject` uses that id, then in
-        `other_contexts`.
-        """
+        """Look up a schema id in the registry contexts where `subject` uses that id, then in `other_contexts`."""
         contexts = sorted(
             context_of(name)
             for (name, _), entry in self.versions.items()

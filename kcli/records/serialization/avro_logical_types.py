@@ -38,8 +38,9 @@ class Conversion(NamedTuple):
 
 
 def conversion(schema: Mapping[str, Any], notation: Notation) -> Conversion | None:
-    """Return the conversion for a schema's logical type, or None without a valid one: then the underlying type
-    applies.
+    """Return the conversion for a schema's logical type, or None if the schema has no valid logical type.
+
+    With None, the underlying type applies.
     """
     size = schema.get("size") if schema["type"] == "fixed" else None
     kind, _, unit = str(schema.get("logicalType")).rpartition("-")

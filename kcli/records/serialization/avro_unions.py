@@ -88,9 +88,7 @@ class Union(AvroType):
         return choice.branch != index or choice.is_by_name
 
     def _is_rival(self, other_index: int, index: int, json_type: type) -> bool:
-        """Return whether union branch `other_index` might also accept the JSON of branch `index`, judging by types
-        only.
-        """
+        """Return whether union branch `other_index` might also accept branch `index`'s JSON, judging by types only."""
         branch = self._branches[index]
         other = self._branches[other_index]
         if isinstance(branch, Record):
@@ -141,9 +139,7 @@ class Union(AvroType):
         return (self._indexes[name],) if name in self._indexes else self._short_names.get(name, ())
 
     def _fitting_branch(self, indexes: Sequence[int], value: JsonValue, choices: Choices) -> Choice:
-        """Return the first of these branches that accepts the value, preferring records with exactly the value's
-        fields.
-        """
+        """Return the first given branch that accepts the value, preferring records with exactly the value's fields."""
         complete = [index for index in indexes if _has_fields_of(self._branches[index], value)]
         errors: list[InvalidValue] = []
         for candidates in (complete, [index for index in indexes if index not in complete]):

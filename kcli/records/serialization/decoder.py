@@ -47,8 +47,9 @@ class Decoded(NamedTuple):
 
 
 class RecordDecoder:
-    """A thread-safe decoder of record keys and values. Raises ConfigurationError if a format's schema file cannot be
-    used.
+    """A thread-safe decoder of record keys and values.
+
+    Raises ConfigurationError if a format's schema file cannot be used.
 
     find_source  called once, when a record first refers to a schema; returns None if there is no registry
     on_outage    receives the first failure to use the registry; by default it is reported in `problems`
@@ -88,8 +89,9 @@ class RecordDecoder:
         return self._formats[part].name != formats.BYTES
 
     def has_named_format(self, part: str) -> bool:
-        """Return whether the user specified a format for `part` (key or value), so that every record should be
-        decodable.
+        """Return whether the user specified a format for `part` (key or value).
+
+        If so, every record should be decodable.
         """
         return self._readers[part] is not None or self._formats[part].name not in (formats.AUTOMATIC, formats.BYTES)
 

@@ -60,9 +60,7 @@ class Encoder(NamedTuple):
     for_message: "Callable[[str], Encoder] | None" = None
 
     def with_header(self, guid: str) -> "Encoder":
-        """Return a copy of this encoder that puts the schema's GUID in a record header, instead of an id in a
-        prefix.
-        """
+        """Return a copy of this encoder that puts the schema's GUID in a record header, not an id in a prefix."""
         for_message = self.for_message
         return self._replace(
             prefix=b"",
@@ -172,8 +170,9 @@ def _protobuf_encoder(messages: "ProtobufSchema", message_type: str | None, sche
 
 
 def find_schema(source: SchemaSource, name: str, message_type: str | None, subject: str = "") -> FoundSchema:
-    """Fetch the schema with which records are to be written. Raises ConfigurationError, RegistryError,
-    RegistryUnreachable.
+    """Fetch the schema with which records are to be written.
+
+    Raises ConfigurationError, RegistryError or RegistryUnreachable.
 
     name          SUBJECT, SUBJECT@VERSION, or an id
     message_type  the name of a Protobuf message; None: the first of its file

@@ -45,9 +45,7 @@ class Format(NamedTuple):
 
 @contextmanager
 def using_schema(name: str) -> Iterator[None]:
-    """Convert InvalidSchema raised in this block to a ConfigurationError that mentions the schema file or subject
-    `name`.
-    """
+    """Convert InvalidSchema raised in this block to a ConfigurationError citing the schema file or subject `name`."""
     try:
         yield
     except InvalidSchema as error:
@@ -55,8 +53,9 @@ def using_schema(name: str) -> Iterator[None]:
 
 
 def local_codec(chosen: Format, notation: Notation) -> Codec | None:
-    """Return the codec of a format that needs no registry; None for other formats and for BYTES. Raises
-    ConfigurationError.
+    """Return the codec of a format that needs no registry; None for other formats and for BYTES.
+
+    Raises ConfigurationError.
 
     A .proto file has a codec for each message: use `protobuf_file` for it.
     """

@@ -51,8 +51,9 @@ def as_in_java(draft: Any) -> Any:
     evolve = validator_class.evolve
 
     def evolve_with_keywords(validator: Any, **changes: Any) -> Any:
-        """Keep the Java-compatible checks in a subschema with `$schema`, where jsonschema would use its stock
-        validator.
+        """Keep the Java-compatible checks in a subschema with `$schema`.
+
+        jsonschema would otherwise use its stock validator there.
         """
         evolved = evolve(validator, **changes)
         if type(evolved) is validator_class:
@@ -105,9 +106,7 @@ def _pattern_properties(
 def _additional_properties(
     check: Keyword, validator: Any, subschema: Any, instance: Any, schema: Any
 ) -> Iterable[ValidationError] | None:
-    """Validate `additionalProperties`, treating names that match a `patternProperties` Java regex as declared
-    properties.
-    """
+    """Validate `additionalProperties`, treating names that match a `patternProperties` Java regex as declared."""
     if isinstance(instance, dict) and "patternProperties" in schema:
         patterns = list(map(_compiled, schema["patternProperties"]))
         matching = (name for name in instance if any(pattern.search(name) for pattern in patterns))

@@ -14,9 +14,7 @@ MAX_DECOMPRESSED_BYTES = 64 << 20
 
 
 class OtherFrame(NamedTuple):
-    """The wire format of a non-Confluent serializer: a prefix of `size` bytes that begins with the magic bytes
-    `start`.
-    """
+    """A non-Confluent serializer's wire format: a prefix of `size` bytes that begins with the magic bytes `start`."""
 
     name: str
     start: bytes

@@ -65,8 +65,9 @@ def _main_file(files: Sequence[FileDescriptorProto], message_type: str | None) -
 
 
 def _available_imports(text: str, path: Path) -> dict[str, str]:
-    """Return the contents, by name, of the files that a schema imports directly or indirectly, omitting missing
-    files.
+    """Return the contents, by name, of the files that a schema imports directly or indirectly.
+
+    Missing files are omitted.
     """
     texts = dict[str, str]()
     missing = _IMPORT.findall(text)

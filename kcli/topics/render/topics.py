@@ -18,8 +18,9 @@ def names(topics: Sequence[TopicListing]) -> str:
 
 
 def header(description: TopicDescription) -> str:
-    """Format a topic's line of --describe, with tab-separated fields; a space follows each colon, even without a
-    value.
+    """Format a topic's line of --describe, with tab-separated fields.
+
+    A space follows each colon, even without a value.
     """
     topic = description.topic
     fields = [f"Topic: {topic.name}"]

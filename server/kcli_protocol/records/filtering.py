@@ -38,9 +38,7 @@ def filter_records(head: Header, body: bytes, stays: bytes | bytearray, horizon_
 
 
 def _remaining_bytes(body: bytes, stays: Iterable[int]) -> tuple[list[bytes], Collection[int]]:
-    """Return the byte ranges of the records flagged in `stays`, and the set of their zigzag-encoded timestamp
-    deltas.
-    """
+    """Return the byte ranges of the records flagged in `stays`, and their set of zigzag-encoded timestamp deltas."""
     parts, begin, at, places = [], 0, 0, _places()
     deltas, last = set[int](), -1
     for stay in stays:

@@ -82,8 +82,9 @@ def _check_in_detail(data: bytes, head: Header, keyed: bool, times: TimeRange) -
 
 
 def append_time_rejection(head: Header) -> RecordsRejected:
-    """Return the error for a batch whose producer set the timestamp type to LogAppendTime, which only the broker may
-    do.
+    """Return the error for a batch whose producer set the timestamp type to LogAppendTime.
+
+    Only the broker may set that type.
     """
     errors = _RecordErrors()
     errors.has_invalid_timestamp = True

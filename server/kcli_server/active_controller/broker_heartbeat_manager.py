@@ -225,15 +225,17 @@ class BrokerHeartbeatManager:
         return response
 
     async def _prepare(self, pieces: list[Callable[[Image], ControllerResult[None]]]) -> None:
-        """Apply the partition changes of a large broker state change ahead of it in batches, to keep the event loop
-        responsive.
+        """Apply the partition changes of a large broker state change in advance, in batches.
+
+        Batching keeps the event loop responsive.
         """
         if pieces:
             await self._controller.decide_in_turns(pieces)
 
     def _is_alive(self, broker_id: NodeId) -> bool:
-        """Return whether a registered broker may still be running: it is connected, or has had no time to connect
-        yet.
+        """Return whether a registered broker may still be running.
+
+        Such a broker is connected, or has had no time to connect yet.
         """
         state = self._brokers.get(broker_id)
         broker = self._controller.image.brokers.get(broker_id)
@@ -270,9 +272,7 @@ class BrokerHeartbeatManager:
         return response
 
     def _shutdown_steps(self, broker_id: NodeId) -> Iterator[Callable[[Image], ControllerResult[Any]]]:
-        """Yield controller operations that move the remaining partition leaderships off a broker in controlled
-        shutdown.
-        """
+        """Yield controller operations that move the remaining leaderships off a broker in controlled shutdown."""
         yield from brokers.prepare_fencing(self._controller.image, self._config.static, broker_id)
 
     def _record_contact(self, broker_id: NodeId, client: ClientConnection | None) -> BrokerState:
@@ -287,8 +287,9 @@ class BrokerHeartbeatManager:
         return state
 
     def _others_caught_up(self, broker_id: NodeId) -> bool:
-        """Return whether all other active brokers have replayed the metadata log up to where a stopping broker lost its
-        leaderships.
+        """Return whether all other active brokers have caught up with a stopping broker's loss of leaderships.
+
+        A broker has caught up once it has replayed the metadata log up to that point.
         """
         leaving = self._brokers.get(broker_id)
         others = [

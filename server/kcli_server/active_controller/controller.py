@@ -132,8 +132,9 @@ class ActiveController:
             self._noop_timer = None
 
     async def decide(self, decide: Callable[[Image], ControllerResult[R]]) -> R:
-        """Call `decide` on the latest metadata image, append the records that it returns, and return its response after
-        the commit.
+        """Call `decide` on the latest metadata image, and append the resulting records.
+
+        Return the response of `decide` after the commit.
 
         Even a rejection or a response without records waits until the metadata that it read is committed.
         Raises Rejected if `decide` does, or with NOT_CONTROLLER if this node is not the leader, or loses leadership
@@ -181,8 +182,9 @@ class ActiveController:
         key: Callable[[Any], Hashable],
         max_entries: int = ENTRIES_PER_PIECE,
     ) -> R:
-        """Process a large request in batches of entries, and merge the responses. The entries must be independent of
-        each other.
+        """Process a large request in batches of entries, and merge the responses.
+
+        The entries must be independent of each other.
 
         request_field, response_field  the names of the request's array and of the response's array
         key                            returns an entry's subject; entries with the same subject stay in one batch
@@ -243,8 +245,9 @@ class ActiveController:
         self._noop_timer = asyncio.get_running_loop().call_later(self._max_idle_ms / 1000, self._append_noop)
 
     def _append_noop(self) -> None:
-        """Append a NoOpRecord if the metadata log has been idle, so that observers can tell that they are up to date
-        (KIP-835).
+        """Append a NoOpRecord if the metadata log has been idle (KIP-835).
+
+        The record lets observers tell that they are up to date.
         """
         try:
             if self._clock.now_ms() - self._last_append_ms >= self._max_idle_ms and not self._lock.locked():

@@ -58,8 +58,9 @@ def remove_rejected_entries(access: AccessCheck, request: Any, field: str, check
 
 
 def append_entries(array: str, entries: Iterable[Any], *, first: bool = False) -> Callable[[Any], Any]:
-    """Return a function that appends `entries` to the array field `array` of a response, or prepends them if `first` is
-    set.
+    """Return a function that appends `entries` to the array field `array` of a response.
+
+    If `first` is set, the function prepends the entries instead.
     """
 
     def complete(response: Any) -> Any:

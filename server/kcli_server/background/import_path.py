@@ -7,8 +7,9 @@ from itertools import takewhile
 
 
 def python_path(*packages: str) -> str:
-    """Return a PYTHONPATH that gives a child process this process's import order, with the standard library before
-    site-packages.
+    """Return a PYTHONPATH that gives a child process this process's import order.
+
+    The standard library comes before site-packages.
 
     Python and test runners also put the directories of scripts and tests before the standard library. Such a directory
     is omitted, unless PYTHONPATH lists it, or one of `packages` is imported from it.

@@ -22,9 +22,7 @@ MAX_LONG_RESPONSES = 4  # built concurrently; each holds memory until it is comp
 
 
 class LoopTurns:
-    """Limits the work done in each iteration ("turn") of the event loop, so that large requests do not starve other
-    clients.
-    """
+    """Limits the work in each event loop iteration ("turn"), so that large requests do not starve other clients."""
 
     def __init__(self) -> None:
         self._room = ENTRIES_PER_TURN  # budget left in this turn

@@ -57,8 +57,9 @@ from kcli_server.request_context import ClientConnection
 
 
 class Broker:
-    """The broker state that request handlers work with. On a controller-only node, it has no replicas or log
-    directories.
+    """The broker state that request handlers work with.
+
+    On a controller-only node, the state has no replicas or log directories.
 
     controller          this node's controller, which knows the active controller; `members` tracks broker heartbeats
     controller_channel  sends requests to the active controller, on whichever node it is

@@ -150,9 +150,7 @@ class ReplicaManager:
 
     @property
     def applied_offset(self) -> int:
-        """Return the metadata offset up to which this node has applied all urgent changes, such as leadership
-        changes.
-        """
+        """Return the metadata offset up to which this node has applied all urgent changes, such as new leadership."""
         return self._applied_offset if self._changes.has_urgent else self._metadata.image.offset
 
     def disconnected_leaders(self) -> frozenset[NodeId]:

@@ -63,8 +63,9 @@ class AuthenticationOutcome(Enum):
 
 
 class RequestMetrics:
-    """Request metrics by handler name (or FETCH_FOLLOWER, FETCH_CONSUMER), and authentications by mechanism and
-    listener.
+    """Request metrics by handler name, and authentications by mechanism and listener.
+
+    FETCH_FOLLOWER or FETCH_CONSUMER can take the place of a handler name.
     """
 
     def __init__(self) -> None:

@@ -66,8 +66,9 @@ class FetchFromLeader:
         catching_up: Collection[TopicIdPartition],
         on_response: Callable[[], None],
     ) -> "FetchFromLeader | None":
-        """Create a follower's fast path for fetching, or return None unless `request` is a one-partition incremental
-        Fetch.
+        """Create a follower's fast path for fetching.
+
+        Return None unless `request` is a one-partition incremental Fetch.
         """
         if request.session_epoch <= FIRST_EPOCH or request.forgotten_topics_data or len(request.topics) != 1:
             return None

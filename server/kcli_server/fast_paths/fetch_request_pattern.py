@@ -44,8 +44,7 @@ class FetchRequestPattern(Generic[T]):
         return (correlation_id, epoch, offset, stop) if (api, head, middle, tail) == self._known else None
 
     def learn(self, version: int, frame: memoryview, position: int, request: FetchRequest) -> bool:
-        """Remember the byte layout of a Fetch request, and return whether it repeats the previous Fetch on this
-        connection.
+        """Remember a Fetch request's byte layout, and return whether it repeats this connection's previous Fetch.
 
         `request` was decoded from `frame[position:]`.
         """
@@ -81,8 +80,9 @@ class FetchRequestTemplate:
 
     @staticmethod
     def of(frame: bytes) -> "FetchRequestTemplate | None":
-        """Create a template from a size-prefixed single-partition Fetch request, or return None if its version is too
-        old.
+        """Create a template from a size-prefixed single-partition Fetch request.
+
+        Return None if the request's version is too old.
         """
         _, _, version, _, client_id_bytes = _head.unpack_from(frame)
         return FetchRequestTemplate(frame, max(client_id_bytes, 0)) if version >= FIRST_VERSION else None

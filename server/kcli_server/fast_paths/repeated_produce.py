@@ -121,9 +121,7 @@ class RepeatedProduce:
         return produced.response
 
     def replicated(self, produced: "ProducedRun") -> Bytes:
-        """Encode the responses to Produce requests that waited for replication, once it has succeeded, failed or timed
-        out.
-        """
+        """Encode the responses to Produce requests whose wait for replication has succeeded, failed or timed out."""
         waiting = self._waiting
         partition = self._partition
         while waiting and (waiting[0] is produced or waiting[0].has_response):

@@ -34,8 +34,9 @@ class Group(Protocol):
 
     @property
     def is_replaceable(self) -> bool:
-        """Return whether the group only stores offsets, so that it can expire with them or be replaced by another group
-        type.
+        """Return whether the group only stores offsets.
+
+        Such a group can expire with its offsets, or be replaced by another group type.
         """
         ...
 

@@ -251,8 +251,9 @@ class GroupCoordinatorShard:
         return decision.build(None)
 
     def _delete_topic_offsets(self, decision: DecisionBuilder) -> None:
-        """Delete offsets of deleted topics, until a full sweep finds none, as a transaction may commit some
-        meanwhile.
+        """Delete the offsets of deleted topics, until a full sweep finds none.
+
+        The sweep is repeated because a transaction may commit such offsets meanwhile.
         """
         for group_id in self._deletion_sweep.next_groups(self.offsets.group_ids()):
             for topic, partition in self.offsets.partitions_of_topics(group_id, self._deleted_topics):
@@ -439,8 +440,9 @@ class GroupCoordinatorShard:
     def begin_deleting_share_offsets(
         self, group_id: str, topic_ids: Collection[UUID] | None, now: Now
     ) -> Decision[dict[UUID, frozenset[int]]]:
-        """Prepare to delete a share group's state for `topic_ids` (None: all). Returns the partitions that may have
-        state.
+        """Prepare to delete a share group's state for `topic_ids` (None: all).
+
+        Return the partitions that may have state.
 
         Raises Rejected: GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP.
         """

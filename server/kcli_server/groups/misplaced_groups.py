@@ -27,8 +27,9 @@ GROUP_ID_START = 4
 
 @value_class
 class TakeoverKey:
-    """The key of a record that marks a __consumer_offsets partition's misplaced groups as copied to their correct
-    partition.
+    """The key of a record that marks a __consumer_offsets partition's misplaced groups as copied.
+
+    The copies are in each group's correct partition.
     """
 
     partition: int

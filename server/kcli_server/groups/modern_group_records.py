@@ -99,9 +99,7 @@ class Protocol:
 
 @value_class
 class ClassicMember:
-    """The session timeout and protocols from the JoinGroup of a consumer group member that uses the classic
-    protocol.
-    """
+    """The JoinGroup session timeout and protocols of a consumer group member that uses the classic protocol."""
 
     session_timeout_ms: int = 0
     supported_protocols: Sequence[Protocol] = ()
@@ -200,9 +198,7 @@ class DeletingTopic:
 
 @value_class
 class StatesValue:
-    """A share group's partitions whose state at the share coordinator is initializing, initialized, or being
-    deleted.
-    """
+    """A share group's partitions whose share coordinator state is initializing, initialized, or being deleted."""
 
     initializing_topics: Sequence[StatesTopic]
     initialized_topics: Sequence[StatesTopic]

@@ -29,9 +29,7 @@ from kcli_server.request_context import RequestContext
 
 
 class Deleted(NamedTuple):
-    """A partition's DeleteRecords result, to be sent once the log start offset of every replica has reached
-    `offset`.
-    """
+    """A partition's DeleteRecords result, to be sent once every replica's log start offset has reached `offset`."""
 
     result: DeleteRecordsPartitionResult
     partition: Partition

@@ -1,5 +1,6 @@
-"""DescribeConfigs (key 32): the configs of topics, brokers, groups and client metrics, with the source of each
-value, and the levels of this node's loggers.
+"""DescribeConfigs (key 32): the configs of topics, brokers, groups and client metrics, and this node's log levels.
+
+Each config value comes with its source.
 
 Errors, per resource: INVALID_REQUEST, INVALID_TOPIC_EXCEPTION, UNKNOWN_TOPIC_OR_PARTITION.
 Source: KIP-133, KIP-226 (v1: synonyms), KIP-412 (loggers), KIP-569 (v3: types, docs), KIP-714 (client metrics).
@@ -108,8 +109,9 @@ class _ConfigDescriber:
 
 
 def _check_broker(broker: Broker, name: str, but: str) -> None:
-    """Raise Rejected(INVALID_REQUEST) unless `name` is this broker's id: a broker cannot describe another's static
-    configs.
+    """Raise Rejected(INVALID_REQUEST) unless `name` is this broker's id.
+
+    A broker cannot describe another broker's static configs.
 
     `but` is the middle of Kafka's error message.
     """

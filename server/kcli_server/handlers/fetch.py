@@ -157,9 +157,7 @@ class _Fetch:
         return result.must_respond or result.size >= min(self.request.min_bytes, self.limit)
 
     def start_waiting(self, result: FetchResult, wait_ms: int) -> DelayedFetch:
-        """Return a DelayedFetch that waits until min_bytes are available, or until the replication throttle allows more
-        data.
-        """
+        """Return a DelayedFetch that waits for min_bytes, or until the replication throttle allows more data."""
         if result.is_delayed:
             wait_ms = min(wait_ms, max(self.broker.throttles.leader.wait_ms(self.broker.clock.now_ms()), 1))
         missing = min(self.request.min_bytes, self.limit) - result.size

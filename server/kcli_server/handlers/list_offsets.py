@@ -106,8 +106,9 @@ def _readable_end(partition: Partition, request: ListOffsetsRequest) -> int:
 
 
 def _special_position(partition: Partition, timestamp: int, end: int) -> Result | None:
-    """Return the ListOffsets result for a special timestamp such as EARLIEST or LATEST; None if the log must be
-    searched.
+    """Return the ListOffsets result for a special timestamp such as EARLIEST or LATEST.
+
+    Return None if the log must be searched.
 
     Raises Rejected(OFFSET_NOT_AVAILABLE) if a previous leader may have committed more records.
     """

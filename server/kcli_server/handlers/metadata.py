@@ -65,8 +65,9 @@ async def _handle_large_request(
 
 
 def _distinct(requested: Sequence[MetadataRequestTopic]) -> dict[Hashable, MetadataRequestTopic]:
-    """Deduplicate the topics of a Metadata request, as Apache Kafka does; repeats of a large topic would bloat the
-    response.
+    """Deduplicate the topics of a Metadata request, as Apache Kafka does.
+
+    Repeats of a large topic would bloat the response.
     """
     return {(topic.name, topic.topic_id): topic for topic in requested}
 

@@ -101,9 +101,7 @@ def without_entries(struct: Struct, message: Any) -> Any:
 
 
 def _value(field: Field, message: Any, value: Any, topic_names: TopicNames) -> dict[str, object]:
-    """Return the field's value keyed by its kind (topic, partition, group, transactional id), or {} if it has no
-    kind.
-    """
+    """Return the field's value keyed by its kind (topic, partition, group, transactional id), or {} if it has none."""
     if field.name in TYPED_FIELDS:
         type_field, kinds = TYPED_FIELDS[field.name]
         kind = kinds.get(getattr(message, type_field))

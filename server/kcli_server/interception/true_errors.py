@@ -20,9 +20,7 @@ class StateChange(Enum):
 
 
 class TrueError(NamedTuple):
-    """How to really cause an injected error: the change to make in the cluster, and the APIs that then return the
-    error.
-    """
+    """How to really cause an injected error: the change to make in the cluster, and the APIs that then return it."""
 
     change: StateChange
     requests: tuple[str, ...]

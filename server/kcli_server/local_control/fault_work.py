@@ -32,8 +32,9 @@ class FaultWork:
     def keep_request(
         self, response: Coroutine[None, None, Bytes | None], holds: Sequence[asyncio.Event]
     ) -> Awaitable[Bytes | None]:
-        """Run a request that a fault rule has paused in a separate task, so that it still completes if the client
-        disconnects.
+        """Use a separate task to run a request that a fault rule has paused.
+
+        The request then still completes if the client disconnects.
 
         Returns an awaitable for the response.
         """
@@ -75,8 +76,9 @@ class FaultWork:
         return task
 
     async def finish(self) -> None:
-        """Wait for the background tasks of fault injection (state changes, paused requests) that no fault rule still
-        blocks.
+        """Wait for the background tasks of fault injection that no fault rule still blocks.
+
+        These tasks are state changes and paused requests.
         """
         if changes := [task for task, holds in self._changes.items() if _all_released(holds)]:
             await asyncio.wait(changes)

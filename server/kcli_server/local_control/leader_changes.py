@@ -25,8 +25,9 @@ class LeaderChanges:
         self._tasks: dict[ActiveRule, asyncio.Task[None]] = {}
 
     def follow(self, rules: Iterable[ActiveRule]) -> None:
-        """Start a task that moves partition leaders for each random fault rule in `rules`; cancel the tasks of ended
-        rules.
+        """Start a task that moves partition leaders for each random fault rule in `rules`.
+
+        The tasks of ended rules are cancelled.
 
         Rules that filter by anything but topic are skipped, because a leader change affects all clients of a topic.
         """

@@ -10,9 +10,7 @@ from kcli_server.shares.state_batches import FINAL_STATES
 
 
 async def end_offsets(node: Node, topics: Sequence[str]) -> list[object]:
-    """Return (topic, partition, leader epoch, log end offset) for each partition of these topics that this node
-    leads.
-    """
+    """Return (topic, partition, leader epoch, log end offset) for each partition of `topics` that this node leads."""
     return [
         (partition.topic, partition.index, partition.leader_epoch, partition.leo)
         for partition in node.broker.replica_manager
@@ -21,8 +19,9 @@ async def end_offsets(node: Node, topics: Sequence[str]) -> list[object]:
 
 
 async def finished_offsets(node: Node, group: str, partitions: Sequence[tuple[str, int]]) -> list[object]:
-    """Return (topic, partition, offset ranges acknowledged or archived by the share group) for partitions this node
-    leads.
+    """Return the offset ranges that the share group has acknowledged or archived in partitions this node leads.
+
+    Each entry is (topic, partition, offset ranges).
     """
     results: list[object] = []
     for topic, index in partitions:

@@ -59,8 +59,7 @@ class AppendableLog(TruncatableLog):
         zstd: bool = True,
         examined: ExaminedBatch | None = None,
     ) -> Appended | ExamineBatch:
-        """Validate batches as the leader, assign their offsets, and buffer them until `write` appends them to the log
-        file.
+        """Validate batches as the leader, assign their offsets, and buffer them for `write` to append to the log.
 
         data      one batch from a client or a coordinator; batches without producer id from a raft leader. A writable
                   buffer is stamped in place and kept: it must not change until `write`. Read-only bytes are copied
@@ -201,9 +200,7 @@ class AppendableLog(TruncatableLog):
         self.write()
 
     def _straddling(self, view: memoryview) -> int | None:
-        """Return the base offset of the first batch in `view` if this empty log starts in the middle of that batch;
-        else None.
-        """
+        """Return the base offset of the first batch in `view` if this empty log starts mid-batch, else None."""
         if len(view) < batch.HEADER_SIZE:
             return None
         head = batch.header(view)

@@ -58,8 +58,9 @@ class RewrittenSegment(NamedTuple):
 
 
 class CleanedUpTo(NamedTuple):
-    """The last result of a compaction round: the log is compacted below offset `end` once the new segments are swapped
-    in.
+    """The last result of a compaction round.
+
+    The log is compacted below offset `end` once the new segments are swapped in.
     """
 
     end: int
@@ -167,8 +168,9 @@ class _Compactor:
         return txn_index.parse(self._disk.read(path)).entries if self._disk.exists(path) else []
 
     def _groups(self, sources: list[SourceSegment]) -> Iterator[list[SourceSegment]]:
-        """Group adjacent segments whose remaining records fit into one segment: each new segment takes several
-        syncs.
+        """Group adjacent segments whose remaining records fit into one segment.
+
+        Each new segment takes several syncs.
         """
         group: list[SourceSegment] = []
         size = 0

@@ -20,8 +20,9 @@ class DelayedDeletions:
         self._waiting.append((None, path))
 
     def due(self, now_ms: int, delay_ms: int) -> list[str]:
-        """Remove and return the paths that have waited for `delay_ms`, counted from the first call after they were
-        added.
+        """Remove and return the paths that have waited for `delay_ms`.
+
+        The wait is counted from the first call after a path was added.
         """
         timed = [(now_ms + delay_ms if when is None else when, path) for when, path in self._waiting]
         self._waiting = [(when, path) for when, path in timed if when > now_ms]

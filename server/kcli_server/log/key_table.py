@@ -56,8 +56,9 @@ class KeyTable:
         return bytes(lacking)
 
     def only_numbered(self, values: bytearray) -> bytearray:
-        """Return a copy of `values` (one byte per record), zeroed for all records but the latest of each key in the
-        table.
+        """Return a copy of `values`, zeroed for all records but the latest of each key in the table.
+
+        `values` has one byte per record.
         """
         numbered_values = bytearray(len(values))
         for _, entry in _contents(self._words):

@@ -55,9 +55,7 @@ class LatestRecords:
         return len(self._table) + len(self._waiting) + records <= self._most_keys
 
     def skip(self, records: int) -> None:
-        """Add `records` placeholders for records that compaction always drops, so that later records keep their
-        indexes.
-        """
+        """Add `records` placeholders for records that compaction always drops, so later records keep their indexes."""
         for start in range(0, records, AT_ONCE):
             count = min(records - start, AT_ONCE)
             self.add([None] * count, bytes(count))
@@ -76,8 +74,9 @@ class LatestRecords:
         self.marks = self._table.only_numbered(self.marks)
 
     def marks_of_earlier(self, lists: Iterable[tuple[Keys, bytes]]) -> bytes:
-        """Return a keep-or-drop mark for each already compacted record: it is superseded if its key is in the dirty
-        section.
+        """Return a keep-or-drop mark for each already compacted record.
+
+        A record is superseded if its key is in the dirty section.
 
         `lists` has (keys, marks) pairs, as for `add`. Call `update_marks` first.
         """

@@ -32,8 +32,9 @@ class LeaderEpochCheckpoint:
             self._entries_in_place = None
 
     def write_in_place(self) -> bool:
-        """Overwrite the leader epoch checkpoint file if the epochs have changed; return whether they have. Raises
-        OSError.
+        """Overwrite the leader epoch checkpoint file if the epochs have changed, and return whether they have.
+
+        Raises OSError.
 
         A crash may corrupt the file, so use this only while crash recovery would rebuild the epochs from all batches.
         The epochs remain dirty, and are saved durably before recovery depends on the file.
@@ -55,8 +56,9 @@ class LeaderEpochCheckpoint:
         return [self._path + file_names.NEW]
 
     def publish(self, synced: int, unsynced: UnsyncedFiles) -> bool:
-        """Rename the pending checkpoint file into place, if the log is synced up to the offset for which it was
-        written.
+        """Rename the pending checkpoint file into place, if the log is synced far enough.
+
+        The log must be synced up to the offset for which the file was written.
 
         Returns False if the recovery point has to wait for one more sync.
         """

@@ -76,8 +76,9 @@ class LogCleaner:
         return self._retry_at_ms.get(log) == NEVER
 
     def check_soon(self, log: PartitionLog) -> None:
-        """Check a reconfigured log for compaction as soon as its closed segments are synced, ahead of the next full
-        check.
+        """Check a reconfigured log for compaction as soon as its closed segments are synced.
+
+        This check comes ahead of the next full check.
         """
         if self._limits.threads and "compact" in log.configs.cleanup_policy:
             self._reconfigured.append(log)
@@ -166,8 +167,9 @@ class LogCleaner:
         return None
 
     def _next_log(self, now_ms: int, timestamp_ms: int) -> PartitionLog | None:
-        """Return the next log to compact: the dirtiest from the last full check, which is repeated only once its
-        results run out.
+        """Return the next log to compact: the dirtiest from the last full check.
+
+        The full check is repeated only once its results run out.
 
         A full check is expensive, since a node may have thousands of logs.
         """

@@ -101,8 +101,9 @@ class LogDir:
     # -- identity
 
     def claim(self) -> bool:
-        """Lock the directory and read meta.properties. Return False, changing nothing, if the directory is not
-        formatted.
+        """Lock the directory and read meta.properties.
+
+        Return False, changing nothing, if the directory is not formatted.
 
         The directory goes offline if it cannot be read. Raises UnusableDirectory: another process uses it.
         """
@@ -272,8 +273,9 @@ class LogDir:
         return self.logs[partition]
 
     def restore(self, partition: PartitionName, closed: PartitionLog, now_ms: int, timestamp_ms: int) -> PartitionLog:
-        """Undo the most recent log deletion: rename the directory back, and return the reopened log. Raises OSError,
-        Rejected.
+        """Undo the most recent log deletion: rename the directory back, and return the reopened log.
+
+        Raises OSError, Rejected.
 
         `closed` is the deleted log, which must have been closed durably.
         """
@@ -309,8 +311,9 @@ class LogDir:
         self.sync_names()
 
     def set_aside(self, partition: PartitionName) -> str:
-        """Take a log out of service, rename its directory as stray (durable after `sync_names`), and return the new
-        path.
+        """Take a log out of service, rename its directory as stray, and return the new path.
+
+        The rename is durable after `sync_names`.
 
         Raises OSError.
         """

@@ -38,8 +38,9 @@ SEGMENTS_PER_TURN = 100  # the number of segments whose files are looked up in o
 
 
 class LogCheckpoint(NamedTuple):
-    """A log's checkpointed recovery point and log start offset, and whether the last shutdown was clean (no
-    recovery).
+    """A log's checkpointed recovery point and log start offset, and whether the last shutdown was clean.
+
+    There is no recovery after a clean shutdown.
     """
 
     recovery_point: int = 0
@@ -83,9 +84,7 @@ class _Loader:
     # -- files
 
     def clean_up_files(self) -> Iterator[None]:
-        """Finish segment swaps and deletions that a crash interrupted, and store the remaining file names in
-        `names`.
-        """
+        """Finish segment swaps and deletions that a crash interrupted, and put the remaining file names in `names`."""
         names = self.disk.list(self.directory)
         keep = []
         swaps = []
@@ -202,8 +201,9 @@ class _Loader:
         self.producers.expire(self.timestamp_ms, after_ms)
 
     def _may_be_retried(self) -> bool:
-        """Return whether a producer wrote recently, judging by its own timestamps (which may be wrong) or the file's
-        mtime.
+        """Return whether a producer wrote recently, judging by its own timestamps or the file's mtime.
+
+        The producer's timestamps may be wrong.
         """
         since_ms = self.timestamp_ms - producer_state_replay.LOOKBACK_MS
         return self.producers.wrote_since(since_ms) or self.disk.modified_ms(self.segments[-1].log_path) >= since_ms

@@ -285,8 +285,9 @@ class LogManager:
         self._for_each_directory(LogDir.sync_names)
 
     def set_aside(self, topic: str, partition: int) -> str | None:
-        """Rename a log's directory as stray, and forget the log. As in Apache Kafka, only the user deletes that
-        directory.
+        """Rename a log's directory as stray, and forget the log.
+
+        As in Apache Kafka, only the user deletes that directory.
 
         Returns the new path, or None if the log directory failed.
         """
@@ -321,8 +322,7 @@ class LogManager:
             self._for_each_directory(lambda directory: self._run_job(directory.checkpoint_job()))
 
     def _tick_logs(self, directory: LogDir, now_ms: int, timestamp_ms: int, checked: list[PartitionLog]) -> None:
-        """Run the periodic work of a directory's logs that have some pending, and apply retention to the logs in
-        `checked`.
+        """Run the pending periodic work of a directory's logs, and apply retention to the logs in `checked`.
 
         Logs in `checked` may have been deleted in the meantime.
         """
@@ -337,8 +337,7 @@ class LogManager:
             assert directory.offline is not None
 
     def sync(self) -> None:
-        """Save some outdated index and leader epoch files, start the segment fsyncs that are due, and run the log
-        cleaner.
+        """Save some outdated index and leader epoch files, start due segment fsyncs, and run the log cleaner.
 
         Call this often: the more a sync has to write, the longer writers wait.
         """
@@ -424,8 +423,9 @@ class LogManager:
 
 
 def _is_busy(log: PartitionLog) -> bool:
-    """Return whether a log has periodic work pending: a timed flush, file deletions, an fsync or unfinished
-    retention.
+    """Return whether a log has periodic work pending.
+
+    Such work is a timed flush, file deletions, an fsync or unfinished retention.
     """
     due = log.configs.flush_ms < LONG_MAX or bool(log.deletions) or log.unsynced.is_due or log.retention_continues
     return due and not log.failed

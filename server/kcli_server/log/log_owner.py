@@ -25,8 +25,9 @@ class LogOwner(Protocol[L]):
     def log_failed(self, log: L, error: OSError) -> None: ...
 
     def checkpoint_now(self, log: L) -> None:
-        """Write the recovery point and log start offset checkpoints durably. A log calls this before a change that
-        makes the stored values invalid.
+        """Write the recovery point and log start offset checkpoints durably.
+
+        A log calls this method before a change that makes the stored values invalid.
         """
         ...
 
@@ -38,8 +39,9 @@ class LogOwner(Protocol[L]):
         ...
 
     def schedule_save(self, log: L, *, only_appended: bool) -> None:
-        """Schedule a save of the log's index and leader epoch files, with lower priority if the indexes have only
-        grown.
+        """Schedule a save of the log's index and leader epoch files.
+
+        The save has lower priority if the indexes have only grown.
         """
         ...
 

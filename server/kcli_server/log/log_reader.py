@@ -75,8 +75,9 @@ class LogReader:
         return LogSlice(b"", offset, segments.active.base, segments.active.written)
 
     def uncached_parts(self, offset: int, max_bytes: int) -> list[UncachedPart]:
-        """Return the parts that `find` would read first and that are not in the page cache: indexes, or else
-        batches.
+        """Return the parts that `find` would read first and that are not in the page cache.
+
+        The parts are indexes, or else batches.
         """
         remembered = self._ends.get(offset)
         if remembered is not None and remembered[1] < remembered[0].written:
@@ -135,8 +136,10 @@ def _uncached_from(segment: LogSegment, offset: int, size: int) -> list[Uncached
 
 
 def _whole_batches(segment: LogSegment, position: int, data: bytes, room: int, first: int, end: int) -> tuple[int, int]:
-    """Return the total size of the complete batches at `position` that fit in `room` bytes and end below offset `end`,
-    and the next offset to read. Return (0, 0) if no batch qualifies.
+    """Return the total size of the qualifying batches at `position`, and the next offset to read.
+
+    Batches qualify if they are complete, fit in `room` bytes and end below offset `end`. Return (0, 0) if no batch
+    qualifies.
 
     data   the bytes already read from `position`; further headers are read from the file
     first  an offset in the first batch. The offset index is used to skip ahead, so that only a few headers are read
@@ -191,8 +194,9 @@ def batch_by_timestamp(segments: LogSegments, timestamp: int, start: int) -> tup
 
 
 def uncached_by_timestamp(segments: LogSegments, timestamp: int, start: int) -> list[UncachedPart]:
-    """Return the parts that `batch_by_timestamp` would read first and that are not in the page cache: indexes, or else
-    batches.
+    """Return the parts that `batch_by_timestamp` would read first and that are not in the page cache.
+
+    The parts are indexes, or else batches.
     """
     if indexes := [
         part for segment in segments if not segment.knows_max_timestamp for part in segment.uncached_indexes()

@@ -205,8 +205,9 @@ class LogSegment:
         return uncached_files(self._files.disk, map(self._path, suffixes))
 
     def uncached_batches(self, position: int, size: int) -> list[UncachedPart]:
-        """Return the byte range to load from disk before a read, clipped to the file's size; [] if it is in the page
-        cache.
+        """Return the byte range to load from disk before a read, clipped to the file's size.
+
+        Return [] if the range is in the page cache.
 
         Raises OSError.
         """
@@ -236,9 +237,7 @@ class LogSegment:
             self.rebuild()
 
     def is_indexed(self) -> bool:
-        """Return whether the offset and time indexes exist, have valid first and last entries, and cover the
-        segment.
-        """
+        """Return whether the offset and time indexes exist, have valid first and last entries and span the segment."""
         size = self.written
         offsets = self._parse(file_names.INDEX, lambda data: offset_index.parse(data, size), offset_index.ENTRY_BYTES)
         if offsets is None or self._parse(file_names.TIME_INDEX, time_index.parse, time_index.ENTRY_BYTES) is None:
@@ -438,8 +437,9 @@ class LogSegment:
         return next((entry for entry in walk if entry[1].last_offset >= offset), None)
 
     def _headers(self, last: int, start: int) -> Iterator[tuple[int, Header]] | None:
-        """Iterate over batch headers from the offset index entry (last, start); None if the entry points to no
-        batch.
+        """Iterate over batch headers from the offset index entry (last, start).
+
+        Return None if the entry points to no batch.
         """
         if (last, start) == NO_ENTRY:
             return batch_scan.headers(self.file(), 0, self.written)

@@ -216,8 +216,9 @@ class OsDisk:
         return volume.f_blocks * volume.f_frsize, volume.f_bavail * volume.f_frsize
 
     def lock(self, path: str) -> OsLock:
-        """Lock a file with both the POSIX record lock that Apache Kafka takes and flock, which holds within a
-        process.
+        """Lock a file with both flock and the POSIX record lock that Apache Kafka takes.
+
+        flock holds within a process.
         """
         fd = os.open(path, _FLAGS | os.O_CREAT, 0o644)
         try:

@@ -75,8 +75,9 @@ class PartitionLog(AppendableLog):
         topic_id: UUID | None,
         log_start: int = 0,
     ) -> "PartitionLog":
-        """Return an empty log that has no directory yet: `create_files` is called before the first record is
-        written.
+        """Return an empty log that has no directory yet.
+
+        `create_files` is called before the first record is written.
         """
         loaded = log_loader.blank(context.files, path, config, log_start, timestamp_ms)
         return cls(context, path, config, loaded, now_ms, topic_id, has_directory=False)
@@ -137,8 +138,9 @@ class PartitionLog(AppendableLog):
             self._fail(error)
 
     def file_records(self, batches: LogSlice[Buffer], begin: int, end: int) -> Piece:
-        """Return bytes [begin, end) of `batches` as a range of the segment file, which is read when the response is
-        sent.
+        """Return bytes [begin, end) of `batches` as a range of the segment file.
+
+        The range is read when the response is sent.
         """
         segment = self.segments[self.segments.floor(batches.segment)]
         return FileRecords(

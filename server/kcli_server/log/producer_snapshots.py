@@ -1,5 +1,6 @@
-"""The producer snapshots in a log's directory: written at rolls and clean stops, so that a start reads fewer
-batches.
+"""The producer snapshots in a log's directory.
+
+Snapshots are written at rolls and clean stops, so that a start reads fewer batches.
 """
 
 import logging

@@ -1,5 +1,6 @@
-"""Validates a whole segment: finds the end of its valid batches, and rebuilds indexes, leader epochs and producer
-state.
+"""Validates a whole segment.
+
+The check finds the end of the valid batches, and rebuilds indexes, leader epochs and producer state.
 
 A small segment is read on the event loop, in steps. `CheckSegment` and `RebuildIndexes` run in a worker process, which
 may die at any time.

@@ -260,8 +260,9 @@ class SegmentedLog:
             self._start_segment(base, timestamp_ms)
 
     def roll_needs_sync(self, size: int) -> bool:
-        """Return whether a batch of this size causes a roll that waits for a sync; if so, call `sync_before_roll`
-        first.
+        """Return whether a batch of this size causes a roll that waits for a sync.
+
+        If so, call `sync_before_roll` first.
         """
         configs = self._configs
         return 0 < self._active.size > configs.segment_bytes - size and "compact" in configs.cleanup_policy
@@ -287,9 +288,7 @@ class SegmentedLog:
         self.schedule_save()
 
     def schedule_save(self, *, only_appended: bool = False) -> None:
-        """Schedule writing the active segment's indexes and the leader epoch checkpoint to disk, since they may have
-        changed.
-        """
+        """Schedule a save of the active segment's indexes and the leader epoch checkpoint, which may have changed."""
         self._is_save_scheduled = True
         self.owner.schedule_save(self, only_appended=only_appended)
 
@@ -306,8 +305,9 @@ class SegmentedLog:
         self.recovery_point = self.leo
 
     def sync_job(self) -> SyncJob | None:
-        """Return a job, runnable in any thread, that fsyncs the files scheduled for syncing; None if there is nothing
-        to do.
+        """Return a job that fsyncs the files scheduled for syncing, or None if there is nothing to do.
+
+        The job can run in any thread.
 
         The job's `finish` moves the recovery point.
         """

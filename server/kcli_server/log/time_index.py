@@ -37,9 +37,7 @@ class TimeIndex:
             self.offsets.append(relative_offset)
 
     def before(self, timestamp: int) -> int:
-        """Return a relative offset such that every batch before it is older than `timestamp`; 0 if no entry
-        qualifies.
-        """
+        """Return a relative offset before which every batch is older than `timestamp`, or 0 if no entry qualifies."""
         at = bisect_right(self.timestamps, timestamp)
         # An entry's timestamp is first reached at its offset, so a search for an equal timestamp begins there.
         return self.offsets[at - 1] if at else 0

@@ -22,8 +22,7 @@ class Numbered(Protocol):
 
 
 class PendingVerification:
-    """The leader's pending check with the transaction coordinator that a producer's transaction includes this
-    partition.
+    """The leader's pending check with the transaction coordinator that a producer's transaction has this partition.
 
     lowest_sequence  the lowest sequence number among the batches that wait for the check, to keep them in order
     starts_at_zero   with transactions v2, each transaction has a new epoch, and its sequences start at 0
@@ -79,8 +78,9 @@ class TransactionVerifications:
         self.by_producer.clear()
 
     def check(self, head: Header, batches: Sequence[Numbered]) -> None:
-        """Reject a batch that would overtake a batch awaiting verification. `batches` are the producer's latest
-        batches.
+        """Reject a batch that would overtake a batch awaiting verification.
+
+        `batches` are the producer's latest batches.
 
         Raises Rejected(OUT_OF_ORDER_SEQUENCE_NUMBER).
         """

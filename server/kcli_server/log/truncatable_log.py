@@ -121,8 +121,9 @@ class TruncatableLog(SegmentedLog):
         self.notify_change()
 
     def drop_oldest(self) -> None:
-        """Remove the log's first segment, which is not its only segment, after its files were durably renamed as
-        deleted.
+        """Remove the log's first segment, after its files were durably renamed as deleted.
+
+        That segment is not the log's only segment.
         """
         segment = self.segments[0]
         log.info("Deleting segment %d of %s", segment.base, self.path)

@@ -177,9 +177,7 @@ def _broker_synonyms(config: BrokerConfig, entry: ConfigDefinition) -> tuple[Con
 
 
 def _synonyms(config: BrokerConfig, names: Sequence[str], *, sensitive: bool) -> tuple[ConfigSynonym, ...]:
-    """Return all values set under these names, ordered by config source, and within a source by the order of
-    `names`.
-    """
+    """Return all values set under `names`, ordered by config source and then by the order of `names`."""
     synonyms = [
         ConfigSynonym(name, None if sensitive else text, source)
         for layer in (Source.DYNAMIC_BROKER, Source.DYNAMIC_DEFAULT_BROKER, Source.STATIC_BROKER)

@@ -1,5 +1,7 @@
-"""The passwords of delegation tokens. The metadata contains the tokens; every node computes the HMAC of a token, which
-is its password, from the cluster's secret key.
+"""The passwords of delegation tokens.
+
+The metadata contains the tokens. Every node computes a token's HMAC, which is the token's password, from the cluster's
+secret key.
 
 Source: KIP-48, KIP-900.
 """

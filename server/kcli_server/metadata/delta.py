@@ -318,8 +318,9 @@ def partition_from_record(record: records.PartitionRecord) -> Partition:
 
 
 def apply_partition_change(before: Partition, change: records.PartitionChangeRecord) -> Partition:
-    """Return a partition after a change record, which bumps the partition epoch, and the leader epoch if it sets a
-    leader.
+    """Return a partition after a change record.
+
+    The record bumps the partition epoch, and also the leader epoch if the record sets a leader.
     """
     has_leader = change.leader != records.NO_LEADER_CHANGE
     recovery = change.leader_recovery_state
@@ -343,8 +344,9 @@ def apply_partition_change(before: Partition, change: records.PartitionChangeRec
 
 
 def apply_records(image: Image, records: Iterable[records.Record]) -> Image:
-    """Return the image with `records` applied, before they are written, so that later parts of the same request see
-    them.
+    """Return the image with `records` applied, before they are written.
+
+    Later parts of the same request can then see the records.
     """
     delta = Delta(image)
     for record in records:

@@ -115,8 +115,9 @@ def all_but_topics(image: Image) -> Delta:
 
 
 def some_topics(image: Image, names: list[str]) -> Delta:
-    """Remove topics with about TURN_COMPARED partitions in total from `names`, and return a Delta that lists them as
-    created.
+    """Remove some topics from `names`, and return a Delta that lists those topics as created.
+
+    The topics have about TURN_COMPARED partitions in total.
     """
     delta, partition_count = Delta(image), 0
     while names and partition_count < TURN_COMPARED:

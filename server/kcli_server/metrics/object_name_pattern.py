@@ -42,9 +42,7 @@ class Pattern:
         return self._match(name, is_complete=True)
 
     def may_match(self, bean: str) -> bool:
-        """Return whether this pattern could match a JMX object name that starts with `bean` and has further
-        properties.
-        """
+        """Return whether this pattern could match a JMX object name starting with `bean` and with more properties."""
         return self._match(bean, is_complete=False)
 
     def _match(self, name: str, *, is_complete: bool) -> bool:

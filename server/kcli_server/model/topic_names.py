@@ -28,8 +28,9 @@ def check(name: str) -> None:
 
 
 def keys(name: str, *, ignores_case: bool = False) -> tuple[str, ...]:
-    """Return normalized forms of a topic name. Two names collide, like `a.b` and `a_b`, if they share one of these
-    forms.
+    """Return normalized forms of a topic name.
+
+    Two names collide, like `a.b` and `a_b`, if they share one of these forms.
 
     ignores_case  whether the file system ignores case
     """

@@ -96,9 +96,7 @@ class Connection(asyncio.BufferedProtocol):
             self._start_serving(admitted=admitted)
 
     def _on_admitted(self, turn: asyncio.Future[bool]) -> None:
-        """Handle the connection limit's verdict on a waiting connection: serve it if it was admitted, or else close
-        it.
-        """
+        """Serve a waiting connection if the connection limit admitted it, or else close it."""
         if not turn.cancelled() and self._transport is not None:
             self._waiting_for = None
             self._start_serving(admitted=turn.result())
@@ -200,8 +198,9 @@ class Connection(asyncio.BufferedProtocol):
         return silent
 
     def resume(self) -> None:
-        """Continue serving received requests, unless the connection is closed, busy, waiting, or has a full send
-        queue.
+        """Resume serving received requests, unless the connection is closed, busy or waiting.
+
+        A full send queue also keeps the connection from resuming.
         """
         if (
             self._transport is not None

@@ -165,8 +165,9 @@ class ConnectionRegistry:
                 connection.close(None)
 
     def seconds_to_hold(self, connection: RegisteredConnection) -> float:
-        """Return how long to hold a connection that exceeds its IP's creation rate quota before closing it; 0 to serve
-        it.
+        """Return how long to hold a connection that exceeds its IP's creation rate quota before closing it.
+
+        0 means that the connection is served.
         """
         seconds = self._seconds_to_hold(connection.host)
         if seconds:
@@ -203,8 +204,9 @@ class ConnectionRegistry:
             self._admit_waiting()
 
     def reserve_memory(self, connection: RegisteredConnection, size: int) -> bool:
-        """Reserve memory for a large frame. If none is free, return False, and resume the connection once some is
-        released.
+        """Reserve memory for a large frame.
+
+        If no memory is free, return False, and resume the connection once some is released.
 
         The last reservation may exceed the limit: otherwise two incomplete frames could block each other forever.
         """

@@ -152,9 +152,7 @@ class SendQueue:
         return self._socket is not None and len(piece) - self._sent_bytes > SMALL_PORTION_BYTES
 
     def _fill(self, portion: list[Buffer], room: int) -> None:
-        """Move about `room` bytes from the head of the send queue into `portion`, reading file-backed data as
-        needed.
-        """
+        """Move about `room` bytes from the send queue's head into `portion`, reading file-backed data as needed."""
         pieces = self._pieces
         while pieces and room > 0:
             piece = pieces[0]
@@ -189,8 +187,9 @@ class SendQueue:
         self._continue()
 
     def _count_sent(self, size: int) -> None:
-        """Record that `size` more bytes of the file range at the head of the queue were sent; remove it when
-        complete.
+        """Record that `size` more bytes of the file range at the head of the queue were sent.
+
+        The range is removed when it is complete.
         """
         self._sent_bytes += size
         if self._sent_bytes == len(self._pieces[0]):

@@ -102,8 +102,9 @@ def _can_bind(family: socket.AddressFamily, address: str) -> bool:
 
 
 def _any_address(port: int) -> socket.socket:
-    """Create one listening socket for IPv4 and IPv6, as a port that is free in one family may be in use in the
-    other.
+    """Create one listening socket for IPv4 and IPv6.
+
+    A port that is free in one family may be in use in the other.
     """
     if socket.has_dualstack_ipv6():
         try:

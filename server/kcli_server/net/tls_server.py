@@ -98,8 +98,9 @@ class TlsServer:
             duplicate.close()
 
     async def _wait_for_hello(self, accepted: socket.socket) -> None:
-        """Wait until the TLS ClientHello arrives, then let other work run first, since the handshake needs a slow
-        signature.
+        """Wait until the TLS ClientHello arrives, then let other work run first.
+
+        Other work goes first because the handshake needs a slow signature.
         """
         readable: asyncio.Future[None] = self._loop.create_future()
         self._loop.add_reader(accepted, lambda: None if readable.done() else readable.set_result(None))

@@ -442,9 +442,7 @@ class MetadataQuorum:
                     turn_end = head.next_offset + TURN_RECORDS
 
     def _on_published(self, offset: int) -> None:
-        """Handle the publication of all metadata below `offset`: complete the pending appends, and finish becoming
-        leader.
-        """
+        """Complete the pending appends and finish becoming leader, once all metadata below `offset` is published."""
         self.log.hw = offset
         while self._pending_appends and self._pending_appends[0][0] < offset:
             _, committed = self._pending_appends.popleft()

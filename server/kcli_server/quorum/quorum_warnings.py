@@ -24,9 +24,7 @@ class QuorumWarnings:
         self._seen: dict[NodeId, tuple[ReplicaKey, ...]] = {}
 
     def led(self, change: control.LeaderChange, configured: Collection[NodeId]) -> None:
-        """Warn if the voters in a LeaderChange record differ from `configured`, the voters of
-        controller.quorum.voters.
-        """
+        """Warn if a LeaderChange record's voters differ from `configured`, the voters of controller.quorum.voters."""
         actual = sorted(NodeId(voter.voter_id) for voter in change.voters)
         if actual == sorted(configured):
             self._last_messages.pop("voters", None)
@@ -39,8 +37,9 @@ class QuorumWarnings:
         )
 
     def elected(self, electorate: Collection[NodeId], configured: Collection[NodeId]) -> None:
-        """Warn if the voters that elected the log's last leader (empty if unknown) differ from the configured
-        voters.
+        """Warn if the voters that elected the log's last leader differ from the configured voters.
+
+        `electorate` is empty if those voters are unknown.
         """
         if electorate and sorted(electorate) != sorted(configured):
             logger.warning(

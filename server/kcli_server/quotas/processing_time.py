@@ -8,7 +8,8 @@ T = TypeVar("T")
 
 
 class ProcessingTime:
-    """
+    """Measures processing time.
+
     with processing_time: ...                               measures synchronous work
     response = await processing_time.measure(awaitable)     measures the work between the waits of an awaitable
     """

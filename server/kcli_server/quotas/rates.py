@@ -44,9 +44,7 @@ class Rate:
         return sum(sample.value for sample in self._samples) / (duration_ms / 1000)
 
     def wait_ms(self, limit_per_second: float, now_ms: int) -> int:
-        """Return the throttle time that brings the measured rate down to the limit, or 0 if the limit is not
-        exceeded.
-        """
+        """Return the throttle time that brings the measured rate down to the limit, or 0 if within the limit."""
         duration_ms, per_second = self._duration_ms(now_ms), self.per_second(now_ms)
         if not per_second > limit_per_second:
             return 0
@@ -57,8 +55,9 @@ class Rate:
         return not self._samples or now_ms - self._samples[-1].last_ms >= self._windows.number * self._windows.size_ms
 
     def _duration_ms(self, now_ms: int) -> int:
-        """Return the period over which the rate is averaged: the oldest sample's age, but at least N-1 of the N
-        windows.
+        """Return the period over which the rate is averaged.
+
+        The period is the oldest sample's age, but at least N-1 of the N windows.
         """
         number, size_ms = self._windows
         while self._samples and now_ms - self._samples[0].last_ms >= number * size_ms:

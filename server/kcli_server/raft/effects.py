@@ -58,8 +58,9 @@ class Respond:
 
 @value_class
 class AppendControl:
-    """A Raft effect: append `controls` as one control batch at `base_offset`, the log end, then flush and report
-    Flushed.
+    """A Raft effect: append `controls` as one control batch, then flush and report Flushed.
+
+    The batch goes at `base_offset`, the log end.
 
     No Appended event is needed, since RaftNode already counts these records as appended.
     """

@@ -50,9 +50,7 @@ class RequestFailed:
 
 @value_class
 class Appended:
-    """A Raft event: the leader has appended records of the current epoch, and the log end offset is now
-    `end_offset`.
-    """
+    """A Raft event: the leader has appended records of the current epoch, and the log now ends at `end_offset`."""
 
     end_offset: int
 

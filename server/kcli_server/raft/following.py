@@ -113,8 +113,9 @@ class Following:
         return on and isinstance(self._replica.role, Follower | Unattached)
 
     def _peer(self) -> RaftPeer | None:
-        """Return the node to fetch from: the leader, or a random node if it is unknown or an observer has lost
-        contact.
+        """Return the node to fetch from.
+
+        That node is the leader, or a random node if the leader is unknown or an observer has lost contact.
         """
         replica = self._replica
         match replica.role:
@@ -252,8 +253,9 @@ class Following:
         self._due_ms = self._replica.now_ms
 
     def _report_this_voter(self) -> None:
-        """Send UpdateVoter (or AddVoter, for auto-join) if the leader's voter set lacks this node or its current
-        addresses.
+        """Send UpdateVoter if the leader's voter set lacks this node or its current addresses.
+
+        For auto-join, send AddVoter instead.
 
         Static voters send UpdateVoter to every new leader, which needs all voters' directory ids to upgrade
         kraft.version.

@@ -103,8 +103,9 @@ class LeaderState:
             progress.begin_due_ms = now_ms + self._config.begin_epoch_timeout_ms
 
     def on_fetch(self, replica: ReplicaKey, voters: VoterSet, offset: int, end_offset: int, now_ms: int) -> None:
-        """Record that a replica has durably stored everything below `offset`, while the leader's log ends at
-        `end_offset`.
+        """Record that a replica has durably stored everything below `offset`.
+
+        `end_offset` is where the leader's log ends at that time.
         """
         if replica.id < 0 or replica.id == self.me.id:
             return

@@ -280,8 +280,9 @@ class RaftNode:
 
 
 def _without_stale_persists(effects: list[Effect]) -> tuple[Effect, ...]:
-    """Remove redundant quorum-state writes: a Persist followed by another, with only Lead or Follow effects in
-    between.
+    """Remove redundant quorum-state writes.
+
+    A Persist is redundant if another follows, with only Lead or Follow effects in between.
     """
     needed: list[Effect] = []
     overwritten = False

@@ -167,8 +167,7 @@ class ReplicaState:
             self.to_leader()
 
     def has_won(self, ballot: Ballot) -> bool:
-        """Return whether the granted votes are a majority of both the current voters and the previous leader's voter
-        set.
+        """Return whether the granted votes are a majority of both the current and the previous leader's voter set.
 
         The second condition keeps a node with a misconfigured voter list from becoming leader, but allows a change that
         was made on all nodes.
@@ -222,9 +221,7 @@ class ReplicaState:
             self.emit(Promise(end))
 
     def lower_promise(self, promised: OffsetAndEpoch) -> None:
-        """Durably save the acknowledged log position before a truncation, if it has dropped below the previous
-        `promised`.
-        """
+        """Durably save the acknowledged log position before a truncation, if it is below the previous `promised`."""
         if self.log.promised != promised:
             self.emit(Promise(self.log.promised, lowered=True))
 
@@ -264,9 +261,7 @@ class ReplicaState:
         return tuple(voter.key for voter in self.voters.voters if voter.key.id != self.me.id)
 
     def _first_records(self, granting: Sequence[NodeId]) -> tuple[Control, ...]:
-        """Return the control records that a new leader writes first: LeaderChange, and the voter set if the log lacks
-        it.
-        """
+        """Return a new leader's first control records: LeaderChange, and the voter set if the log lacks it."""
         # Kafka writes version 0 at every kraft.version, without directories, and reads nothing else.
         ids = {voter.key.id: VoterId(voter.key.id) for voter in self.voters.voters}
         change = LeaderChange(self.me.id, tuple(ids.values()), tuple(ids[n] for n in granting if n in ids))

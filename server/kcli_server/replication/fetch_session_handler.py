@@ -112,8 +112,9 @@ class FetchSessionHandler:
         return bool(self._new or self._changed or self._forgotten)
 
     def requested(self, partition: TopicIdPartition) -> FetchPartition | None:
-        """Return what was last requested for a partition, or None if that has changed since, so the response is
-        stale.
+        """Return what was last requested for a partition.
+
+        Return None if the request has changed since, so that the response is stale.
         """
         return None if partition in self._changed or partition in self._new else self.partitions.get(partition)
 

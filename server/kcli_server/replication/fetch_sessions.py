@@ -229,8 +229,9 @@ class FetchPlan:
     def changed_partitions(
         self, fetched: Sequence[PartitionData | None]
     ) -> Sequence[tuple[SessionPartition, PartitionData]]:
-        """Select the fetch results that the client must get. `fetched` is parallel to `partitions`; None means
-        unchanged.
+        """Select the fetch results that the client must get.
+
+        `fetched` is parallel to `partitions`; None means unchanged.
 
         Partitions that returned records move behind the others, so that each gets its turn when responses are full.
         """

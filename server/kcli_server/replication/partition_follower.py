@@ -141,8 +141,9 @@ class PartitionFollower:
         self.hw = min(self.hw, self._log.leo)
 
     def located(self, position: Position, log_start_offset: int, end_offset: int) -> tuple[Effect, ...]:
-        """Recover from OFFSET_OUT_OF_RANGE at `position`, given the leader's log range [log_start_offset,
-        end_offset).
+        """Recover from OFFSET_OUT_OF_RANGE at `position`, given the leader's log range.
+
+        The range is [log_start_offset, end_offset).
         """
         if position != self.position:
             return ()

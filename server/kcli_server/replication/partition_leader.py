@@ -126,8 +126,9 @@ class PartitionLeader:
 
     @property
     def caught_up(self) -> bool:
-        """Whether the high watermark has reached this leader epoch's start, and so covers earlier leaders' commits
-        (KIP-207).
+        """Return whether the high watermark has reached the start of this leader epoch.
+
+        The high watermark then covers earlier leaders' commits (KIP-207).
         """
         return self.hw >= self.epoch_start
 
@@ -220,9 +221,7 @@ class PartitionLeader:
         return self._advance_hw()
 
     def recovering(self) -> tuple[Effect, ...]:
-        """After an unclean election, propose the current ISR to report to the controller that recovery is done
-        (KIP-704).
-        """
+        """After an unclean election, propose the current ISR to tell the controller that recovery is done (KIP-704)."""
         return self._propose(self.isr)
 
     def proposal_sent(self) -> None:

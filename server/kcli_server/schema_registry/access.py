@@ -121,8 +121,9 @@ class RegistryAccess:
         return user
 
     async def _matches(self, mechanism: str, user: str, password: bytes) -> bool:
-        """Return whether a password matches a user's SCRAM credential. Raises AuthenticationFailed if the password is
-        empty.
+        """Return whether a password matches a user's SCRAM credential.
+
+        Raises AuthenticationFailed if the password is empty.
 
         An unknown user takes as long as a wrong password.
         """

@@ -31,8 +31,7 @@ class Examiner:
         return finding
 
     async def examine(self, examinations: Sequence[Examination]) -> dict[Examination, Finding]:
-        """Run schema validations, rewrites and compatibility checks in the worker process, and return the result of
-        each.
+        """Run schema validations, rewrites and compatibility checks in the worker process, and return each result.
 
         Results are cached.
 

@@ -87,9 +87,7 @@ class SchemasTopic:
             self._awaited.replayed.clear()
 
     async def forget(self) -> None:
-        """Reset the registry to that of a new cluster, after `_schemas` and all records that use its ids were
-        deleted.
-        """
+        """Reset the registry to a new cluster's state, after `_schemas` and all records using its ids were deleted."""
         async with self._reading:
             self._topic_id = self._awaited = None
             self._given_ids.forget()
@@ -162,9 +160,7 @@ class SchemasTopic:
             self._loading_since_ms = None
 
     def _has_loaded_too_long(self) -> bool:
-        """Return whether loading has taken longer than delete.retention.ms, so that tombstones may have been
-        compacted.
-        """
+        """Return whether loading has outlasted delete.retention.ms, so that tombstones may have been compacted."""
         retention_ms = self._broker.log_configs(TOPIC).delete_retention_ms
         since_ms = self._loading_since_ms
         return since_ms is not None and self._broker.clock.now_ms() - since_ms > retention_ms

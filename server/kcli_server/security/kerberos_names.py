@@ -45,9 +45,7 @@ class KerberosNames:
         self._rules = [_rule(text.strip()) for text in rules]
 
     def user_name(self, principal: str) -> str | None:
-        """Return the short name of a Kerberos principal; None if no rule matches or the result still has a `/` or
-        `@`.
-        """
+        """Return a Kerberos principal's short name; None if no rule matches or the result still has `/` or `@`."""
         matched = _PRINCIPAL.fullmatch(principal)
         if matched is None:
             return None

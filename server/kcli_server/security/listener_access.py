@@ -166,9 +166,7 @@ def _tokens(configs: Texts, listener: Listener) -> bearer_tokens.TokenValidator:
 
 
 def unverified_claims(texts: Texts, listener: Listener) -> list[str]:
-    """Return Kafka's error message for each claim of signed tokens (aud, iss) that the configs neither check nor
-    waive.
-    """
+    """Return Kafka's error for each signed token claim (aud, iss) that the configs neither check nor waive."""
     configs: Texts = configs_of(texts, listener)
     if not listener.protocol.startswith("SASL") or oauthbearer.MECHANISM not in _words(configs, MECHANISMS):
         return []

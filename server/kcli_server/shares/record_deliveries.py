@@ -174,8 +174,9 @@ class RecordDeliveries:
     def _acquire_available(
         self, acquisition: "_Acquisition", first: int, max_records: int, limits: ShareGroupLimits
     ) -> tuple[list[InFlightBatch], int]:
-        """Acquire records that were released, or acquired under a previous leader. Returns them, and how many more may
-        follow.
+        """Acquire records that were released, or acquired under a previous leader.
+
+        Returns the records, and how many more may follow.
 
         Records that were released often may be what makes members fail. They are delivered in smaller and smaller
         batches, and in the end one by one, so that the others are delivered without them.
@@ -329,9 +330,7 @@ class RecordDeliveries:
 
     @property
     def complete_count(self) -> int:
-        """The number of records from the start offset on that will not be delivered again, including pending
-        changes.
-        """
+        """The number of records from the start offset on that will not be redelivered, counting pending changes."""
         return sum(
             batch.record_count
             for batch in self._batches

@@ -63,7 +63,8 @@ class StateWrite(NamedTuple):
 
 @dataclass(slots=True)
 class StoredShareState:
-    """
+    """The stored state of a share partition.
+
     leader_epoch, state_epoch  the highest in any request: lower ones are rejected
     updates                    since the last snapshot, which is at `snapshot_offset` of the log
     """

@@ -84,8 +84,10 @@ class ShareSessionCache:
         added: Iterable[TopicIdPartition] = (),
         forgotten: Iterable[TopicIdPartition] = (),
     ) -> ShareSession:
-        """Apply the changes of the next request. Raises Rejected: SHARE_SESSION_NOT_FOUND,
-        INVALID_SHARE_SESSION_EPOCH."""
+        """Apply the changes of the next request.
+
+        Raises Rejected: SHARE_SESSION_NOT_FOUND, INVALID_SHARE_SESSION_EPOCH.
+        """
         session = self.require_session(group_id, member_id)
         if session.epoch != epoch:
             raise Rejected(ErrorCode.INVALID_SHARE_SESSION_EPOCH)

@@ -67,8 +67,9 @@ def transaction_record(transactional_id: str, txn: TransactionMetadata | None, t
 
 
 def read_transaction_record(record: Entry) -> tuple[str, TransactionMetadata | None] | None:
-    """Decode a record to its transactional id and state (None for a tombstone). Returns None for an unknown record
-    type.
+    """Decode a record to its transactional id and state (None for a tombstone).
+
+    Returns None for an unknown record type.
 
     Raises Malformed: the record cannot be read, or has an unknown status.
     """

@@ -89,9 +89,7 @@ class TransactionMetadata:
         return self.producer_epoch >= LAST_EPOCH
 
     def is_next_producer_id(self, producer_id: int) -> bool:
-        """Return whether `producer_id` is the new id already given to the client while its commit or abort is still in
-        progress.
-        """
+        """Return whether `producer_id` is the new id already given to a client that is still committing or aborting."""
         return self.state in PREPARED and producer_id == self.next_producer_id != NO_ID
 
     @property

@@ -1,5 +1,6 @@
-"""The pytest plugin, exercised by a separate pytest run, including the example in
-docs/guides/test-your-application.md.
+"""Tests of the pytest plugin in a separate pytest run.
+
+They include the example in docs/guides/test-your-application.md.
 """
 
 import os

@@ -316,9 +316,7 @@ def test_old_versions_of_produce_are_advertised_and_not_served() -> None:
 
 @pytest.mark.parametrize("key", DATA_PLANE)
 def test_corrupt_requests_get_a_response_or_close_the_connection(key: int, caplog: pytest.LogCaptureFixture) -> None:
-    """Random bytes from a client cause no exception, do not disturb other connections, and leave nothing waiting
-    forever.
-    """
+    """Random bytes from a client cause no exception, disturb no other connection, and leave nothing waiting forever."""
 
     async def main() -> None:
         rng = Random(key)

@@ -1,6 +1,4 @@
-"""A node without replication has lost one of its log directories: its logs are not recreated without an operator's
-command.
-"""
+"""When a node without replication loses a log directory, the logs are not recreated without an operator's command."""
 
 import asyncio
 import errno
@@ -24,9 +22,7 @@ ONE_DIRECTORY, TWO_DIRECTORIES = "log.dirs=/data\n", "log.dirs=/data,/more\n"
 
 
 async def with_two_directories() -> OneNode:
-    """Return a stopped node with one record in each partition of topic t: t-0 in one log directory, t-1 in the
-    other.
-    """
+    """Return a stopped node with one record each in partitions t-0 and t-1, which are in different log directories."""
     world = OneNode(properties=TWO_DIRECTORIES)
     world.format_directory("/more")
     node = await world.start()

@@ -1,5 +1,6 @@
-"""Long requests are processed in small steps, and other clients are served in between. The length of a step is counted
-in function calls: MOST calls take a few milliseconds.
+"""Long requests are processed in small steps, and other clients are served in between.
+
+The length of a step is counted in function calls: MOST calls take a few milliseconds.
 """
 
 import asyncio

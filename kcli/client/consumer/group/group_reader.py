@@ -328,9 +328,7 @@ class GroupReader:
         )
 
     def _stop_losing_partitions(self, now_ms: float) -> None:
-        """Stop fetching partitions that are being revoked, and resume stopped partitions that are no longer being
-        revoked.
-        """
+        """Stop fetching partitions that are being revoked, and resume those that are no longer being revoked."""
         assert self._member, "it has reacted"
         losing = self._member.losing & self._assigned
         if not losing and not self._stopped:

@@ -59,8 +59,9 @@ class ReadPositions:
                 self._firsts[partition] = offset
 
     def position(self, partition: TopicPartition, fetched: int) -> int:
-        """Return the offset of the partition's first unprocessed record, or the fetcher's position `fetched` if none is
-        pending.
+        """Return the offset of the partition's first unprocessed record.
+
+        If no record is pending, return the fetcher's position `fetched`.
         """
         return self._firsts.get(partition, fetched)
 

@@ -65,9 +65,7 @@ class Comparison:
         return all(self._local.describe_log(TopicPartition(topic, index)).end == 0 for index in range(partitions))
 
     def ranges(self, admin: Admin, source: RangeSource) -> list[OffsetRange]:
-        """Return the ranges to read: the selected part of new partitions, and everything after the local end of the
-        others.
-        """
+        """Return the ranges to read: the selected part of new partitions, and all after the local end of others."""
         bounds = self._request.bounds
         if self.continued and (bounds.since_ms, bounds.from_offset, bounds.last) != (None, None, None):
             names = few_of([topic.name for topic in self.continued])

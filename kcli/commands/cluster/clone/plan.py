@@ -138,9 +138,7 @@ class Outcome(NamedTuple):
 
 
 def local_configs(source: Iterable[ConfigEntry]) -> dict[str, str]:
-    """Return the configs for a local copy of a topic, with retention and compaction off so that copied records stay
-    intact.
-    """
+    """Return the configs for a topic's local copy, with retention and compaction off to keep its records intact."""
     configs = {
         config.name: config.value
         for config in source
@@ -150,9 +148,7 @@ def local_configs(source: Iterable[ConfigEntry]) -> dict[str, str]:
 
 
 def first_local_epoch(source: Topic) -> int:
-    """Return the first leader epoch for a cloned topic, leaving room for at least half a million elections at the
-    source.
-    """
+    """Return a cloned topic's first leader epoch, leaving room for at least 500,000 elections at the source."""
     return (_highest_epoch(source) + EPOCH_STEP // 2) // EPOCH_STEP * EPOCH_STEP + EPOCH_STEP
 
 
@@ -198,9 +194,7 @@ def first_local_offset(
 
 
 def fit_ranges(ranges: Iterable[OffsetRange], share: float, newest: Iterable[TopicPartition]) -> list[OffsetRange]:
-    """Shorten each range to a fraction of its offsets: the last ones for the partitions in `newest`, otherwise the
-    first.
-    """
+    """Shorten each range to a fraction of its offsets: the last for partitions in `newest`, otherwise the first."""
     from_end = set(newest)
     shortened = []
     for part in ranges:

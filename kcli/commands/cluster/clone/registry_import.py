@@ -1,6 +1,4 @@
-"""Imports a clone's schemas into its local registry, with the source's ids, so that applications can decode its
-records.
-"""
+"""Imports a clone's schemas into its local registry with the source's ids, so applications can decode its records."""
 
 import os
 from collections.abc import Iterator

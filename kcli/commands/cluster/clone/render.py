@@ -52,9 +52,7 @@ def from_offset(partition: TopicPartition, offset: int) -> str:
 def group_notes(
     group: str, offsets: Mapping[TopicPartition, CommittedOffset], logs: Mapping[TopicPartition, OffsetRange]
 ) -> list[str]:
-    """Return warnings about committed offsets outside the copied range, where consumers fall back to
-    auto.offset.reset.
-    """
+    """Return warnings about committed offsets outside the copied range, where consumers use auto.offset.reset."""
     before = []
     beyond = []
     for partition, committed in sorted(offsets.items()):

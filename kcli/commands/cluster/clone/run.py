@@ -107,9 +107,7 @@ def _has_address(config: str | None) -> bool:
 
 
 def _absolute_origin(origin: Origin) -> Origin:
-    """Return an Origin that identifies the same source in later runs, whatever the working directory and current
-    context.
-    """
+    """Return an Origin that identifies the same source in later runs, from any working directory and context."""
     config = origin.config and os.path.abspath(origin.config)
     words = target.options(origin.bootstrap, config, (), origin.context)
     values = dict(zip(words[::2], words[1::2], strict=True))
@@ -246,8 +244,9 @@ class _Run:
     def _copy(
         self, ranges: Sequence[OffsetRange], starts: Mapping[TopicPartition, LogPosition], *, committed: bool
     ) -> tuple[BatchCopier, list[OffsetRange]]:
-        """Copy the ranges. Return the copier with its counts, and the ranges that the source deleted before they were
-        read.
+        """Copy the ranges.
+
+        Return the copier with its counts, and the ranges that the source deleted before they were read.
         """
         copier = BatchCopier(self._local, self._source.schemas, committed=committed, max_bytes=self._request.max_bytes)
         reader = self._source.ranges.read(ranges, rate=self._request.rate, markers=not committed, after=starts)

@@ -110,8 +110,9 @@ def local_configs(admin: Admin, topics: Sequence[str], notice: Callable[[str], N
 
 
 def truncated_partitions(admin: Admin, last_records: Mapping[TopicPartition, tuple[int, int]]) -> set[TopicPartition]:
-    """Return the partitions where the source has a different record at the last copied offset, as after an unclean
-    election.
+    """Return the partitions where the source has a different record at the last copied offset.
+
+    This can happen after an unclean election.
 
     last_records  the offset and leader epoch of each partition's last copied record
     """

@@ -7,8 +7,7 @@ from kcli.reassignments.model import Replicas
 
 
 def partitions_on(topics: Sequence[Topic], brokers: Collection[int]) -> tuple[int, tuple[Topic, ...]]:
-    """Return how many partitions have a replica on `brokers`, and which partitions would lose data without these
-    brokers.
+    """Return how many partitions have a replica on `brokers`, and which would lose data without those brokers.
 
     The second item lists topics, each with only its affected partitions.
     """
@@ -45,9 +44,7 @@ def names(topics: Sequence[Topic]) -> list[str]:
 
 
 def new_replicas(topics: Sequence[Topic], alive: Collection[int]) -> dict[TopicPartition, Replicas]:
-    """Assign replicas to the topics' partitions: keep live replicas, and fill up with other live brokers
-    round-robin.
-    """
+    """Assign replicas to the topics' partitions, keeping live replicas and adding other live brokers round-robin."""
     brokers = sorted(alive)
     replicas = dict[TopicPartition, Replicas]()
     for topic in topics:

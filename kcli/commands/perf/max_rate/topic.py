@@ -120,9 +120,7 @@ class SearchTopic:
                 self._notice(f"Topic {topic.name} is from another search. If that has ended, delete it with: {command}")
 
     def would_lose_records(self) -> bool:
-        """Return whether the benchmark could delete records: the user's topic is not empty and has retention.bytes
-        set.
-        """
+        """Return whether the benchmark could delete records: the user's topic is not empty and sets retention.bytes."""
         if self.is_own or all(storage.retention_bytes < 0 for storage in topic_storage(self._admin, [self.name])):
             return False
         partitions = [TopicPartition(self.name, partition) for partition in range(self.partitions)]

@@ -108,8 +108,9 @@ def snapshot_text(document: Mapping[str, Any]) -> str:
 
 
 def quick_check(document: Any) -> Callable[[Any], bool]:
-    """Return a fast predicate for this document's valid partition entries, for which schema validation would take
-    seconds.
+    """Return a fast predicate for this document's valid partition entries.
+
+    Schema validation of these entries would take seconds.
     """
     entries = document.get("partitions") if isinstance(document, dict) else None
     identities = {id(entry) for entry in entries if _is_valid_partition(entry)} if isinstance(entries, list) else set()

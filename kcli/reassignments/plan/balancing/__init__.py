@@ -1,5 +1,6 @@
-"""The planner of `kcli reassign balance`, `drain`, `set-rf` and `place`. docs/internals/planner.md describes its
-method.
+"""The planner of `kcli reassign balance`, `drain`, `set-rf` and `place`.
+
+docs/internals/planner.md describes the planner's method.
 
 Hard rules come first: racks, cordons, free disk space, and placement rules. Then the planner evens out, in this order
 of importance: disk usage relative to capacity, incoming traffic, leader traffic, each topic's replicas and leaders, and
@@ -241,8 +242,9 @@ def _balanced_leaders(
 def _make_room_for_leaders(
     search: Search, balance_leaders: Callable[[Sequence[Sequence[int]]], Assignment]
 ) -> Assignment:
-    """Balance the leaders. A broker can lead only partitions that it hosts, so this may spread some topics' replicas
-    further.
+    """Balance the leaders.
+
+    A broker can lead only partitions that it hosts, so balancing may spread some topics' replicas further.
     """
     replicas = search.assignment
     leaders = balance_leaders(replicas.assigned)
@@ -261,9 +263,7 @@ def _make_room_for_leaders(
 
 
 def _economical_plan(layout: ReplicaLayout, moves: Moves, scope: _Scope) -> Moves:
-    """Return an equally good plan with fewer copies, extended by any further search that clearly improves its
-    result.
-    """
+    """Return an equally good plan with fewer copies, extended by any further search that clearly improves the plan."""
     for _ in range(_MAX_ECONOMY_ROUNDS):
         cheaper_moves = _with_fewer_copies(layout, moves, scope)
         if cheaper_moves == moves:
@@ -330,8 +330,9 @@ def place(layout: ReplicaLayout, placements: Mapping[TopicPartition, Placement])
 
 
 def _in_previous_order(before: Sequence[int], after: list[int]) -> list[int]:
-    """Order the brokers in `after`: remaining ones keep their order, and new ones take the departed ones' positions, or
-    go last.
+    """Order the brokers in `after`.
+
+    Remaining brokers keep their order. New brokers take the departed brokers' positions, or go last.
     """
     if after == before:
         return after
@@ -347,9 +348,7 @@ def _moves(
     first_partitions: Sequence[int],
     movable: Collection[int],
 ) -> Moves:
-    """Return the new replica lists of all partitions whose replicas or order changed, beginning with
-    `first_partitions`.
-    """
+    """Return the new replica lists of all partitions whose replicas or order changed, `first_partitions` first."""
     replicas = [[*brokers] for brokers in assigned]
     changed = set[int]()
     for partition, (brokers, leader) in enumerate(zip(replicas, leaders.assigned, strict=True)):

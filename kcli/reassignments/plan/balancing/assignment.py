@@ -238,9 +238,7 @@ class Assignment:
         return Measures(self.disk.peak(), self.traffic.peak(), self._count_spread(), max(unevenness), mean)
 
     def violation(self) -> float:
-        """Return how far the assignment exceeds its limits, with each goal weighted by its importance; 0 if it is
-        balanced.
-        """
+        """Return how far the assignment exceeds its limits, with each goal weighted by importance; 0 if balanced."""
         measures = self.measures()
         limits = self.limits
         excess = Measures(

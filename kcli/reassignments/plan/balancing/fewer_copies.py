@@ -79,8 +79,9 @@ class _LoadBounds:
 
 
 class _CountBounds:
-    """Bounds on replica counts during annealing: no broker may be further outside its fair range than the worst is
-    now.
+    """Bounds on replica counts during annealing.
+
+    No broker may be further outside its fair range than the worst broker is now.
     """
 
     def __init__(self, counts: Counts) -> None:

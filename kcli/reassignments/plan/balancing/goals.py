@@ -133,8 +133,9 @@ class FairRange(NamedTuple):
 
 
 def range_around(*shares: Sequence[float], tolerance: float = 0.0) -> FairRange:
-    """Return each broker's allowed range of counts: its fractional `shares`, rounded outward and widened by
-    `tolerance`.
+    """Return each broker's allowed range of counts.
+
+    The range is the broker's fractional `shares`, rounded outward and widened by `tolerance`.
 
     A broker whose shares are all 0 may have any count.
     """

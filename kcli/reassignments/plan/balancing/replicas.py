@@ -108,8 +108,9 @@ class ReplicaAssignment(Assignment):
         return brokers
 
     def _brokers_in_emptiest_racks(self, partition: int, source: int | None = None) -> list[int]:
-        """Return the brokers that may get a partition in the racks with the fewest of its replicas, not counting
-        `source`.
+        """Return the brokers that may get a partition, in the racks with the fewest replicas of that partition.
+
+        `source` is not counted.
         """
         assigned = self.assigned[partition]
         racks = [self._rack_bits[broker] for broker in assigned if broker != source]
@@ -130,8 +131,9 @@ class ReplicaAssignment(Assignment):
         return [broker for broker, count in zip(brokers, counts, strict=True) if count == max(counts)]
 
     def crowded_replicas(self, partition: int) -> list[int]:
-        """Return a partition's replicas in its fullest racks, if one could move to a rack that has at least two
-        fewer.
+        """Return a partition's replicas in its fullest racks, if a replica could move to a much emptier rack.
+
+        That rack must have at least two fewer of the partition's replicas.
         """
         assigned = self.assigned[partition]
         racks = self._layout.racks

@@ -9,8 +9,9 @@ from kcli.reassignments.plan.disk_order import disk_spaces, open_paths, replica_
 
 
 class Room:
-    """Each broker's free disk space. `largest` is the largest replica that a broker can take, since a replica needs one
-    directory.
+    """Each broker's free disk space.
+
+    `largest` is the largest replica that a broker can take, since a replica needs one directory.
 
     reuses_space  whether the space of a replica that leaves may be given to another one. Without that, the moves are
                   safe in every order

@@ -1,5 +1,6 @@
-"""Compound moves for a search that is stuck: together they improve the balance, though the first move alone worsens
-it.
+"""Compound moves for a search that is stuck.
+
+Together the moves improve the balance, though the first move alone worsens it.
 """
 
 import heapq

@@ -42,9 +42,7 @@ class ClientQuotas:
         self.follow(quotas)
 
     def follow(self, quotas: Quotas) -> None:
-        """Apply the client quotas from the latest metadata image, and invalidate each connection's cached quota
-        meter.
-        """
+        """Apply the latest metadata image's client quotas, and invalidate each connection's cached quota meter."""
         if quotas is self._quotas:
             return
         self._quotas = quotas
@@ -76,8 +74,9 @@ class ClientQuotas:
         return self._meters.client_meter(principal.partition(":")[2], client_id or "") if self._quotas else None
 
     def seconds_to_hold(self, address: str) -> float:
-        """Return how long to hold a new connection before closing it, if its IP exceeds the rate quota; 0 to accept
-        it.
+        """Return how long to hold a new connection before closing it, if its IP exceeds the rate quota.
+
+        0 means that the connection is accepted.
         """
         return self._meters.record_connection(address, self._clock.now_ms()) / 1000 if self._quotas else 0.0
 

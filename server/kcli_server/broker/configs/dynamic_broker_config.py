@@ -33,8 +33,9 @@ class DynamicBrokerConfig:
         self._ineffective: dict[str, str] = {}  # warnings about configs without effect, by name
 
     def current(self, image: Image) -> BrokerConfig:
-        """Return the broker's effective configs: static, overridden by cluster-wide and then per-broker dynamic
-        configs.
+        """Return the broker's effective configs.
+
+        Static configs are overridden by cluster-wide and then per-broker dynamic configs.
         """
         if image.configs is not self._image_configs:
             self._image_configs = image.configs

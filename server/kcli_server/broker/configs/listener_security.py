@@ -126,8 +126,9 @@ class ListenerSecurity:
         return context
 
     def _check_controllers(self) -> None:
-        """Reject SCRAM between controllers: its credentials are in the metadata log, readable only after an
-        election.
+        """Reject SCRAM between controllers.
+
+        SCRAM credentials are in the metadata log, which is readable only after an election.
         """
         config = self._config
         mechanism = self._config.word(TO_CONTROLLERS)

@@ -1,5 +1,6 @@
-"""Reads a partition of a coordinator's topic that another broker may lead: from this node's replica, or from the
-leader.
+"""Reads a partition of a coordinator's topic that another broker may lead.
+
+The records come from this node's replica, or from the leader.
 
 It reads all records that may be committed. This node's replica is used only while it is in sync, and so has all of
 these records.
@@ -110,8 +111,9 @@ class LeaderReader(NamedTuple):
     partition: int
 
     async def offset(self, timestamp: int) -> int:
-        """Return the EARLIEST offset, or the LATEST: the high watermark, once a new leader has established it
-        (KIP-207).
+        """Return the EARLIEST or the LATEST offset.
+
+        LATEST is the high watermark, once a new leader has established it (KIP-207).
         """
         requested = ListOffsetsTopic(self.topic.name, [ListOffsetsPartition(self.partition, timestamp=timestamp)])
         response = await self.connections.request(

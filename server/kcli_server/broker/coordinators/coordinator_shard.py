@@ -138,8 +138,9 @@ class CoordinatorShard(Generic[C]):
     # requests
 
     async def decide(self, decide: Callable[[C, Now], Decision[R]]) -> R:
-        """Call `decide` on the coordinator's state, append the resulting records, and return the response once
-        committed.
+        """Call `decide` on the coordinator's state, append the resulting records, and return the response.
+
+        The response is returned once the records are committed.
 
         Raises Rejected with this module's errors, or if `decide` rejects the request. That rejection also waits for a
         commit, since it may be based on uncommitted state.
@@ -166,8 +167,7 @@ class CoordinatorShard(Generic[C]):
         self._apply(decide(self.core, self.now()))
 
     def stage(self, decide: Callable[[C, Now], Decision[R]]) -> "StagedDecision[C, R]":
-        """Like `decide`, but buffer the records, to write them together with those of requests received at the same
-        time.
+        """Like `decide`, but buffer the records, to write them with those of requests received at the same time.
 
         Raises Rejected with this module's errors. If `decide` rejects the request, the returned StagedDecision raises
         that error.
@@ -304,9 +304,7 @@ class CoordinatorShard(Generic[C]):
         return log.roll_needs_sync(log.configs.segment_bytes // FREE_PART)
 
     async def _roll(self) -> None:
-        """Roll the log slightly early, once the active segment is flushed, so that requests need not wait for the
-        flush.
-        """
+        """Roll the log slightly early, once the active segment is flushed, so no request must wait for the flush."""
         try:
             log = self.partition.log
             await wait_until_flushed(log)
@@ -346,8 +344,9 @@ class CoordinatorShard(Generic[C]):
         self._respond_to_parked(responses, 0, rejected)
 
     def _respond_to_parked(self, effects: Sequence[Respond], start: int, rejected: Rejected | None) -> None:
-        """Complete parked requests from index `start` on, a few per loop turn, as a rebalance releases all members at
-        once.
+        """Complete the parked requests from index `start` on, a few per loop turn.
+
+        The work is spread out because a rebalance releases all members at once.
         """
         stop = start + RESPONSES_PER_TURN
         for effect in effects[start:stop]:

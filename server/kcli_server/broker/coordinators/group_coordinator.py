@@ -166,7 +166,8 @@ def make_group_runtime(
     connections: BrokerConnections,
     resolve: Callable[[CoordinatorShard[GroupCoordinatorShard], ResolveRegexes], None],
 ) -> CoordinatorRuntime[GroupCoordinatorShard]:
-    """
+    """Create the group coordinator's runtime.
+
     find, connections  see `CoordinatorLogReader`
     resolve            finds the topics that regular expressions match
     """

@@ -1,5 +1,4 @@
-"""ShareStateClient: reads and writes the states of share partitions at the share coordinator, on this broker or
-another.
+"""ShareStateClient: reads and writes share partition states at the share coordinator, on this broker or another.
 
 While the coordinator is unavailable, requests are retried for a limited time.
 Source: KIP-932 (the persister).

@@ -115,8 +115,9 @@ class TxnCoordinator:
         transactional_id: str,
         decide: Callable[[TransactionCoordinatorShard, Now, int | None], Decision[R | None]],
     ) -> R:
-        """Run `decide` on the transactional id's shard; if it needs a new producer id (returns None), retry with
-        one.
+        """Run `decide` on the transactional id's shard, and retry with a new producer id if one is needed.
+
+        `decide` returns None if it needs a new producer id.
         """
         shard, new_id = self._shard(transactional_id), None
 

@@ -56,9 +56,7 @@ class AssignmentsManager:
             self._task = asyncio.get_running_loop().create_task(self._run())
 
     def forget(self, topic_id: UUID, index: int) -> None:
-        """Drop a replica's pending assignment, because the controller knows its directory or the replica was
-        removed.
-        """
+        """Drop the pending assignment of a replica that was removed, or whose directory the controller knows."""
         self._pending.pop((topic_id, index), None)
 
     def close(self) -> None:

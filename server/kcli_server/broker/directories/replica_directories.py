@@ -96,8 +96,9 @@ class ReplicaDirectories:
         return topic is not None and self._logs.future_logs.get(topic.name, index) is not None
 
     def _is_known(self, registration: Registration, partition: Partition) -> bool:
-        """Return True if the controller certainly knows the replica's log directory, or False if a full check is
-        needed.
+        """Return whether the controller certainly knows the replica's log directory.
+
+        False means that a full check is needed.
         """
         if (
             partition.log.failed

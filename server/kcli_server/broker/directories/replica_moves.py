@@ -44,7 +44,8 @@ class ReplicaMoves:
         claim_changed: Callable[[Partition], None],
         moved: Callable[[Partition], None],
     ) -> None:
-        """
+        """Set up the tracking of replica moves.
+
         claim_changed  reports a new `claimed_directory` to the controller, and calls `claim_confirmed` once it knows
         moved          called when a partition has a new log
         """
@@ -164,9 +165,7 @@ class ReplicaMoves:
         return bool(self._claims)
 
     def claimed_directory(self, topic_id: UUID, index: int) -> DirectoryId | None:
-        """Return the target directory to report to the controller for a moving replica, or None if there is none
-        yet.
-        """
+        """Return a moving replica's target directory to report to the controller, or None if there is none yet."""
         claim = self._claims.get((topic_id, index))
         return None if claim is None else claim[0]
 

@@ -51,7 +51,8 @@ class BrokerLifecycle:
         applied_offset: Callable[[], int],
         incarnation: UUID,
     ) -> None:
-        """
+        """Set up the broker's lifecycle.
+
         applied_offset  the last metadata offset whose changes this node has applied to its replicas
         incarnation     identifies this process
         """

@@ -37,9 +37,7 @@ def lost_controller(response: Any) -> bool:
 
 
 def mark_uncertain(api_key: int, response: Any) -> Any:
-    """In the response to a resent request, replace errors that its first attempt may have caused with
-    REQUEST_TIMED_OUT.
-    """
+    """In a resent request's response, replace errors that the first attempt may have caused with REQUEST_TIMED_OUT."""
     for part in _with_error_codes(response):
         if part.error_code in POSSIBLE_OWN_EFFECTS.get(api_key, ()):
             part.error_code = int(ErrorCode.REQUEST_TIMED_OUT)

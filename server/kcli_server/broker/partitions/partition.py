@@ -256,8 +256,9 @@ class Partition:
         examined: ExaminedBatch | None = None,
         counts_rejection: bool = True,
     ) -> Appended | ExamineBatch:
-        """Validate a batch and buffer it for the next `write`, which appends it to the log. Until then `data` must not
-        change.
+        """Validate a batch and buffer it for the next `write`, which appends it to the log.
+
+        Until then `data` must not change.
 
         timestamp_ms      the current time, if the caller has read it once for many batches
         zstd              whether the client's Produce version allows zstd compression
@@ -334,8 +335,9 @@ class Partition:
             self.log_start_waiters.advance(self.low_watermark)
 
     def tick(self, now_ms: int) -> None:
-        """Check for lagging followers and pending DeleteRecords requests. Called every second until the partition is
-        idle.
+        """Check for lagging followers and pending DeleteRecords requests.
+
+        Called every second until the partition is idle.
         """
         if not self.log_start_waiters and (self.leader is None or self.leader.followers_have_all):
             self._host.ticking.pop(self, None)
@@ -426,8 +428,9 @@ class Partition:
     # reads
 
     def read(self, offset: int, max_bytes: int, end_offset: int, *, minimum_one: bool) -> LogSlice[Buffer]:
-        """Read whole batches from `offset` up to `end_offset`. The result is empty if `offset` is from there to the
-        LEO.
+        """Read whole batches from `offset` up to `end_offset`.
+
+        The result is empty if `offset` is between `end_offset` and the LEO.
 
         Raises Rejected(OFFSET_OUT_OF_RANGE): below log start or above LEO.
         """

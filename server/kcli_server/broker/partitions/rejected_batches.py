@@ -48,8 +48,7 @@ class RejectedBatches:
         self._last_noted_ms = 0
 
     def has_recent(self) -> bool:
-        """Return whether any batch was rejected recently enough that `check` may still reject its producer's later
-        batches.
+        """Return whether a batch was rejected so recently that `check` may still reject its producer's later ones.
 
         A rejected batch still counts if it was retried at another leader.
         """

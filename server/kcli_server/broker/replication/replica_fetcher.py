@@ -339,8 +339,9 @@ class ReplicaFetcher:
     def _fetch_next(
         self, tp: TopicIdPartition, partition: Partition, requested: FetchPartition, response_data: PartitionData
     ) -> None:
-        """Schedule a partition's next fetch after its fetched data was applied, and count the bytes against its
-        throttle.
+        """Schedule a partition's next fetch after its fetched data was applied.
+
+        The fetched bytes are counted against the partition's throttle.
         """
         self._failures.pop(tp, None)
         if response_data.records:
@@ -381,9 +382,7 @@ class ReplicaFetcher:
         return min(max(share, 1), self._config.partition_bytes)
 
     async def _find_leader_ranges(self, out_of_range: list[tuple[TopicIdPartition, Position]]) -> None:
-        """Query the leader's log start and end offsets for out-of-range partitions, and resume fetching in that
-        range.
-        """
+        """Query the leader's log start and end offsets of out-of-range partitions, and resume fetching in range."""
         ends = await self._list_offsets(out_of_range, LATEST)
         starts = await self._list_offsets(out_of_range, EARLIEST)
         for tp, position in out_of_range:

@@ -43,8 +43,9 @@ class ReplicationThrottles:
         return ReplicationThrottles(config.node_id, *(config.number(name) * 1000 // 2 for name in windows))
 
     def apply_configs(self, image: Image, configs: BrokerConfig, topics: Iterable[str], now_ms: int) -> None:
-        """Reload the replication throttle rates, and the throttled replica lists of `topics`, which may have been
-        deleted.
+        """Reload the replication throttle rates, and the throttled replica lists of `topics`.
+
+        The topics may have been deleted.
         """
         for name in topics:
             config = image.config(ResourceType.TOPIC, name)

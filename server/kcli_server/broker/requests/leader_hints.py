@@ -14,9 +14,7 @@ STALE = (ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.FENCED_LEADER_EPOCH)
 
 
 def current_leader(broker: Broker, topic: str | UUID, index: int, code: ErrorCode) -> tuple[NodeId, LeaderEpoch] | None:
-    """Return the partition's (leader id, leader epoch) if the error `code` means stale client metadata; otherwise
-    None.
-    """
+    """Return the partition's (leader id, leader epoch) if the error `code` means stale client metadata, else None."""
     if code not in STALE:
         return None
     image = broker.image

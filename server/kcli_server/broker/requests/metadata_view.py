@@ -38,8 +38,9 @@ class MetadataView:
     """Describes partitions as the clients of one listener see them; caches what many partitions have in common."""
 
     def __init__(self, image: Image, listener: str, disconnected: Collection[NodeId] = ()) -> None:
-        """Create the view. `disconnected` lists brokers that appear to have stopped, although the metadata shows them
-        as live.
+        """Create the view.
+
+        `disconnected` lists brokers that appear to have stopped, although the metadata shows them as live.
         """
         self._image = image
         self._listener = listener

@@ -34,9 +34,7 @@ RETRIABLE = (
 
 @dataclass(slots=True)
 class BatchCheck:
-    """A pending check with the transaction coordinator, for the first batch that a transaction writes to a
-    partition.
-    """
+    """A pending check with the transaction coordinator, for a transaction's first batch in a partition."""
 
     partition: Partition
     verification: PendingVerification

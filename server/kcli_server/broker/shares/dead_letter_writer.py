@@ -205,8 +205,9 @@ class DeadLetterWriter:
         return ErrorCode(result.error_code), result.error_message
 
     def _is_new_reason(self, group_id: str, reason: str) -> bool:
-        """Remember why a group's dead-letter writes fail, and return whether this reason is new and so should be
-        logged.
+        """Remember why a group's dead-letter writes fail, and return whether the reason is new.
+
+        A new reason should be logged.
         """
         if self._logged.get(group_id) == reason:
             return False

@@ -54,9 +54,7 @@ class ShareGroupConfig:
         )
 
     def dead_letter_topic(self, group_id: str) -> DeadLetterTopic:
-        """Return the current state of the group's dead-letter topic, and the configs that decide whether it is
-        valid.
-        """
+        """Return the current state of the group's dead-letter topic, and the configs that decide its validity."""
         image, static = self._image(), self._config.static
         name = image.config(ResourceType.GROUP, group_id).get("errors.deadletterqueue.topic.name", "")
         configs = broker_configs(image, static, self._config.node_id)

@@ -62,7 +62,8 @@ WriteDeadLetters = Callable[[str, Partition, Sequence[DeadRecords]], Awaitable[N
 
 
 class SharePartitionLeader:
-    """
+    """The leader of a share-partition.
+
     deliveries  the delivery state of the share-partition's records; None until it is loaded from the share coordinator
     polls       the ShareFetch requests that wait for records, in the order in which they are served
     """

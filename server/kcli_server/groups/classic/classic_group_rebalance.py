@@ -68,8 +68,9 @@ def update_member(
 
 
 class ClassicGroupRebalance:
-    """Performs the rebalance steps of a classic group, collecting the resulting records, timers and responses in
-    `decision`.
+    """Performs the rebalance steps of a classic group.
+
+    The resulting records, timers and responses are collected in `decision`.
     """
 
     def __init__(self, group: ClassicGroup, decision: DecisionBuilder, config: GroupConfig) -> None:
@@ -174,9 +175,7 @@ class ClassicGroupRebalance:
             self.decision.cancel_timer(("session", self.group.group_id, member_id))
 
     def after_removal(self) -> None:
-        """Start a rebalance after members were removed, or complete a rebalance that was waiting only for those
-        members.
-        """
+        """Start a rebalance after members were removed, or complete one that was waiting only for those members."""
         if self.group.state in (ClassicGroupState.STABLE, ClassicGroupState.COMPLETING):
             self.prepare()
         else:

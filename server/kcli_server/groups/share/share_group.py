@@ -127,9 +127,7 @@ class ShareGroup(ModernGroup[ShareGroupMember]):
     def states_record(
         self, initializing: PartitionsByTopic, initialized: PartitionsByTopic, deleting: Iterable[UUID]
     ) -> Entry:
-        """Build the record that lists the partitions whose share state is initializing, initialized, or being
-        deleted.
-        """
+        """Build the record that lists partitions whose share state is initializing, initialized, or being deleted."""
         names = {topic.topic_id: name for name, topic in self.topics().items()}
 
         def topics(partitions: PartitionsByTopic) -> list[records.StatesTopic]:

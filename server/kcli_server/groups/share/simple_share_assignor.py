@@ -20,9 +20,7 @@ Assignment = dict[str, set[TopicIdPartition]]
 
 @value_class
 class ShareSubscriber:
-    """The share assignor's input for one member: the ids of its subscribed topics, and its current target
-    assignment.
-    """
+    """The share assignor's input for one member: its subscribed topic ids and its current target assignment."""
 
     topics: frozenset[UUID]
     current_target: TopicIdPartitions

@@ -75,9 +75,7 @@ class StreamsGroup(ReconcilingGroup[StreamsGroupMember]):
 
     @property
     def is_ready(self) -> bool:
-        """Return whether all topics of the topology existed with suitable partition counts as of the current group
-        epoch.
-        """
+        """Return whether all the topology's topics existed with suitable partition counts at this group epoch."""
         return self.topology is not None and self.topology.epoch == self.validated_epoch
 
     @property

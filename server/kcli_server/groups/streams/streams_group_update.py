@@ -108,8 +108,9 @@ class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):
         self._record_epoch(group.metadata_hash, group.validated_epoch, group.configs, epoch)
 
     def request_description(self) -> bool:
-        """Return whether to request the topology description from a member: it is missing and was not requested
-        recently.
+        """Return whether to request the topology description from a member.
+
+        True if the description is missing and was not requested recently.
 
         The first heartbeat of a new group does not request it: the group object is replaced when its records are
         replayed, so the next heartbeat would request it again.

@@ -74,8 +74,9 @@ def subtopology_by_topic(topology: records.TopologyValue) -> dict[str, str]:
 def describe_topology(
     topology: records.TopologyValue, internal_topic_sizes: Mapping[str, int]
 ) -> describe_messages.Topology:
-    """Convert a stored topology for a StreamsGroupDescribe response, adding the known partition counts of internal
-    topics.
+    """Convert a stored topology for a StreamsGroupDescribe response.
+
+    The known partition counts of internal topics are added.
     """
 
     def describe_topics(topics: Iterable[records.TopicInfo]) -> list[describe_messages.TopicInfo]:

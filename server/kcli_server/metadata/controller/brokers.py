@@ -124,8 +124,9 @@ def _check_registration(
 def _previous_incarnation(
     image: Image, previous: Broker | None, request: BrokerRegistrationRequest
 ) -> tuple[Iterator[PartitionEntry], dict[str, NodeId]]:
-    """Return the partitions whose ISR may still contain the broker's previous incarnation, and the keyword arguments
-    for `partition_changes` that remove it.
+    """Return the partitions whose ISR may still contain the broker's previous incarnation.
+
+    Also return the keyword arguments for `partition_changes` that remove that incarnation.
 
     previous  the broker's last registration; None if it was unregistered, so the broker's disk may have changed
     """
@@ -322,8 +323,10 @@ def broker_heartbeat(
 
 
 def require_broker(image: Image, broker_id: NodeId, epoch: int) -> Broker:
-    """The registration of the broker that sends a request. Raises Rejected: BROKER_ID_NOT_REGISTERED,
-    STALE_BROKER_EPOCH."""
+    """Return the registration of the broker that sends a request.
+
+    Raises Rejected: BROKER_ID_NOT_REGISTERED, STALE_BROKER_EPOCH.
+    """
     broker = image.brokers.get(broker_id)
     if broker is None:
         raise Rejected(ErrorCode.BROKER_ID_NOT_REGISTERED, f"No broker registration found for broker id {broker_id}")
@@ -353,9 +356,7 @@ def _next_state(broker: Broker, request: BrokerHeartbeatRequest, *, is_caught_up
 
 
 def _begin_controlled_shutdown(image: Image, static: StaticConfigs, broker: Broker) -> Iterator[Record]:
-    """Yield the records that start a controlled shutdown, and remove the broker from the ISRs of up to PIECE
-    partitions.
-    """
+    """Yield the records that start a controlled shutdown and remove the broker from up to PIECE partitions' ISRs."""
     record = BrokerRegistrationChangeRecord(broker.broker_id, broker.epoch, in_controlled_shutdown=1)
     yield record
     image = apply_records(image, (record,))

@@ -23,8 +23,9 @@ def reset_cluster(
     kept_users: Collection[str],
     credentials: Sequence[records.UserScramCredentialRecord],
 ) -> ControllerResult[bool]:
-    """Return one batch of records that delete client-created metadata, to reset the cluster. The response is True for
-    the last batch.
+    """Return one batch of records that delete client-created metadata, to reset the cluster.
+
+    The response is True for the last batch.
 
     min_insync_replicas  the controller's static config, which was the cluster's initial default
     kept_users           users whose credentials stay as they are

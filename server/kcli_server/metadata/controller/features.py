@@ -120,8 +120,9 @@ def _check_update(
 def raised_kraft_version(
     request: UpdateFeaturesRequest, response: UpdateFeaturesResponse, quorum: QuorumVersions
 ) -> int | None:
-    """Return the kraft.version to which a successful UpdateFeatures request upgrades the quorum, or None if it is
-    unchanged.
+    """Return the kraft.version to which a successful UpdateFeatures request upgrades the quorum.
+
+    Return None if the version is unchanged.
     """
     if response.error_code or request.validate_only:
         return None
@@ -132,9 +133,7 @@ def raised_kraft_version(
 def _unsupported_by(
     image: Image, feature: str, level: int, node_id: NodeId, voters: frozenset[NodeId]
 ) -> Iterator[str]:
-    """Yield an error message for each node that does not support this level, or has not registered its supported
-    levels.
-    """
+    """Yield an error message for each node that does not support this level or has not registered its levels."""
     yield from _range_error(f"Local controller {node_id}", SUPPORTED.get(feature), level)
     for broker in image.brokers.values():
         yield from _range_error(f"Broker {broker.broker_id}", _supported_range(broker.features, feature), level)

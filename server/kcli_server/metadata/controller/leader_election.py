@@ -170,8 +170,9 @@ def _elect(
     elr: tuple[NodeId, ...],
     rules: ElectionRules,
 ) -> _ElectionResult:
-    """Elect a leader from the ISR, else the ELR, else `_last_resort`, else any replica if unclean election is
-    allowed.
+    """Elect a leader from the ISR, else the ELR, else `_last_resort`, else any replica.
+
+    The last option applies only if unclean election is allowed.
     """
     first = replicas[0] if rules.election is Election.PREFERRED else partition.leader
     candidates = isr or elr
@@ -296,8 +297,9 @@ class ElectionRulesCache:
         self._rules: dict[tuple[int, Election, tuple[NodeId, ...]], tuple[Partition, ElectionRules]] = {}
 
     def for_partition(self, rules: ElectionRules, partition: Partition) -> ElectionRules:
-        """Return a cached copy of `rules` whose `can_lead` checks the brokers and log directories of this partition's
-        replicas.
+        """Return a cached copy of `rules` for this partition.
+
+        The copy's `can_lead` checks the brokers and log directories of the partition's replicas.
 
         All `rules` passed to one cache must be equal except for `min_isr` and `election`.
         """

@@ -146,8 +146,9 @@ class _TopicRules:
 
 
 def _is_complete(image: Image, partition: Partition, requested: tuple[NodeId, ...]) -> bool:
-    """Return whether a reassignment has nothing to do: the partition has the requested replicas, all in sync, and an
-    active leader.
+    """Return whether a reassignment has nothing to do.
+
+    True if the partition has the requested replicas, all in sync, and an active leader.
     """
     return (
         partition.replicas == requested

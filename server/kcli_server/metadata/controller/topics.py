@@ -189,8 +189,9 @@ def _replica_lists(topic: CreatableTopic) -> list[Sequence[int]]:
 
 
 class _ResponseConfigs:
-    """Builds the configs of new topics for the response, with a cache, as a request's topics often have equal
-    configs.
+    """Builds the configs of new topics for the response.
+
+    A cache is used, as a request's topics often have equal configs.
     """
 
     def __init__(self, image: Image, static: StaticConfigs) -> None:

@@ -101,9 +101,7 @@ class Call:
         return self.parameter(name).lower() == "true"
 
     def reject_parameters(self, feature: str, *names: str) -> None:
-        """Raise RegistryError if the request uses any of these Confluent parameters, which belong to a missing
-        `feature`.
-        """
+        """Raise RegistryError if the request uses any of these Confluent parameters of a missing `feature`."""
         for name in names:
             if self.parameter(name):
                 raise RegistryError(Code.NOT_PERMITTED, f"This registry has no {feature}: the parameter {name}")

@@ -160,8 +160,9 @@ def _listed_versions_with_id(call: Call) -> list[Version]:
 
 
 def _versions_with_id(call: Call) -> list[Version]:
-    """Return the versions with the schema id in the path, those of the `subject` parameter first. Raises if there are
-    none.
+    """Return the versions with the schema id in the path, those of the `subject` parameter first.
+
+    Raises if there are no such versions.
 
     If that parameter specifies no context, all contexts are searched.
     """

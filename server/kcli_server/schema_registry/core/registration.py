@@ -135,8 +135,9 @@ def _with_latest_text(call: Call, schema: Schema) -> Schema:
 
 
 def _with_inherited_contract(call: Call, schema: Schema) -> Schema:
-    """Give a schema the latest version's metadata and rules if it has none, then apply the config's defaults and
-    overrides.
+    """Give a schema the latest version's metadata and rules if the schema has none.
+
+    Then apply the config's defaults and overrides.
     """
     config, latest = call.state.effective_config(call.subject), call.state.version(call.subject, LATEST)
     inherited = schema if latest is None else latest.schema

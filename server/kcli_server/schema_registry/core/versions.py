@@ -69,8 +69,9 @@ class Schema:
         return without_empty(fields)
 
     def guid(self) -> str:
-        """Return the schema's MD5-based GUID, computed as in Confluent's registry, so that both can read the same
-        records.
+        """Return the schema's MD5-based GUID, computed as in Confluent's registry.
+
+        Both registries can therefore read the same records.
         """
         digest = hashlib.md5(self.text.encode(), usedforsecurity=False)
         for name, subject, version in self.references:

@@ -39,8 +39,9 @@ class Compare(NamedTuple):
 
 
 class Finding(NamedTuple):
-    """The result of a schema operation: the rewritten schema text, the incompatibilities found, or why the schema is
-    invalid.
+    """The result of a schema operation.
+
+    The result is the rewritten schema text, the incompatibilities found, or why the schema is invalid.
     """
 
     text: str = ""

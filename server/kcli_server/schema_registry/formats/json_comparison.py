@@ -231,8 +231,9 @@ class Comparison:
             yield Conflict("ITEM_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", (), STRICTER)
 
     def _remainders(self, reader: Constraint, writer: Constraint, parts: str) -> Iterator[Conflict]:
-        """Yield incompatibilities in the `additional*` and `unevaluated*` keywords; `parts` is "Properties" or
-        "Items".
+        """Yield incompatibilities in the `additional*` and `unevaluated*` keywords.
+
+        `parts` is "Properties" or "Items".
         """
         for keyword in (f"additional{parts}", f"unevaluated{parts}"):
             allowed, previous = _remainder(reader, keyword), _remainder(writer, keyword)

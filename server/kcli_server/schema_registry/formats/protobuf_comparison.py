@@ -148,9 +148,7 @@ class Comparison:
 def _new_exclusions(
     read_oneofs: Mapping[int, str], written_oneofs: Mapping[int, str], written: Mapping[int, Field], path: str
 ) -> Iterator[Incompatibility]:
-    """Yield an incompatibility for each oneof in the reader's schema whose fields the writer could set at the same
-    time.
-    """
+    """Yield an incompatibility for each oneof in the reader's schema whose fields the writer could set together."""
     for oneof in dict.fromkeys(read_oneofs.values()):
         numbers = [number for number, name in read_oneofs.items() if name == oneof and number in written]
         independent_count = sum(number not in written_oneofs for number in numbers)

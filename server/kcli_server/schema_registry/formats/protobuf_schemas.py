@@ -75,8 +75,9 @@ def _with_maps(compiled: CompiledProto, *, moves_messages: bool = False) -> Comp
 
 
 def _in_order_of_text(compiled: CompiledProto) -> FileDescriptorProto:
-    """Return a copy of the descriptor with generated map entry messages last, so that message indexes match the .proto
-    text.
+    """Return a copy of the descriptor with generated map entry messages last.
+
+    Message indexes then match the .proto text.
     """
     file = _copy(compiled.file)
     for name, message in messages_of(file):

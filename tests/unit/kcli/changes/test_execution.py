@@ -62,9 +62,7 @@ class Session:
         self.after_next(method, fail)
 
     def lag(self, method: str) -> None:
-        """Freeze the results of this read method at the current state, as on a broker that lags behind the
-        controller.
-        """
+        """Freeze this read method's results at the current state, as on a broker that lags behind the controller."""
         setattr(self.world, method, getattr(copy.deepcopy(self.world), method))
 
     def deny(self, method: str, code: int = ErrorCode.CLUSTER_AUTHORIZATION_FAILED) -> None:

@@ -1,6 +1,4 @@
-"""A command that permanently deletes records reports how many and who consumes them, and prompts an interactive
-user.
-"""
+"""A command that permanently deletes records reports their count and consumers, and prompts an interactive user."""
 
 import os
 import subprocess

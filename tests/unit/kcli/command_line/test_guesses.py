@@ -1,5 +1,6 @@
-"""Command lines that users guess, or know from kcat, kcl, kafkactl and rpk: they work, or the error suggests the right
-line.
+"""Command lines that users guess, or know from kcat, kcl, kafkactl and rpk.
+
+Each line works, or the error suggests the right line.
 """
 
 import contextlib

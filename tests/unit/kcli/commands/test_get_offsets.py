@@ -1,5 +1,4 @@
-"""kcli get-offsets, delete-records and groups: their JSON output follows the schemas, and they send no useless
-requests."""
+"""kcli get-offsets, delete-records and groups follow their JSON output schemas, and send no useless requests."""
 
 import json
 from pathlib import Path

@@ -53,9 +53,7 @@ def corrupt(data: bytes, rng: random.Random) -> bytes:
 
 
 def copies(sound: Path, directory: Path, rng: random.Random) -> Iterator[Path]:
-    """Copy the files of a random fixture directory, corrupt one of them, and yield the copies, the corrupt one
-    first.
-    """
+    """Copy the files of a random fixture directory, corrupt one copy, and yield the copies, the corrupt one first."""
     files = sorted((sound / rng.choice(DIRECTORIES)).iterdir())
     chosen = rng.choice([file for file in files if file.stat().st_size])
     for file in (chosen, *files):

@@ -231,7 +231,7 @@ def test_monitor_endpoints_that_change_the_cluster_return_403_without_permission
 
 
 @pytest.mark.parametrize(("role", "status"), [("viewer", 401), ("editor", 303)])
-def test_monitor_sign_in_asks_for_another_password_if_the_user_is_only_a_viewer(
+def test_monitor_sign_in_prompts_for_another_password_if_the_user_is_only_a_viewer(
     endpoints, role: str, status: int
 ) -> None:
     application = as_user(create_application({"x": endpoints}, Access(True)), role)

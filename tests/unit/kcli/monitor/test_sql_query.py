@@ -20,7 +20,7 @@ def test_query_gets_only_the_env_vars_needed_for_python_and_authentication(confi
     assert query_environment(ENVIRONMENT, configs).keys() & ENVIRONMENT.keys() == names
 
 
-def test_duckdb_settings_do_not_expose_the_home_directory_or_proxy_password(monkeypatch):
+def test_duckdb_options_do_not_expose_the_home_directory_or_proxy_password(monkeypatch):
     monkeypatch.setenv("HTTP_PROXY", "http://ann:private@127.0.0.1:1")
     monkeypatch.setenv("HOME", "/home/private")
     with database.open_database(None, read_only=True) as duck:

@@ -94,8 +94,9 @@ def test_producer_reports_per_node_metrics() -> None:
 
 
 def consumed(protocol: str | None = None) -> dict[str, float | str]:
-    """Return the consumer metrics of two fetches in two seconds: 30 of 110 records, then 50 more; the log starts at
-    10.
+    """Return the consumer metrics of two fetches in two seconds: 30 of 110 records, then 50 more.
+
+    The log starts at offset 10.
     """
     now = [0.0]
     meter = Meter(lambda: now[0])

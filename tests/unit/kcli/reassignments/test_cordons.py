@@ -11,9 +11,7 @@ DRAIN = "kcli reassign drain 2 --yes --interval 1"
 
 
 class LateController(World):
-    """A cluster whose controller rejects `rejections_left` reassignments, because it has not yet seen a cordon being
-    lifted.
-    """
+    """A cluster whose controller has not yet seen a cordon lifted, and so rejects `rejections_left` reassignments."""
 
     rejections_left = 0
 

@@ -98,7 +98,7 @@ def test_recompressing_changes_only_the_codec(old: int, new: int) -> None:
     assert build.recompress(changed, old) == data
 
 
-def test_setting_log_append_time_on_a_batch_keeps_its_base_timestamp() -> None:
+def test_a_batch_that_gets_log_append_time_keeps_its_base_timestamp() -> None:
     """As in a broker, only the max timestamp and the timestamp type change."""
     data = bytearray(b"before") + build.build([Record(0, NOW, None, b"v")], codec=batch.ZSTD)
     build.restamp_append_time(data, NOW + 9, at=6)

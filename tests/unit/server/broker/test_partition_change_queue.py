@@ -40,8 +40,10 @@ async def test_large_metadata_change_opens_partitions_over_several_loop_turns() 
 
 
 async def test_metadata_changes_queue_behind_a_large_one_and_the_latest_wins() -> None:
-    """Old logs are deleted before new ones of the same name are created; topics that are deleted meanwhile are not
-    created at all."""
+    """Old logs are deleted before new logs of the same name are created.
+
+    Topics that are deleted meanwhile are not created at all.
+    """
 
     p = plane()
     p.create("a", MANY)

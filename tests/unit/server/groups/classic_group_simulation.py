@@ -1,5 +1,4 @@
-"""A group coordinator shard in virtual time, without a broker: records are replayed immediately, and timers are
-simulated.
+"""A group coordinator shard in virtual time, without a broker: records replay at once, and timers are simulated.
 
 Each request has a short method. The response of a waiting request is stored under the name of the request.
 """

@@ -217,8 +217,9 @@ async def test_api_versions_with_wrong_cluster_or_node_id_is_rejected(
 
 
 async def test_list_config_resources_filters_by_resource_type() -> None:
-    """KIP-1142: topics and brokers are always listed, other resources only with a config; v0 has only client
-    metrics.
+    """Topics and brokers are always listed, and other resources only if they have a config (KIP-1142).
+
+    Version 0 has only client metrics.
     """
 
     p = plane(a=1, b=1)

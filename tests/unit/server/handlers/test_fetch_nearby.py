@@ -98,8 +98,10 @@ async def test_follower_serves_fetches_with_the_debugging_replica_id(version: in
 
 
 async def test_a_consumer_waits_at_a_follower_for_the_high_watermark() -> None:
-    """The offset comes from the leader, which knows a higher high watermark: this follower has the record, but does not
-    know that it is committed."""
+    """The offset comes from the leader, which knows a higher high watermark.
+
+    This follower has the record, but does not know that the record is committed.
+    """
 
     p = follows(rack_aware(), hw=0)
     pending = p.start(fetch_request(0, wait_ms=500), 11)
@@ -141,9 +143,7 @@ async def test_replica_of_a_leaderless_partition_rejects_fetches() -> None:
 async def test_losing_leadership_ends_a_waiting_fetch_with_the_new_leader(
     version: int, known: dict[str, Any], code: ErrorCode
 ) -> None:
-    """From version 11 on, a consumer without a leader epoch may continue to read from a broker that is a
-    follower now.
-    """
+    """From version 11 on, a consumer without a leader epoch may keep reading from a broker that is now a follower."""
 
     p = plane(a=1)
     pending = p.start(fetch_request(rack="", wait_ms=500, **known), version)

@@ -1,6 +1,4 @@
-"""Streams topology descriptions: when the broker requests one from a member, how it is served, and when it is
-deleted.
-"""
+"""Streams topology descriptions: when the broker requests them from members, how it serves them, when it drops them."""
 
 import asyncio
 from typing import Any

@@ -1,5 +1,6 @@
-"""Future logs (copies in another log directory): creation, restart, discarding and promotion; no crash loses
-records.
+"""Future logs (copies in another log directory): creation, restart, discarding and promotion.
+
+No crash loses records.
 """
 
 from functools import cache

@@ -92,8 +92,9 @@ def test_new_producer_epoch_must_start_at_sequence_zero() -> None:
 
 
 def test_an_unknown_producer_may_continue_its_sequence() -> None:
-    """KIP-360: the producer's earlier batches may have been deleted, expired, or written to a deleted topic of the same
-    name.
+    """The producer's earlier batches may have been deleted, expired, or written to a deleted topic of the same name.
+
+    See KIP-360.
     """
     assert Appender().append(head_of(5)) is None
     appender = appended(batch.header(idempotent(1, 0)))

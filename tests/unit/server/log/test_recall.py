@@ -1,6 +1,4 @@
-"""A producer may retry its last five batches even after a clean shutdown, although a snapshot stores only the last
-batch.
-"""
+"""A producer may retry its last five batches even after a clean shutdown, though a snapshot has only the last batch."""
 
 import pytest
 

@@ -178,9 +178,7 @@ def test_offset_index_that_lacks_many_trailing_entries_is_rebuilt_at_startup(
 
 @given(st.integers(0, 99), st.binary(min_size=1, max_size=600), st.lists(st.integers(0, 99), min_size=1))
 def test_corrupt_entries_inside_an_offset_index_are_removed(entry: int, rubble: bytes, wanted: list[int]) -> None:
-    """The ends of the index look valid, so only a read finds the corruption, when there is no time to rebuild the
-    index.
-    """
+    """The ends of the index look valid, so only a read finds the corruption, too late to rebuild the index."""
     disk = new_disk()
     log = open_log(disk, index_interval_bytes=0)
     for _ in range(101):

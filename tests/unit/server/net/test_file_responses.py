@@ -80,9 +80,7 @@ def received(
     encrypted: bool = False,
     committed: bool = True,
 ) -> tuple[bytes, bytes]:
-    """Return what a client receives if it reads nothing until `happens` has changed the log, and the log's prior
-    data.
-    """
+    """Return what a client receives if it reads only after `happens` changes the log, and the log's prior data."""
     certificate = directory / "node.pem" if encrypted else None
     if certificate is not None:
         certificate.write_text(certificate_authority.issue(OURS, "node", [HOST]))

@@ -1,5 +1,6 @@
-"""Network partitions over real loopback sockets: no data flows while an address is cut off, and all arrives after
-healing.
+"""Network partitions over real loopback sockets.
+
+No data flows while an address is cut off, and all data arrives after healing.
 """
 
 import asyncio

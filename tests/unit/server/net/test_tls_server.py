@@ -1,6 +1,4 @@
-"""A TLS port with peers that use another protocol or stall in the handshake: each is logged, and others are still
-served.
-"""
+"""A TLS port logs each peer that uses another protocol or stalls in the handshake, and still serves other peers."""
 
 import asyncio
 import socket

@@ -77,9 +77,7 @@ class Later(AfterWrite[Settled]):
 
 
 class World:
-    """A fake service that echoes frames in uppercase unless a handler is registered, and logs what happens in
-    `events`.
-    """
+    """A fake service that echoes frames in uppercase unless a handler is registered, and logs activity in `events`."""
 
     def __init__(self, hold: Callable[[str], float] = lambda address: 0.0, **limits: Any) -> None:
         self.registry = ConnectionRegistry(ConnectionLimits(**limits), hold)

@@ -155,8 +155,9 @@ def with_threads(main: Callable[[Threads], Coroutine[Any, Any, None]]) -> None:
 
 
 def test_quorum_follower_acknowledges_records_only_after_syncing_them() -> None:
-    """The sync runs in a thread while the event loop continues; the fetch that acknowledges the records waits for
-    it.
+    """The sync runs in a thread while the event loop continues.
+
+    The fetch that acknowledges the records waits for the sync.
     """
 
     async def main(threads: Threads) -> None:

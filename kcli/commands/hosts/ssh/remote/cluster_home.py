@@ -14,8 +14,9 @@ def _path(cluster_id: str) -> str:
 
 
 def former_home(cluster_id: str) -> str | None:
-    """Return the installation directory from which this host last started the cluster's nodes, or None if it never
-    did.
+    """Return the installation directory from which this host last started the cluster's nodes.
+
+    Return None if this host never started them.
     """
     return read_text(_path(cluster_id))
 

@@ -53,8 +53,9 @@ def _run(words: list[str]) -> str:
 
 
 def serve(request: Request) -> Response:
-    """Stop this host's nodes, start them, or both, according to `steps`. A restart runs the start even if the stop
-    fails.
+    """Stop this host's nodes, start them, or both, according to `steps`.
+
+    A restart runs the start even if the stop fails.
 
     unit  the name of the nodes' systemd unit, or None if their keeper runs as a daemon
     """

@@ -37,8 +37,9 @@ def _is_within(latency_ms: float | None, limit_ms: float) -> bool:
 
 
 def is_clear_miss(measurement: Measurement, p99_limit_ms: float) -> bool:
-    """Return whether a benchmark step clearly missed the p99 limit: it was abandoned, or even its median is above
-    it.
+    """Return whether a benchmark step clearly missed the p99 limit.
+
+    A clear miss is a step that was abandoned, or in which even the median is above the limit.
     """
     return measurement.has_given_up or measurement.latencies.percentiles((0.5,))[0] > p99_limit_ms
 

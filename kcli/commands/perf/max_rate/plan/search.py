@@ -116,8 +116,9 @@ class Search:
         return False
 
     def _has_become_faster(self) -> bool:
-        """Run a step well above the lowest rate that missed the latency limit, and return whether it meets the limit
-        now.
+        """Run a step well above the lowest rate that missed the latency limit.
+
+        Return whether this step meets the limit.
         """
         if self.missed is None or self.missed.outcome is Outcome.THROTTLED:
             return False

@@ -61,9 +61,7 @@ class Timeline:
         return elapsed_ms - self.pace.moment_ms(self.arrivals.records)
 
     def acknowledge(self, first: int, indexes: Sequence[int], elapsed_ms: float) -> None:
-        """Record the latencies of acknowledged records, whose numbers are `first` plus each of the ascending
-        `indexes`.
-        """
+        """Record the latencies of acknowledged records, numbered `first` plus each of the ascending `indexes`."""
         self.arrivals.add(len(indexes), elapsed_ms)
         while indexes:
             slice_index = bisect_right(self._firsts, first + indexes[0]) - 1

@@ -6,8 +6,9 @@ from tests.support.sasl_frames import DONE, VERSIONS, WELCOME, broker, plain
 
 
 def test_connection_is_not_reused_shortly_before_its_sasl_session_expires() -> None:
-    """KIP-368: a broker closes the connection on a request after the session expires, leaving a change's outcome
-    unknown.
+    """A broker closes the connection on a request after the session expires (KIP-368).
+
+    The outcome of a change is then unknown.
     """
     time = Hasty()
     nothing = b""  # the response to a request that never comes, which keeps the broker connected

@@ -1,5 +1,6 @@
-"""Admin changes against a broker that loses requests, responses and its controller role. Each change is made at most
-once, and the reported result is true.
+"""Admin changes against a broker that loses requests, responses and its controller role.
+
+Each change is made at most once, and the reported result is true.
 """
 
 import random

@@ -1,5 +1,6 @@
-"""The producer's batch queue for one partition, rule by rule; test_partition_queue_worlds.py has random
-combinations.
+"""The producer's batch queue for one partition, rule by rule.
+
+test_partition_queue_worlds.py has random combinations.
 """
 
 import random

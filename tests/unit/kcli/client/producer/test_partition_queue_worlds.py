@@ -127,8 +127,9 @@ def test_random_faults_never_lose_duplicate_or_reorder_records(seed: int) -> Non
 
 @pytest.mark.parametrize("seed", seeds(30, thorough=300))
 def test_no_acknowledged_record_is_lost_if_broker_drops_producer_state(seed: int) -> None:
-    """Without producer state the broker cannot detect a retry, so a batch may be written twice, as with Kafka's
-    producer.
+    """Without producer state the broker cannot detect a retry, so a batch may be written twice.
+
+    The same happens with Kafka's producer.
     """
     world = World(seed, forgetful=True)
     world.run()

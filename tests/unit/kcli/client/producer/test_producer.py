@@ -141,8 +141,9 @@ def test_leader_with_a_long_queue_gets_fewer_unkeyed_records() -> None:
 def test_producer_waits_for_its_backlog_to_shrink_unless_the_broker_stalls(
     troubles: list[Any], tick_ms: float, acks: str
 ) -> None:
-    """The producer does not wait for a silent broker while its buffer has room. Each reading of the clock takes
-    a tick.
+    """The producer does not wait for a silent broker while the producer's buffer has room.
+
+    Each reading of the clock takes a tick.
     """
     values, ticks = [b"x" * 10_000] * 100, count()
     with LogCluster({"t": 1}, troubles=troubles) as cluster:

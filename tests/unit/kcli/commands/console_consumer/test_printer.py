@@ -39,9 +39,7 @@ def busy(printer):
 
 
 def random_log(rng):
-    """Return random batches of all kinds, the aborted transactions, and the committed records with their timestamp
-    type.
-    """
+    """Return random batches of all kinds, the aborted transactions, and the committed records with timestamp types."""
     batches, aborted, committed = [], [], []
     offset, codec, timestamp_type = 0, NONE, 0
     for _ in range(80):

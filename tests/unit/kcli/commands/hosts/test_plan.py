@@ -1,5 +1,6 @@
-"""Data-driven tests of `kcli hosts` plans: a cluster description, the hosts' state, their problems, and what would
-change.
+"""Data-driven tests of `kcli hosts` plans.
+
+The data has a cluster description, the hosts' state, their problems, and what would change.
 
     describe          the description; prints its nodes, or what is wrong with it
     files HOST        prints the files that a host gets
@@ -135,9 +136,7 @@ def _with_removed_directory(state: HostState, path: str) -> HostState:
 
 
 def _with_unmounted_directory(state: HostState, path: str) -> HostState:
-    """Return the host state with a data directory that the description no longer lists, and whose disk is not
-    mounted.
-    """
+    """Return the host state with a data directory on an unmounted disk, which the description no longer lists."""
     state = _with_removed_directory(state, path)
     formatted_file = next(name for name in state.files if name.endswith(f"/{FORMATTED}"))
     previous = {path: _empty(directory) for path, directory in state.former_directories.items()}

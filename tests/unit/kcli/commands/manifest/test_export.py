@@ -1,6 +1,4 @@
-"""An export describes the cluster exactly, whatever the names are; --update preserves what users have written by
-hand.
-"""
+"""An export describes the cluster exactly, whatever the names are; --update preserves what users wrote by hand."""
 
 import yaml
 from hypothesis import HealthCheck, given, settings

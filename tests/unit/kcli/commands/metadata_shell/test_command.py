@@ -1,5 +1,6 @@
-"""kcli metadata-shell with whole directories, corrupt files and a user at a terminal. The golden tests cover its
-output.
+"""kcli metadata-shell with whole directories, corrupt files and a user at a terminal.
+
+The golden tests cover the command's output.
 """
 
 import json

@@ -47,8 +47,9 @@ def test_json_matches_its_schema(line: str, world: World, tmp_path: Path) -> Non
 
 
 def test_transactions_unknown_to_their_coordinator_are_hanging(world: World, tmp_path: Path) -> None:
-    """The coordinator knows producer 8; 9 has a transaction, but not on this partition; 10 is unknown; 11 has none
-    open.
+    """The coordinator knows producer 8, but not producer 10.
+
+    Producer 9 has a transaction, but not on this partition; 11 has no open transaction.
     """
     transactions = run_command("find-hanging --topic bank", world, tmp_path)["transactions"]
     assert [

@@ -18,9 +18,7 @@ def disk(used, *stored, path="/data", capacity=100):
 
 
 def order(used, moves, max_disk=0.95):
-    """Order single-replica moves, each a (source, destination, size), among brokers that each have one 100-byte
-    disk.
-    """
+    """Order single-replica moves, each a (source, destination, size), among brokers with one 100-byte disk each."""
     targets = [TargetReplicas("t", index, (move[1],)) for index, move in enumerate(moves)]
     replicas = {TopicPartition("t", index): (move[0],) for index, move in enumerate(moves)}
     sizes = {TopicPartition("t", index): move[2] for index, move in enumerate(moves)}

@@ -1,6 +1,4 @@
-"""What no plan may cause: uneven racks, a directory that overfills mid-plan, a broken placement rule, or a demoted
-leader.
-"""
+"""No plan may cause uneven racks, an overfull directory mid-plan, a broken placement rule, or a demoted leader."""
 
 from collections import Counter
 from itertools import combinations
@@ -26,9 +24,7 @@ T0 = TopicPartition("t", 0)
 
 
 def cluster(racks, partitions, sizes=()):
-    """Return a layout of topic t on brokers numbered from 0, one for each character of `racks` (a dot means no
-    rack).
-    """
+    """Return a layout of topic t on brokers numbered from 0, one per character of `racks` (a dot means no rack)."""
     brokers = {number: Broker(number, "host", 9092, rack.strip(".") or None) for number, rack in enumerate(racks)}
     tps = [TopicPartition("t", index) for index in range(len(partitions))]
     return ReplicaLayout(brokers, dict(zip(tps, partitions, strict=True)), dict(zip(tps, sizes, strict=False)))

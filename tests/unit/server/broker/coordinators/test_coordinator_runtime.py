@@ -1,5 +1,6 @@
-"""Coordinator shards with a simple core: decide, append, replay, and respond after the commit; also loading, timers and
-closing.
+"""Coordinator shards with a simple core: decide, append, replay, and respond after the commit.
+
+The tests also cover loading, timers and closing.
 """
 
 import asyncio

@@ -158,9 +158,7 @@ def test_response_timeout_may_exceed_the_controller_lookup_timeout() -> None:
 
 
 def test_closing_the_channel_fails_requests_with_broker_not_available() -> None:
-    """The error is not "no controller": clients would retry that, and a closed channel would respond at once each
-    time.
-    """
+    """The error is not "no controller", which clients would retry, with a closed channel always responding at once."""
     world = World(create_s=20)
 
     async def main() -> None:

@@ -1,6 +1,4 @@
-"""Idle partitions in a follower's fetch session: what makes them active again, and until when they count as
-caught up.
-"""
+"""Idle partitions in a follower's fetch session: what reactivates them, and until when they count as caught up."""
 
 from collections.abc import Callable
 

@@ -37,8 +37,9 @@ class Controller:
 
 
 def leading(controller: Controller) -> Partition:
-    """Return a partition that we lead, with TWO in the ISR and THREE outside it, and that sends proposals to
-    `controller`.
+    """Return a partition that we lead, with TWO in the ISR and THREE outside the ISR.
+
+    The partition sends proposals to `controller`.
     """
     world = World()
     changes = AlterPartitionManager(US, lambda: BrokerEpoch(11), controller.alter_partition)
@@ -79,8 +80,9 @@ async def test_alter_partition_is_retried_unchanged_until_a_controller_responds(
 
 
 async def test_alter_partition_is_retried_after_stale_epoch_errors() -> None:
-    """The controller's errors may rest on uncommitted state: it fenced a broker, but lost leadership before the
-    commit.
+    """The controller's errors may rest on uncommitted state.
+
+    The controller fenced a broker, but lost leadership before the commit.
     """
 
     controller = Controller(ErrorCode.INVALID_UPDATE_VERSION, ErrorCode.FENCED_LEADER_EPOCH)

@@ -15,8 +15,9 @@ MUST_REJOIN = (ErrorCode.REBALANCE_IN_PROGRESS, ErrorCode.ILLEGAL_GENERATION)
 
 @dataclass
 class ClassicClient:
-    """A simulated classic member. `owned` has its partitions, and `pending_request` names its waiting JoinGroup or
-    SyncGroup.
+    """A simulated classic member.
+
+    `owned` has the member's partitions, and `pending_request` names its waiting JoinGroup or SyncGroup.
 
     A `cooperative` member keeps its partitions while it joins, and revokes only unassigned ones; others revoke all.
     """

@@ -1,5 +1,6 @@
-"""Groups migrate between protocols while members consume: a partition never has two readers, and all are read in the
-end.
+"""Groups migrate between protocols while members consume.
+
+A partition never has two readers, and all partitions are read in the end.
 """
 
 from contextlib import suppress

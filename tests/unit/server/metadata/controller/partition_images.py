@@ -1,6 +1,4 @@
-"""Metadata images for tests of elections and reassignments: brokers 0 to 5, and one topic with the test's
-partitions.
-"""
+"""Metadata images for election and reassignment tests: brokers 0 to 5, and one topic with the test's partitions."""
 
 from collections.abc import Iterable
 from typing import Any

@@ -89,9 +89,7 @@ def test_starting_a_reassignment_keeps_the_leader_and_its_epoch() -> None:
 
 
 def test_reassignment_completes_though_a_kept_replica_is_out_of_sync() -> None:
-    """As in Kafka, a reassignment waits for the replicas that it keeps only if it removes more replicas than it
-    adds.
-    """
+    """As in Kafka, a reassignment waits for the kept replicas only if it removes more replicas than it adds."""
     before = moved(image(partition((ZERO, ONE, TWO), (ZERO, ONE))), ZERO, TWO, THREE)
     (record,) = synced(before, ZERO, THREE)
     assert after(before, [record]).replicas == (ZERO, TWO, THREE)

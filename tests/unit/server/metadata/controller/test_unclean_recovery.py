@@ -97,8 +97,9 @@ def test_recovery_waits_for_missing_responses_until_the_timeout() -> None:
 
 
 def test_brokers_that_cannot_report_log_ends_do_not_block_the_election() -> None:
-    """With Apache Kafka brokers, the last known leader is elected as in Kafka, and other such brokers are not
-    compared.
+    """With Apache Kafka brokers, the last known leader is elected as in Kafka.
+
+    Other Apache Kafka brokers are not compared.
     """
     assert choose_leader(LOST, ReplicaLogEnds({B: LONG, C: SHORT}, frozenset({A})), late=False) == A
     assert choose_leader(LOST, ReplicaLogEnds({A: SHORT, C: LONG}, frozenset({B})), late=False) == C

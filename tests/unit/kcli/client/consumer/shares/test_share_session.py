@@ -83,8 +83,9 @@ def test_final_request_sends_acknowledgements_and_closes_the_session() -> None:
 
 
 class Broker:
-    """A broker that delivers the records of one partition until they are accepted; a session belongs to one
-    connection.
+    """A broker that delivers the records of one partition until they are accepted.
+
+    A session belongs to one connection.
     """
 
     def __init__(self, records: int) -> None:

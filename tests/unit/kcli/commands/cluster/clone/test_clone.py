@@ -1,6 +1,4 @@
-"""kcli cluster up --from and kcli cluster pull: a clone serves the same data as its source, and never mixes in local
-records.
-"""
+"""kcli cluster up --from and kcli cluster pull: a clone serves its source's data, and never mixes in local records."""
 
 import json
 import shutil

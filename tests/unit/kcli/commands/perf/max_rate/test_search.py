@@ -86,9 +86,7 @@ def test_search_finds_the_warm_rate_of_a_cluster_that_starts_slowly(cold_ms: int
 
 @pytest.mark.parametrize("seed", range(10))
 def test_rare_pauses_do_not_mislead_the_search(seed: int) -> None:
-    """Near its capacity, a cluster takes long to recover from a pause, so the correct result is well below the
-    capacity.
-    """
+    """A cluster near capacity recovers slowly from a pause, so the correct result is well below the capacity."""
     result = result_of(ModelledCluster(100_000, pauses_per_min=1, seed=seed))
     assert 45_000 <= result["records_per_second"] <= 101_000
     assert result["latency_ms"]["p99"] <= 50
