@@ -183,11 +183,13 @@ class _ShareRun(VerifiableRun):
     def _report(self, delivered: Sequence[DeliveredRecords]) -> None:
         offsets: dict[TopicPartition, list[int]] = {}
         for batch in delivered:
-            offsets.setdefault(batch.key, []).extend(record.offset for record in batch.records)
+            offsets.setdefault(batch.topic_partition, []).extend(record.offset for record in batch.records)
             if self._verbose:
                 time_ms = wall_clock_ms()
                 for record in batch.records:
-                    self.add_lines(render.record(time_ms, record.key, record.value, batch.key, record.offset))
+                    self.add_lines(
+                        render.record(time_ms, record.key, record.value, batch.topic_partition, record.offset)
+                    )
         unique = {partition: sorted(set(numbers)) for partition, numbers in offsets.items()}
         self.add_lines(render.shared(wall_clock_ms(), "records_consumed", unique))
 
@@ -198,9 +200,9 @@ class _ShareRun(VerifiableRun):
             return
         for batch in delivered:
             for record in batch.records:
-                place = batch.key, record.offset
+                place = batch.topic_partition, record.offset
                 step = self._next_steps.pop(place, record.offset % len(self._pattern))
-                reader.acknowledge(batch.key, record.offset, record.offset, self._pattern[step])
+                reader.acknowledge(batch.topic_partition, record.offset, record.offset, self._pattern[step])
                 if self._pattern[step] == RENEW:
                     self._next_steps[place] = (step + 1) % len(self._pattern)
                     self._renewing[place] = batch._replace(records=(record,))
@@ -219,7 +221,7 @@ class _ShareRun(VerifiableRun):
 
 def _accept(reader: ShareReader, delivered: Sequence[DeliveredRecords]) -> None:
     for batch in delivered:
-        reader.acknowledge(batch.key, batch.records[0].offset, batch.records[-1].offset, ACCEPT)
+        reader.acknowledge(batch.topic_partition, batch.records[0].offset, batch.records[-1].offset, ACCEPT)
 
 
 def _count_by_type(ranges: Sequence[Acknowledgement]) -> dict[str, int]:

@@ -207,7 +207,7 @@ def moves(poll: Poll) -> Row:
                 "replicas": move.replicas,
                 "adding": move.adding,
                 "removing": move.removing,
-                "bytes": poll.sizes.get(move.key),
+                "bytes": poll.sizes.get(move.topic_partition),
                 "progress": _progress(move, poll),
             }
             for move in poll.moves[:MAX_MOVES]
@@ -218,7 +218,7 @@ def moves(poll: Poll) -> Row:
 
 def _progress(move: Reassignment, poll: Poll) -> float | None:
     """Return the fraction of a reassigned partition's bytes that its new replicas have, or None if unknown."""
-    partition = move.key
+    partition = move.topic_partition
     size = poll.sizes.get(partition)
     copied = total(poll.copied.get((partition, broker)) for broker in move.adding)
     return min(1.0, copied / (size * len(move.adding))) if size and copied is not None and move.adding else None

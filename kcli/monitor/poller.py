@@ -212,7 +212,7 @@ def _disks(
     admin: Admin, brokers: Iterable[int], topics: Iterable[Topic], moves: Iterable[Reassignment], failed: Failed
 ) -> tuple[dict[int, tuple[Disk, ...]], dict[TopicPartition, int], dict[tuple[TopicPartition, int], int]]:
     """Return the brokers' disks, the sizes of leader replicas, and the sizes of replicas that are being added."""
-    adding = {(move.key, broker) for move in moves for broker in move.adding}
+    adding = {(move.topic_partition, broker) for move in moves for broker in move.adding}
     leaders = {
         TopicPartition(topic.name, partition.id): partition.leader for topic in topics for partition in topic.partitions
     }

@@ -169,7 +169,9 @@ class ShareConsumerRun:
                 self._records[index] += len(delivery.records)
                 self._waits[index].add(now_ms - last_record_ms, len(delivery.records))
                 bytes_read += sum(len(record.key or b"") + len(record.value or b"") for record in delivery.records)
-                reader.acknowledge(delivery.key, delivery.records[0].offset, delivery.records[-1].offset, ACCEPT)
+                reader.acknowledge(
+                    delivery.topic_partition, delivery.records[0].offset, delivery.records[-1].offset, ACCEPT
+                )
             if deliveries and now_ms - window_start_ms >= task.interval_ms:
                 records = self._records[index]
                 window = StatsWindow(

@@ -22,9 +22,13 @@ def planned_changes(admin: Admin, run: PreparedRun) -> list[str]:
     for line in render_runs.skipped_partitions(run.preview.skipped):
         print_message(line)
     restored = cordons.restorations(admin, run.task.previous_cordons)
-    moving = {copy.key for copy in run.preview.moving}
-    targets = [target for target in run.state.targets if target.key in run.copies and target.key not in moving]
-    replicas = {target.key: run.first.replicas(target.key) for target in targets}
+    moving = {copy.topic_partition for copy in run.preview.moving}
+    targets = [
+        target
+        for target in run.state.targets
+        if target.topic_partition in run.copies and target.topic_partition not in moving
+    ]
+    replicas = {target.topic_partition: run.first.replicas(target.topic_partition) for target in targets}
     return [
         *(f"restore the former cordons of {change.name}" for change in restored),
         *(f"cordon {change.name}" for change in cordons.additions(admin, run.plan.cordons)),
@@ -64,7 +68,7 @@ def describe_start(admin: Admin, run: PreparedRun) -> None:
     if run.state.health.ignored and run.options.pace.abort_on != NEVER and run.has_moves:
         names = render_runs.names(sorted(run.state.health.ignored))
         print_message(f"Already under-replicated, and not in the plan: {names}.")
-    for line in render_runs.resumed(len(preview.done), [copy.key for copy in preview.moving]):
+    for line in render_runs.resumed(len(preview.done), [copy.topic_partition for copy in preview.moving]):
         print_message(line)
     # The cancellations of an unfinished run change the order of replicas, too.
     is_first_attempt = not run.is_resumed and (run.task.undone is None or run.task.undone.outcome == "done")
@@ -80,14 +84,14 @@ def describe_start(admin: Admin, run: PreparedRun) -> None:
 def _show_moves(run: PreparedRun, title: str) -> None:
     moves = [
         ReplicaMove(
-            target.key,
-            before=run.first.replicas(target.key),
+            target.topic_partition,
+            before=run.first.replicas(target.topic_partition),
             after=target.replicas,
-            size=run.state.sizes.get(target.key),
-            log_dirs={broker: target.directories[broker] for broker in run.copies[target.key].relocating},
+            size=run.state.sizes.get(target.topic_partition),
+            log_dirs={broker: target.directories[broker] for broker in run.copies[target.topic_partition].relocating},
         )
         for target in run.state.targets
-        if target.key in run.copies
+        if target.topic_partition in run.copies
     ]
     broker = run.cluster.brokers[0]
     where = f"on the cluster {run.cluster.id or 'without an id'} ({broker.host}:{broker.port})"
@@ -96,7 +100,9 @@ def _show_moves(run: PreparedRun, title: str) -> None:
 
 def _warn_of_lost_replicas(run: PreparedRun) -> None:
     """Warn if a lower replication factor or a cancellation leaves too few replicas for min.insync.replicas."""
-    targets = {target.key: target.replicas for target in run.state.targets if target.key in run.copies}
+    targets = {
+        target.topic_partition: target.replicas for target in run.state.targets if target.topic_partition in run.copies
+    }
     replicas = {partition: run.first.replicas(partition) for partition in targets}
     for warning in too_few_replicas(replicas, targets, run.goal.min_isr):
         print_message(f"Warning: {warning}")

@@ -110,13 +110,18 @@ class Job:
         """Save the run's journal entry, including the current log directory of each replica that the plan places."""
         prepared = self._prepared
         task = prepared.task
-        targets = [target for target in state.targets if target.key not in prepared.preview.skipped]
+        targets = [target for target in state.targets if target.topic_partition not in prepared.preview.skipped]
         places = disk_order.replica_places(prepared.first.log_dirs)
         previous = []
         for target in sorted(targets):
-            replicas = prepared.goal.former[target.key]
-            paths = {broker: places.get(ReplicaKey(*target.key, broker), (ANY, 0))[0] for broker in target.directories}
-            previous.append(TargetReplicas(*target.key, replicas, tuple(paths.get(broker, ANY) for broker in replicas)))
+            replicas = prepared.goal.former[target.topic_partition]
+            paths = {
+                broker: places.get(ReplicaKey(*target.topic_partition, broker), (ANY, 0))[0]
+                for broker in target.directories
+            }
+            previous.append(
+                TargetReplicas(*target.topic_partition, replicas, tuple(paths.get(broker, ANY) for broker in replicas))
+            )
         entry = journal.new_entry(
             task.action, prepared.cluster.id, targets, previous, prepared.first.topic_ids
         )._replace(
@@ -268,6 +273,6 @@ def _with_first_auto_throttle(prepared: PreparedRun) -> RunState:
     if not (state.throttle.auto and prepared.has_moves):
         return state
     first_copies = (*prepared.preview.moving, *(start.copy for start in prepared.preview.actions.start))
-    auto = AutoThrottle.above(busiest_writes(prepared.copies[copy.key] for copy in first_copies))
+    auto = AutoThrottle.above(busiest_writes(prepared.copies[copy.topic_partition] for copy in first_copies))
     print_message(render_runs.auto_throttle_begins(auto.rate))
     return state._replace(throttle=state.throttle.with_auto(auto))

@@ -55,9 +55,9 @@ class CopyWatch:
             print_message(f"Warning: {render_runs.stalled(sorted(stalled), WINDOW_MS)}")
         if not decision.is_finished:
             self._bar.update(self._meter.progress(self._fixed_rate), now_ms)
-        write_rates = {copy.key: copy.write_rate for copy in self._meter.copies}
+        write_rates = {copy.topic_partition: copy.write_rate for copy in self._meter.copies}
         state = state._replace(write_rates={**state.write_rates, **write_rates})
-        self._step_copies |= {copy.key: copy for copy in decision.moving}
+        self._step_copies |= {copy.topic_partition: copy for copy in decision.moving}
         is_step = self._step_sizes is None or now_ms - self._step_sizes.time_ms >= STEP_MS
         if state.throttle.auto and is_step and not decision.is_finished:
             return self._adjust_throttle(state, cluster, topics, now_ms)
@@ -93,13 +93,13 @@ class CopyWatch:
         behind = [
             copy
             for copy in self._meter.falling_behind(rate)
-            if copy.key not in waiting and (copy.key, rate) not in self._warned
+            if copy.topic_partition not in waiting and (copy.topic_partition, rate) not in self._warned
         ]
         if not behind:
             return
-        self._warned.update((copy.key, rate) for copy in behind)
+        self._warned.update((copy.topic_partition, rate) for copy in behind)
         warnings = [*throttle_warnings(behind, rate)] if rate is not None else []
-        for warning in warnings or [render_runs.falling_behind([copy.key for copy in behind])]:
+        for warning in warnings or [render_runs.falling_behind([copy.topic_partition for copy in behind])]:
             print_message(f"Warning: {warning}")
         if rate is not None:
             command = suggestions.suggest_command("reassign", "throttle", enough_throttle(behind, at_least=2 * rate))

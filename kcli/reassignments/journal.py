@@ -118,7 +118,7 @@ def recent_entries(cluster_id: str | None) -> list[RecordedReassignment]:
 def unfinished_entry(cluster_id: str | None, moving: Collection[TopicPartition]) -> RecordedReassignment | None:
     """Return the newest journal entry whose plan includes a `moving` partition; None if there is none or it is done."""
     for entry in recent_entries(cluster_id):
-        if any(target.key in moving for target in entry.plan):
+        if any(target.topic_partition in moving for target in entry.plan):
             return None if entry.outcome == "done" else entry
     return None
 
@@ -130,7 +130,7 @@ def record_cancellation(cluster_id: str | None, partitions: Collection[TopicPart
         entry
         and entry.action == "execute"
         and entry.outcome is None
-        and {target.key for target in entry.plan} <= {*partitions}
+        and {target.topic_partition for target in entry.plan} <= {*partitions}
     ):
         JOURNAL.complete(entry.id, outcome="stopped")
 

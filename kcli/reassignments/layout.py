@@ -84,7 +84,7 @@ def _sizes(log_dirs: LogDirs, leaders: Mapping[TopicPartition, int | None]) -> d
     for broker, directories in log_dirs.items():
         for directory in directories or ():
             for stored in directory.replicas:
-                partition = stored.key
+                partition = stored.topic_partition
                 if not stored.future:
                     sizes[partition] = max(
                         sizes.get(partition, (False, 0)), (leaders.get(partition) == broker, stored.size)

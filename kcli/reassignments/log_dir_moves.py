@@ -44,7 +44,7 @@ def move_log_dirs(admin: Admin, moves: Mapping[ReplicaKey, str], timeout_ms: int
     while True:
         started = {}
         for broker in sorted({replica.broker for replica in pending}):
-            of_broker = {replica.key: path for replica, path in pending.items() if replica.broker == broker}
+            of_broker = {replica.topic_partition: path for replica, path in pending.items() if replica.broker == broker}
             for (topic, partition), rejected in admin.alter_replica_log_dirs(broker, of_broker).items():
                 replica_key = ReplicaKey(topic, partition, broker)
                 if rejected is None:

@@ -183,7 +183,7 @@ class ReplicaMove(NamedTuple):
     log_dirs  the new log directory on each broker that keeps its replica, but moves it
     """
 
-    key: TopicPartition
+    topic_partition: TopicPartition
     before: Replicas
     after: Replicas
     size: int | None

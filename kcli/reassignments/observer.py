@@ -36,7 +36,7 @@ class Observer:
     def __init__(self, admin: Admin, partitions: Collection[TopicPartition], *, surveys: bool) -> None:
         self._admin = admin
         self._surveys = surveys
-        self._keys = {*partitions}
+        self._topic_partitions = {*partitions}
         self._topic_names = sorted({topic for topic, _ in partitions})
         self._release = query_release(admin)
         self._alive = frozenset[int]()
@@ -63,7 +63,7 @@ class Observer:
         is_suspicious    whether the last survey found a problem, which a second survey has to confirm
         is_contradicted  whether the last metadata may have been stale. From now on, the next broker provides it
         """
-        moves = {move.key: move for move in self._admin.list_partition_reassignments()}
+        moves = {move.topic_partition: move for move in self._admin.list_partition_reassignments()}
         alive = frozenset(broker.id for broker in self._admin.describe_cluster().brokers)
         self._rounds_to_survey -= 1
         is_survey = self._surveys and (self._rounds_to_survey <= 0 or is_suspicious or alive != self._alive)
@@ -82,18 +82,24 @@ class Observer:
             self._surveyed_lagging = {
                 replica: leader
                 for replica, leader in _lagging_replicas(partitions, moves).items()
-                if replica.key not in self._keys
+                if replica.topic_partition not in self._topic_partitions
             }
         cluster = Observation(
             Controller(self._release, alive),
-            partitions={tp: partitions[tp] for tp in self._keys & partitions.keys()},
+            partitions={tp: partitions[tp] for tp in self._topic_partitions & partitions.keys()},
             topic_ids={topic.name: topic.id for topic in topics},
             moves=moves,
             log_dirs={},
             configs={},
-            under_replicated=frozenset(_under_replicated(topics, moves) - self._keys) if is_survey else None,
+            under_replicated=frozenset(_under_replicated(topics, moves) - self._topic_partitions)
+            if is_survey
+            else None,
         )
-        unfinished = [target for target in targets if target.key in cluster.partitions and target.key not in finished]
+        unfinished = [
+            target
+            for target in targets
+            if target.topic_partition in cluster.partitions and target.topic_partition not in finished
+        ]
         replicas = _replicas_to_measure(unfinished, cluster)
         log_dirs = self._read_log_dirs_after_catching_up(replicas, unfinished, cluster)
         # A rate that is set for a move just before its end is meant for the following ones.
@@ -121,7 +127,7 @@ class Observer:
     def _survey(self) -> tuple[Topic, ...]:
         self.surveyed_topics = self.describe_topics(None)
         count = sum(len(topic.partitions) for topic in self.surveyed_topics)
-        self._rounds_to_survey = count // max(SURVEYED_PARTITIONS_PER_ROUND, len(self._keys))
+        self._rounds_to_survey = count // max(SURVEYED_PARTITIONS_PER_ROUND, len(self._topic_partitions))
         return self.surveyed_topics
 
     def _read_log_dirs_after_catching_up(
@@ -135,8 +141,8 @@ class Observer:
             return self._read_log_dirs(replicas, targets, cluster)
         measured = defaultdict(set, {broker: {*partitions} for broker, partitions in replicas.items()})
         for replica, leader in lagging.items():
-            measured[replica.broker].add(replica.key)
-            measured[leader].add(replica.key)
+            measured[replica.broker].add(replica.topic_partition)
+            measured[leader].add(replica.topic_partition)
         log_dirs = self._read_log_dirs(measured, targets, cluster)
         # A replica that its broker does not list has been removed since the metadata was read.
         listed = lagging.keys() & replica_places(log_dirs).keys()
@@ -149,7 +155,12 @@ class Observer:
 
         No request lists moves between log directories, so finding other clients' moves requires listing all replicas.
         """
-        own = {broker for target in targets for broker in target.directories if broker in cluster.replicas(target.key)}
+        own = {
+            broker
+            for target in targets
+            for broker in target.directories
+            if broker in cluster.replicas(target.topic_partition)
+        }
         is_due = self._rounds % ROUNDS_PER_FULL_LISTING == 0
         log_dirs = {}
         for broker in sorted(replicas.keys() & self._alive):
@@ -160,7 +171,9 @@ class Observer:
                 if relocating is None:
                     directories = self.log_dirs(broker, None)
                 if directories:
-                    self._relocating[broker] = {replica.key for replica in future_replica_sizes({broker: directories})}
+                    self._relocating[broker] = {
+                        replica.topic_partition for replica in future_replica_sizes({broker: directories})
+                    }
             log_dirs[broker] = directories
         self._rounds += 1
         if any(self._paths.values()):  # this cluster describes its log directories, so no broker can have none
@@ -189,13 +202,13 @@ def _replicas_to_measure(targets: Iterable[TargetReplicas], cluster: Observation
     """Return the partitions to query at each broker: the plan's copies, and other reassignments on the same brokers."""
     replicas = defaultdict[int, set[TopicPartition]](set)
     for target in targets:
-        present = cluster.partitions[target.key].replicas
-        if target.directories or target.key in cluster.moves or not {*target.replicas} <= {*present}:
+        present = cluster.partitions[target.topic_partition].replicas
+        if target.directories or target.topic_partition in cluster.moves or not {*target.replicas} <= {*present}:
             for broker in (*present, *target.replicas):
-                replicas[broker].add(target.key)
+                replicas[broker].add(target.topic_partition)
         else:  # the replicas that it drops make room
             for broker in {*present} - {*target.replicas}:
-                replicas[broker].add(target.key)
+                replicas[broker].add(target.topic_partition)
     brokers = {*replicas}
     for partition, move in cluster.moves.items():
         if not brokers.isdisjoint(move.replicas):
@@ -210,7 +223,7 @@ def _receivers(targets: Iterable[TargetReplicas], cluster: Observation) -> set[i
         broker
         for target in targets
         for broker in target.replicas
-        if broker in target.directories or broker not in cluster.replicas(target.key)
+        if broker in target.directories or broker not in cluster.replicas(target.topic_partition)
     }
 
 

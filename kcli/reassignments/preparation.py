@@ -62,9 +62,13 @@ class PreparedRun(NamedTuple):
         if not self.options.elect:
             return EndState(drained=self.plan.cordons)
         previous = self.goal.former
-        targets = [target for target in self.plan.targets if target.key in previous]
-        leaders = {target.key for target in targets if target.replicas[:1] != previous[target.key][:1]}
-        is_reordering = self.plan.former and all({*target.replicas} == {*previous[target.key]} for target in targets)
+        targets = [target for target in self.plan.targets if target.topic_partition in previous]
+        leaders = {
+            target.topic_partition for target in targets if target.replicas[:1] != previous[target.topic_partition][:1]
+        }
+        is_reordering = self.plan.former and all(
+            {*target.replicas} == {*previous[target.topic_partition]} for target in targets
+        )
         required = self.task.leaders.union(leaders if self.task.undone or is_reordering else ())
         return EndState(drained=self.plan.cordons, demoted=frozenset(self.plan.demoted), leaders=required)
 
@@ -87,7 +91,7 @@ def prepare(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task: T
     resumed = entries.resumed_entry(history, plan, task.undone.id if task.undone else None)
     drain = entries.continued_drain(history, plan)
     targets = entries.with_entry(plan, resumed).targets if resumed else plan.targets
-    observer = Observer(admin, [target.key for target in targets], surveys=True)
+    observer = Observer(admin, [target.topic_partition for target in targets], surveys=True)
     first = observer.observe(targets)
     if first.silent:  # their disks decide whether the plan is accepted
         first = observer.observe(targets, is_suspicious=True)
@@ -120,7 +124,7 @@ def prepare(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task: T
         goal=goal,
         state=state,
         preview=preview,
-        copies={copy.key: copy for copy in (*preview.moving, *preview.waiting)},
+        copies={copy.topic_partition: copy for copy in (*preview.moving, *preview.waiting)},
     )
 
 
@@ -172,7 +176,7 @@ def _first_throttle(
     inherited = entries.unreleased_claims(history)
     # Kafka's tool keeps no claims, and neither did the versions whose entries have no topic ids.
     if earlier is None or earlier.topic_ids is None:
-        moves = [cluster.moves[target.key] for target in plan.targets if is_moving_to(target, cluster)]
+        moves = [cluster.moves[target.topic_partition] for target in plan.targets if is_moving_to(target, cluster)]
         listed_rate = throttle_claims.lowest_rate(throttle_claims.claims_of_listed_moves(moves, cluster.configs))
         if options.throttle is None and listed_rate is not None:
             options = options._replace(throttle=listed_rate)

@@ -51,7 +51,11 @@ def describe_topics(admin: Admin, names: Iterable[str]) -> tuple[Topic, ...]:
 def current_replicas(plan: ReassignmentPlan, topics: Iterable[Topic]) -> dict[TopicPartition, Replicas]:
     """The replicas of the partitions in a plan. Raises BrokerError: a partition does not exist."""
     replicas = replicas_by_partition(topics)
-    missing = [partition for partition in sorted({target.key for target in plan.targets}) if partition not in replicas]
+    missing = [
+        partition
+        for partition in sorted({target.topic_partition for target in plan.targets})
+        if partition not in replicas
+    ]
     if missing:
         names = few_of([str(partition) for partition in missing], most=MAX_NAMED)
         raise BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"Unable to find partition: {names}")
@@ -105,5 +109,5 @@ def measure_copies(
 ) -> CopyProgress:
     """How much these reassignments have copied, from the log directories of the leaders and of the new replicas."""
     brokers = {broker for move in moves for broker in move.adding}
-    brokers |= {leader for move in moves if (leader := leaders.get(move.key)) is not None}
+    brokers |= {leader for move in moves if (leader := leaders.get(move.topic_partition)) is not None}
     return copy_progress(moves, leaders, describe_log_dirs(admin, brokers))

@@ -123,7 +123,7 @@ def _samples(admin: Admin, leaders: Mapping[TopicPartition, int]) -> dict[TopicP
         directories = queries.describe_log_dirs(admin, [broker])[broker]
         now_ms = wall_clock_ms()
         for stored in (stored for directory in directories or () for stored in directory.replicas):
-            partition = stored.key
+            partition = stored.topic_partition
             if partition in ends and leaders[partition] == broker and not stored.future:
                 samples[partition] = LogSample(now_ms, ends[partition].offset, stored.size)
     return samples

@@ -143,7 +143,7 @@ def _rejections(rejected: Rejections) -> str:
 def log_dir_moves_started(moves: Mapping[ReplicaKey, str]) -> str:
     """Return a line for each started log directory move. As in Kafka's tool, the lines end with a space."""
     return "".join(
-        f"Successfully started moving log directory to {moves[replica]} for replica {replica.key} "
+        f"Successfully started moving log directory to {moves[replica]} for replica {replica.topic_partition} "
         f"with broker {replica.broker} \n"
         for replica in sorted(moves, key=_by_broker)
     )
@@ -204,7 +204,7 @@ def clearing_topics(topics: Collection[str]) -> str:
 
 def listed(moves: Iterable[Reassignment]) -> str:
     lines = [
-        f"{move.key}: replicas: {_ids(move.replicas)}."
+        f"{move.topic_partition}: replicas: {_ids(move.replicas)}."
         + (f" adding: {_ids(move.adding)}." if move.adding else "")
         + (f" removing: {_ids(move.removing)}." if move.removing else "")
         for move in sorted(moves)
@@ -255,15 +255,15 @@ def _places(leftover: LeftoverThrottles) -> str:
 
 def planned_moves(targets: Iterable[TargetReplicas], replicas: Mapping[TopicPartition, Replicas]) -> list[str]:
     """Return a dry run's line for each move from the current `replicas` to the targets."""
-    return [change for target in targets for change in _planned_changes(target, replicas[target.key])]
+    return [change for target in targets for change in _planned_changes(target, replicas[target.topic_partition])]
 
 
 def _planned_changes(target: TargetReplicas, replicas: Replicas) -> Iterator[str]:
     if target.replicas != replicas:
-        yield f"move {target.key} from {_ids(replicas)} to {_ids(target.replicas)}"
+        yield f"move {target.topic_partition} from {_ids(replicas)} to {_ids(target.replicas)}"
     for broker, path in zip(target.replicas, target.log_dirs, strict=False):
         if path != ANY:
-            yield f"put {target.key} into {path} on broker {broker}"
+            yield f"put {target.topic_partition} into {path} on broker {broker}"
 
 
 def entry(recorded: RecordedReassignment) -> str:
@@ -272,9 +272,10 @@ def entry(recorded: RecordedReassignment) -> str:
 
 
 def entry_summary(recorded: RecordedReassignment) -> str:
-    previous = {target.key: target.replicas for target in recorded.former}
+    previous = {target.topic_partition: target.replicas for target in recorded.former}
     moves = [
-        f"{target.key} {_ids(previous.get(target.key, ()))} -> {_ids(target.replicas)}" for target in recorded.plan
+        f"{target.topic_partition} {_ids(previous.get(target.topic_partition, ()))} -> {_ids(target.replicas)}"
+        for target in recorded.plan
     ]
     shown = few_of(moves, "; ", MAX_SHOWN)
     return f"{len(moves)} partition(s): {shown}{_outcome(recorded)}"
@@ -312,7 +313,7 @@ def rejections_data(rejected: Rejections) -> list[dict[str, object]]:
 
 def log_dir_moves_data(moves: Mapping[ReplicaKey, str]) -> list[dict[str, object]]:
     return [
-        partition_data(replica.key, broker=replica.broker, logDir=moves[replica])
+        partition_data(replica.topic_partition, broker=replica.broker, logDir=moves[replica])
         for replica in sorted(moves, key=_by_broker)
     ]
 
@@ -336,7 +337,7 @@ def log_dir_status_data(status: DirectoryMoveStatus) -> dict[str, object]:
 
 def reassignment_data(move: Reassignment) -> dict[str, object]:
     return partition_data(
-        move.key,
+        move.topic_partition,
         replicas=list(move.replicas),
         addingReplicas=list(move.adding),
         removingReplicas=list(move.removing),

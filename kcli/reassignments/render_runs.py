@@ -41,7 +41,7 @@ def moves(title: str, replica_moves: Sequence[ReplicaMove]) -> str:
     summary = f"{title}: {counts}, {to_copy}."
     cells = [
         (
-            str(move.key),
+            str(move.topic_partition),
             _ids(move.before),
             _places(move.after, move.log_dirs),
             "-" if not move.copies else "?" if move.size is None else format_size(move.copies * move.size),

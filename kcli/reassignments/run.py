@@ -65,7 +65,7 @@ class Run:
         self._check = check
         self._watch = watch
         self._lifts_cordon = lifts_cordon
-        self._partitions = {*partitions, *(target.key for target in first.state.targets)}
+        self._partitions = {*partitions, *(target.topic_partition for target in first.state.targets)}
         self._failing_since_ms: int | None = None
         self._reported_waits = set[Wait]()
         self._reported_lower_rates = set[int]()
@@ -113,14 +113,18 @@ class Run:
         unconfirmed = [
             partition for partition, submission in self.state.submitted.items() if not submission.is_confirmed
         ]
-        moving = {copy.key for copy in self.decision.moving} | (self.state.submitted.keys() - {*self.decision.done})
+        moving = {copy.topic_partition for copy in self.decision.moving} | (
+            self.state.submitted.keys() - {*self.decision.done}
+        )
         if isinstance(cause, ClusterChanged):
             return sorted(moving)
         try:
             with self._admin.within(queries.QUERY_TIMEOUT_MS):
                 cluster = self._observer.observe(self.state.targets, self.state.placed)
                 self.decision = reconcile.decide(self._goal, self.state, cluster, monotonic_ms())
-                moving = {copy.key for copy in self.decision.moving} | ({*unconfirmed} - {*self.decision.done})
+                moving = {copy.topic_partition for copy in self.decision.moving} | (
+                    {*unconfirmed} - {*self.decision.done}
+                )
                 moving |= {*self.decision.left_running}
                 if not moving:
                     self._release_throttles()
@@ -224,7 +228,7 @@ class Run:
             cancel_log_dir_moves(self._admin, relocations)
         cancelled = sorted(
             {partition for partition in partitions if responses[partition] is None}
-            | {replica.key for replica in relocations}
+            | {replica.topic_partition for replica in relocations}
         )
         self.cancelled.update(cancelled)
         if cancelled and self._watch:
@@ -260,16 +264,18 @@ class Run:
             throttles.check_readable(self._admin, unknown, cluster.controller.alive)
         self._follow_entry()  # the requests since the journal entry was last read may have taken long
         if self._watch:
-            partitions = [start.copy.key for start in starts]
+            partitions = [start.copy.topic_partition for start in starts]
             print_message(render_runs.submitted(partitions, len(self.decision.waiting) - len(partitions)))
         had_changed_replicas = self.has_changed_replicas
         self.has_changed_replicas = True
-        sent = {start.copy.key: Submission(start.copy.relocating, is_confirmed=False) for start in starts}
+        sent = {start.copy.topic_partition: Submission(start.copy.relocating, is_confirmed=False) for start in starts}
         self.state = self.state.after_sending(sent)
         responses = self._request_directories(starts)
-        is_relocating = any(start.copy.relocating and not responses[start.copy.key] for start in starts)
+        is_relocating = any(start.copy.relocating and not responses[start.copy.topic_partition] for start in starts)
         targets = {
-            start.copy.key: start.replicas for start in starts if start.replicas and not responses[start.copy.key]
+            start.copy.topic_partition: start.replicas
+            for start in starts
+            if start.replicas and not responses[start.copy.topic_partition]
         }
         rejection = None
         try:
@@ -290,10 +296,10 @@ class Run:
     def _request_directories(self, starts: Sequence[Start]) -> dict[TopicPartition, BrokerError | None]:
         """Send AlterReplicaLogDirs requests. A broker that does not host the replica yet remembers the directory."""
         paths = defaultdict[int, dict[TopicPartition, str]](dict)
-        copies = {start.copy.key: start.copy for start in starts}
+        copies = {start.copy.topic_partition: start.copy for start in starts}
         for start in starts:
             for broker, path in start.directories.items():
-                paths[broker][start.copy.key] = path
+                paths[broker][start.copy.topic_partition] = path
         responses: dict[TopicPartition, BrokerError | None] = dict.fromkeys(copies)
         for broker in sorted(paths):
             try:

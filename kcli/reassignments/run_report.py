@@ -39,7 +39,9 @@ def run_report(
         "outcome": outcome,
         "partitions": len(targets),
         "done": [render.partition_data(partition) for partition in sorted(done)],
-        "left": [render.partition_data(target.key) for target in targets if target.key not in done],
+        "left": [
+            render.partition_data(target.topic_partition) for target in targets if target.topic_partition not in done
+        ],
         "failed": [render.partition_data(partition, message=failed[partition]) for partition in sorted(failed)],
         "skipped": [render.partition_data(partition, message=skipped[partition]) for partition in sorted(skipped)],
         "underReplicated": [render.partition_data(partition) for partition in sorted(state.health.confirmed)],

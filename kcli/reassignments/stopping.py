@@ -35,7 +35,7 @@ class Stop(NamedTuple):
         """Mark the journal entries of the cancelled reassignments as stopped, and restore their throttles."""
         cancelled = {*self.run.cancelled, *self.reordered}
         for entry in self.history:
-            partitions = {target.key for target in entry.plan}
+            partitions = {target.topic_partition for target in entry.plan}
             if entry.outcome != "done" and not cancelled.isdisjoint(partitions):
                 JOURNAL.complete(entry.id, outcome="stopped")
             cancelled -= partitions
@@ -65,11 +65,15 @@ def stop_runs(
     The result includes any that the runs started just before they stopped.
     """
     live_entry.stop_runs([run.id for run in runs])
-    partitions = {target.key for run in runs for target in run.plan}
-    partitions |= {move.key for move in moves} | {replica.key for replica in relocating}
+    partitions = {target.topic_partition for run in runs for target in run.plan}
+    partitions |= {move.topic_partition for move in moves} | {replica.topic_partition for replica in relocating}
     return (
-        [move for move in active_moves(admin) if move.key in partitions],
-        {replica: path for replica, path in log_dir_moves_in_progress(admin).items() if replica.key in partitions},
+        [move for move in active_moves(admin) if move.topic_partition in partitions],
+        {
+            replica: path
+            for replica, path in log_dir_moves_in_progress(admin).items()
+            if replica.topic_partition in partitions
+        },
     )
 
 
@@ -87,7 +91,7 @@ def begin_stop(
     history = journal.recent_entries(admin.cluster_id())
     if half_stopped:  # another client may have changed these partitions during the prompt
         half_stopped = {*half_stopped} & {*half_stopped_partitions(admin)}
-    staying = {*(replica.key for replica in relocating), *half_stopped}
+    staying = {*(replica.topic_partition for replica in relocating), *half_stopped}
     names = sorted({move.topic for move in moves} | {topic for topic, _ in staying})
     topics = admin.describe_topics(names)
     replicas = {
@@ -96,7 +100,7 @@ def begin_stop(
         for partition in topic.partitions
     }
     present = {partition: replicas[partition] for partition in staying if partition in replicas}
-    present |= {move.key: replicas_if_cancelled(move) for move in moves}
+    present |= {move.topic_partition: replicas_if_cancelled(move) for move in moves}
     # A cancellation changes the order of the replicas, and with it the preferred leader.
     targets = tuple(
         TargetReplicas(

@@ -249,7 +249,7 @@ def release_entries(admin: Admin, entries: Iterable[RecordedReassignment]) -> Cl
     total = ClearedThrottles()
     for entry in entries:
         if entry.claims and not live_entry.is_running(entry.id):
-            cleared = release(admin, entry.claims, {target.key for target in entry.plan}, is_late=True)
+            cleared = release(admin, entry.claims, {target.topic_partition for target in entry.plan}, is_late=True)
             journal.record_claims(entry.id, cleared.claims)
             total = total.together_with(cleared)
     return total

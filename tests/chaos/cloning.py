@@ -47,7 +47,7 @@ class Trial:
         topics.write(rounds=8, value_bytes=VALUE_BYTES)
         topics.delete_some()
         with admin_of(self.source.bootstrap) as admin:
-            starts = ends(admin, topics.keys, EARLIEST)
+            starts = ends(admin, topics.topic_partitions, EARLIEST)
         up = ["up", "--from-bootstrap-server", self.source.bootstrap, *topics.options, "--port", "0"]
         up += ["--brokers", str(self.brokers), "--isolation-level", self.isolation_level]
         try:
@@ -104,7 +104,7 @@ class Trial:
         if self.brokers > 1:  # the other replicas have to have the records, too
             local.stop_nodes([self.rng.choice(self.cluster.directories())])
         with admin_of(self.source.bootstrap) as admin:
-            latest = ends(admin, self.topics.keys)
+            latest = ends(admin, self.topics.topic_partitions)
         return clones.assert_same(self.topics, bootstrap, starts, latest, self.isolation_level)
 
 

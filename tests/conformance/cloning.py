@@ -116,7 +116,7 @@ def _has_leaders(node: Node) -> bool:
 
 def _compare(topics: RandomTopics, bootstrap: str, starts: dict | None = None) -> dict:
     with admin_of(topics.bootstrap) as admin:
-        starts, latest = starts or ends(admin, topics.keys, EARLIEST), ends(admin, topics.keys)
+        starts, latest = starts or ends(admin, topics.topic_partitions, EARLIEST), ends(admin, topics.topic_partitions)
     clones.assert_same(topics, bootstrap, starts, latest, "read_committed")
     return starts
 
@@ -133,7 +133,9 @@ def _start_kafka_on(cluster: LocalCluster, directory: Path, topics: RandomTopics
             committed = admin.list_group_offsets([topics.group])[topics.group]
         produce(kafka.bootstrap, name, [b"local"], config={"enable.idempotence": True})
         records = clones.consumed(
-            kafka.bootstrap, [partition for partition in topics.keys if partition[0] == name], "read_committed"
+            kafka.bootstrap,
+            [partition for partition in topics.topic_partitions if partition[0] == name],
+            "read_committed",
         )
         unread = {
             f"Partition:{partition[1]}\tOffset:{offset}"

@@ -568,7 +568,7 @@ MOVING = (
     GuardBug(
         name="the-broker-chooses-the-directory",
         file="kcli/reassignments/run.py",
-        old="paths[broker][start.copy.key] = path",
+        old="paths[broker][start.copy.topic_partition] = path",
         new="pass",
         harm="a new replica fills the fuller of two disks",
         tests=(DISK_TESTS,),

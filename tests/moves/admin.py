@@ -97,7 +97,9 @@ class ModelAdmin:
             if self.cluster.alive.issuperset(partition.replicas)
             else tuple({*partition.replicas} - self.cluster.alive)
         )
-        return Partition(partition.key[1], partition.leader, partition.replicas, partition.isr, offline=offline)
+        return Partition(
+            partition.topic_partition[1], partition.leader, partition.replicas, partition.isr, offline=offline
+        )
 
     @request
     def list_partition_reassignments(self):
@@ -130,7 +132,7 @@ class ModelAdmin:
         if partition is None:
             return BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
         if partition.replicas[0] not in self.cluster.alive.intersection(partition.isr):
-            assert self.cluster.stale_metadata, f"{partition.key} cannot be elected"
+            assert self.cluster.stale_metadata, f"{partition.topic_partition} cannot be elected"
             return BrokerError(ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE)
         partition.leader = partition.replicas[0]
         return None
@@ -145,7 +147,9 @@ class ModelAdmin:
         for partition in hosted:
             for logs, is_future in ((partition.logs, False), (partition.futures, True)):
                 if broker in logs:
-                    stored[logs[broker].disk].append(StoredReplica(*partition.key, logs[broker].size, 0, is_future))
+                    stored[logs[broker].disk].append(
+                        StoredReplica(*partition.topic_partition, logs[broker].size, 0, is_future)
+                    )
                     self.rows_read += 1
         open_disks = self.cluster.open_disks(broker)
         return tuple(

@@ -41,7 +41,7 @@ class Actor(Operator):
         super().__init__(ModelAdmin(campaign.cluster, self._interfere), home)
         rng, cluster = campaign.rng, campaign.cluster
         self._campaign = campaign
-        self.targets = {target.key: target.replicas for target in plan.targets}
+        self.targets = {target.topic_partition: target.replicas for target in plan.targets}
         self.original = {partition: cluster.partition(partition).replicas for partition in self.targets}
         self.topic_ids = {topic: cluster.topic_ids[topic] for topic, _ in self.targets}
         self.plan = plan._replace(topic_ids=self.topic_ids)
@@ -64,7 +64,7 @@ class Actor(Operator):
         had_trouble = self.trouble is not None
         self.step(1000 * self._campaign.cluster.now_s)
         if self.run and self.options.throttle and not had_trouble:
-            self._campaign.rules.after_round(copy.key for copy in self.run.decision.moving)
+            self._campaign.rules.after_round(copy.topic_partition for copy in self.run.decision.moving)
 
     def _interfere(self, name, arguments, is_done):
         if not is_done:

@@ -41,7 +41,7 @@ class Log:
 
 @dataclass(eq=False)
 class ModelPartition:
-    key: tuple[str, int]
+    topic_partition: tuple[str, int]
     replicas: tuple[int, ...]
     size: int
     write_rate: int = 0
@@ -103,9 +103,9 @@ class ModelCluster:
         for partition in self.topics.pop(name):
             for log in (*partition.logs.values(), *partition.futures.values()):
                 self._delete(log)
-            self.moving.pop(partition.key, None)
-            self.relocating.pop(partition.key, None)
-        self.growing = [partition for partition in self.growing if partition.key[0] != name]
+            self.moving.pop(partition.topic_partition, None)
+            self.relocating.pop(partition.topic_partition, None)
+        self.growing = [partition for partition in self.growing if partition.topic_partition[0] != name]
         self.configs.pop(("topic", name), None)
 
     # -- disks
@@ -122,9 +122,9 @@ class ModelCluster:
 
     def _create_log(self, partition, broker):
         """Create a replica's log. Like Kafka, choose the directory with the fewest logs, however full it is."""
-        self.hosted[broker][partition.key] = None
+        self.hosted[broker][partition.topic_partition] = None
         fewest = min(self.open_disks(broker) or self.disks[broker], key=lambda disk: disk.logs)
-        partition.logs[broker] = self._new_log(self._preferred.pop((*partition.key, broker), fewest))
+        partition.logs[broker] = self._new_log(self._preferred.pop((*partition.topic_partition, broker), fewest))
         return partition.logs[broker]
 
     def _new_log(self, disk):
@@ -143,14 +143,14 @@ class ModelCluster:
         """AlterReplicaLogDirs. Returns whether the broker has the replica; if not, it remembers the directory."""
         log = partition.logs.get(disk.broker)
         if log is None:
-            self._preferred[*partition.key, disk.broker] = disk
+            self._preferred[*partition.topic_partition, disk.broker] = disk
             return False
         future = partition.futures.get(disk.broker)
         if future and future.disk is not disk:
             self._delete(partition.futures.pop(disk.broker))
         if log.disk is not disk and disk.broker not in partition.futures:
             partition.futures[disk.broker] = self._new_log(disk)
-            self.relocating[partition.key] = partition
+            self.relocating[partition.topic_partition] = partition
         return True
 
     # -- the controller
@@ -163,7 +163,7 @@ class ModelCluster:
         for broker in {*partition.replicas} - partition.logs.keys():
             self._create_log(partition, broker)
         if partition.is_moving:
-            self.moving[partition.key] = partition
+            self.moving[partition.topic_partition] = partition
             self._complete(partition)
 
     def cancel(self, partition):
@@ -187,7 +187,7 @@ class ModelCluster:
                 if broker in logs:
                     self._delete(logs.pop(broker))
         partition.adding = partition.removing = ()
-        del self.moving[partition.key]
+        del self.moving[partition.topic_partition]
         self._find_leader(partition)
 
     def _find_leader(self, partition):
@@ -210,11 +210,15 @@ class ModelCluster:
             if broker in partition.replicas:
                 if has_lost_logs and broker not in (*partition.isr, *partition.adding):
                     self._resize(partition.logs[broker], 0)
-                    self.refilling.add((partition.key, broker))
+                    self.refilling.add((partition.topic_partition, broker))
                 self._find_leader(partition)
                 returned = self.alive.intersection(partition.replicas) - {*partition.adding, *partition.isr}
                 if partition.leader is not None:
-                    caught_up = [member for member in sorted(returned) if (partition.key, member) not in self.refilling]
+                    caught_up = [
+                        member
+                        for member in sorted(returned)
+                        if (partition.topic_partition, member) not in self.refilling
+                    ]
                     partition.isr = (*partition.isr, *caught_up)
 
     def freeze_metadata(self, broker):
@@ -241,9 +245,9 @@ class ModelCluster:
     def throttle(self, partition, broker, side):
         """Return the throttle rate that applies to a replica as leader or follower, or None if it is unthrottled."""
         rate, replicas = {"leader": (LEADER_RATE, LEADERS), "follower": (FOLLOWER_RATE, FOLLOWERS)}[side]
-        listed = _items(self.configs["topic", partition.key[0]].get(replicas, ""))
+        listed = _items(self.configs["topic", partition.topic_partition[0]].get(replicas, ""))
         value = self.configs["broker", str(broker)].get(rate)
-        return int(value) if value and ("*" in listed or f"{partition.key[1]}:{broker}" in listed) else None
+        return int(value) if value and ("*" in listed or f"{partition.topic_partition[1]}:{broker}" in listed) else None
 
     def tick(self, seconds):
         """Let time pass. Returns the logs that have grown by copying."""
@@ -259,7 +263,9 @@ class ModelCluster:
         partition.size += size
         for broker, log in partition.logs.items():
             log.disk.written += size
-            if broker in partition.isr or not (broker in partition.adding or (partition.key, broker) in self.refilling):
+            if broker in partition.isr or not (
+                broker in partition.adding or (partition.topic_partition, broker) in self.refilling
+            ):
                 self._resize(log, partition.size)
         for log in partition.futures.values():
             log.disk.written += size

@@ -72,7 +72,7 @@ def build_plan(rng, cluster, partitions, max_disk, drained=None):
                 disk.path if disk in arrivals and (specifies_dirs or broker in partition.logs) else ANY
                 for broker, disk in places.items()
             ]
-            targets.append(TargetReplicas(*partition.key, tuple(places), tuple(paths)))
+            targets.append(TargetReplicas(*partition.topic_partition, tuple(places), tuple(paths)))
     # The order in which the moves were generated is safe; the plan's order need not be.
     rng.shuffle(targets)
     return ReassignmentPlan(tuple(targets), cordons={} if drained is None else {drained: ("*",)})

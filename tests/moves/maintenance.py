@@ -74,7 +74,7 @@ class Maintenance:
         if data is None:
             self._roll_back()
             return
-        left = [partition.key for partition in self.cluster.partitions() if broker in partition.replicas]
+        left = [partition.topic_partition for partition in self.cluster.partitions() if broker in partition.replicas]
         assert not left or self.cluster.stale_metadata, f"drain has succeeded, and broker {broker} still has {left}"
         self.drained.add(broker)
 
@@ -87,7 +87,7 @@ class Maintenance:
         broker = self.rng.choice(sorted(self.cluster.disks))
         self._ever_demoted.add(broker)
         if self._run_command("demote", broker) is not None:
-            led = [partition.key for partition in self.cluster.partitions() if partition.leader == broker]
+            led = [partition.topic_partition for partition in self.cluster.partitions() if partition.leader == broker]
             assert not led or self.cluster.stale_metadata, f"demote has succeeded, and broker {broker} leads {led}"
             self.demoted.add(broker)
 
@@ -97,7 +97,7 @@ class Maintenance:
             return
         command, broker = self.rng.choice(sorted(ends))
         (self.drained if command == "drain" else self.demoted).remove(broker)
-        before = {partition.key: {*partition.replicas} for partition in self.cluster.partitions()}
+        before = {partition.topic_partition: {*partition.replicas} for partition in self.cluster.partitions()}
         was_moving = bool(self.cluster.moving)
         if self._run_command(command, broker, "--end") is not None and command == "demote":
             self._check_leaders({broker})
@@ -117,7 +117,7 @@ class Maintenance:
                 for partition in self.cluster.partitions()
                 if partition.replicas[0] in brokers and not partition.is_moving
             ]
-            wrong = [partition.key for partition in partitions if partition.leader != partition.replicas[0]]
+            wrong = [partition.topic_partition for partition in partitions if partition.leader != partition.replicas[0]]
             assert not wrong, f"the command has succeeded, and the preferred replica does not lead {wrong}"
 
     def _run_command(self, *words):
@@ -162,7 +162,7 @@ class Maintenance:
                     not self._ever_demoted.issuperset(partition.isr) and partition.leader != partition.replicas[0]
                 )
                 assert not (is_needless and partition.replicas[0] in self.demoted), (
-                    f"balance elects a demoted broker for {partition.key}"
+                    f"balance elects a demoted broker for {partition.topic_partition}"
                 )
 
     def _check_reassignment(self, command, partition, target):
@@ -170,17 +170,23 @@ class Maintenance:
             if command[0] not in ("stop", "rollback") and partition.is_moving:
                 self.rules.check_cancellation(partition)
             return
-        assert not self._is_stopped or command[0] == "stop", f"{partition.key} begins to move after stop"
+        assert not self._is_stopped or command[0] == "stop", f"{partition.topic_partition} begins to move after stop"
         receivers = {*target} - {*partition.replicas}
         if command[0] != "rollback":
-            assert receivers.isdisjoint(self.drained), f"{command[0]} moves {partition.key} to a drained broker"
+            assert receivers.isdisjoint(self.drained), (
+                f"{command[0]} moves {partition.topic_partition} to a drained broker"
+            )
         if command[0] == "balance" and not self.cluster.stale_metadata:
-            assert receivers.isdisjoint(self._unhealthy), f"balance moves {partition.key} to an unhealthy broker"
+            assert receivers.isdisjoint(self._unhealthy), (
+                f"balance moves {partition.topic_partition} to an unhealthy broker"
+            )
 
     def _check_throttle(self, partition):
         for broker in self.cluster.alive.intersection(partition.adding):
             rate = self.cluster.throttle(partition, broker, "follower")
-            assert (rate or math.inf) <= THROTTLE, f"{partition.key} begins to move with a throttle of {rate}"
+            assert (rate or math.inf) <= THROTTLE, (
+                f"{partition.topic_partition} begins to move with a throttle of {rate}"
+            )
 
     # -- time
 

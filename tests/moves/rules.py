@@ -58,14 +58,16 @@ class Rules:
         if cluster.stale_metadata:  # the run cannot know the ISR
             return
         remaining = {*partition.isr} - {*partition.adding}
-        min_isr = int(cluster.configs["topic", partition.key[0]].get(MIN_ISR, 1))
+        min_isr = int(cluster.configs["topic", partition.topic_partition[0]].get(MIN_ISR, 1))
         assert remaining == {*partition.isr} or len(remaining) >= min_isr, (
-            f"cancelling {partition.key} leaves fewer than min.insync.replicas"
+            f"cancelling {partition.topic_partition} leaves fewer than min.insync.replicas"
         )
         disks = [disk for broker in (*partition.adding, *partition.futures) for disk in cluster.disks[broker]]
         is_filling_disk = any(disk.used + cluster.lacking(disk) > self._max_disk * disk.capacity for disk in disks)
         has_dead_broker = not cluster.alive.issuperset(partition.replicas)
-        assert is_aborting or is_filling_disk or has_dead_broker, f"{partition.key} is cancelled without a reason"
+        assert is_aborting or is_filling_disk or has_dead_broker, (
+            f"{partition.topic_partition} is cancelled without a reason"
+        )
 
     def check_throttles(self):
         """Check that no copy is faster than its operator allowed, even if that operator's process has ended."""

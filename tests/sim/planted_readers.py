@@ -43,7 +43,7 @@ READER_BUGS = (
         "the-rest-of-a-chunk-is-printed",
         "reader",
         "kcli/commands/console_consumer/group_printer.py",
-        "if batch.key not in self._given_up:",
+        "if batch.topic_partition not in self._given_up:",
         "if True:",
         "a member prints records of a partition that it gave up while its output was blocked",
         45,

@@ -52,7 +52,7 @@ class RandomTopics:
         self._compact()
 
     @property
-    def keys(self) -> list[Key]:
+    def topic_partitions(self) -> list[Key]:
         return [TopicPartition(name, index) for name, count in self.partitions.items() for index in range(count)]
 
     @property
@@ -70,9 +70,15 @@ class RandomTopics:
                 self._produce(producer, self.names[kind], value_bytes)
         self._write_transactions(rounds, value_bytes)
         with admin_of(self.bootstrap) as admin:
-            until(lambda: ends(admin, self.keys, committed=True) == ends(admin, self.keys), WAIT_S, "the markers")
-            starts, offsets = ends(admin, self.keys, EARLIEST), {}
-            for partition, (end, _, epoch) in sorted(admin.list_offsets(dict.fromkeys(self.keys, LATEST)).items()):
+            until(
+                lambda: ends(admin, self.topic_partitions, committed=True) == ends(admin, self.topic_partitions),
+                WAIT_S,
+                "the markers",
+            )
+            starts, offsets = ends(admin, self.topic_partitions, EARLIEST), {}
+            for partition, (end, _, epoch) in sorted(
+                admin.list_offsets(dict.fromkeys(self.topic_partitions, LATEST)).items()
+            ):
                 offsets[partition] = CommittedOffset(
                     self.rng.randint(starts[partition], end), epoch, f"note {self.rng.random()}"
                 )
@@ -83,7 +89,7 @@ class RandomTopics:
         with admin_of(self.bootstrap) as admin:
             partitions = [
                 partition
-                for partition in self.keys
+                for partition in self.topic_partitions
                 if partition[0] != self.names["compacted"] and self.rng.random() < 0.6
             ]
             admin.delete_records(

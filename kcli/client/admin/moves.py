@@ -121,7 +121,7 @@ def alter_partition_reassignments(
 
         This keeps the cancellation from being retried and rejected.
         """
-        moving = {reassignment.key for reassignment in list_partition_reassignments(kafka)}
+        moving = {reassignment.topic_partition for reassignment in list_partition_reassignments(kafka)}
         return {partition: None for partition in partitions if targets[partition] is None and partition not in moving}
 
     return kafka.at_controller(targets, send, find_results=find_results)

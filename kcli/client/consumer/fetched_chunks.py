@@ -65,7 +65,7 @@ class FetchedChunk:
         self.stored_count = 0  # all records in these batches, including any outside of `start` and `end`
 
     @property
-    def key(self) -> TopicPartition:
+    def topic_partition(self) -> TopicPartition:
         return TopicPartition(self.topic, self.partition)
 
     @property

@@ -45,7 +45,7 @@ class OffsetOutOfRange(Failure):
 
     def __init__(self, partition: TopicPartition, offset: int) -> None:
         super().__init__(f"Offset {offset} of {partition} is out of range, and auto.offset.reset is none")
-        self.key = partition
+        self.topic_partition = partition
         self.offset = offset
 
 
@@ -56,7 +56,6 @@ class _PartitionState:
         "end_before_lookup",
         "epoch_starts",
         "fetched_epoch",
-        "key",
         "leader_epoch",
         "misses",
         "next_fetch",
@@ -66,11 +65,12 @@ class _PartitionState:
         "preferred_until_ms",
         "reported_error",
         "topic",
+        "topic_partition",
         "wait_until_ms",
     )
 
     def __init__(self, partition: TopicPartition, start: int) -> None:
-        self.key = partition
+        self.topic_partition = partition
         self.position = start  # after the last returned record
         self.next_fetch = start  # after the data that has been fetched but not returned
         self.wait_until_ms = 0.0  # not requested before this time
@@ -312,10 +312,10 @@ class Fetcher:
         self._send_requests()
         self._network.flush()  # the broker prepares the next response while this one is read
         for state, data in response.partitions:
-            if self._partitions.get(state.key) is state:
+            if self._partitions.get(state.topic_partition) is state:
                 # Partitions with data come last in the next request, so that each is first at some time: brokers return
                 # a large batch completely only for the first partition.
-                self._partitions[state.key] = self._partitions.pop(state.key)
+                self._partitions[state.topic_partition] = self._partitions.pop(state.topic_partition)
                 yield state, data
 
     def _raise_failure(self) -> None:
@@ -365,12 +365,12 @@ class Fetcher:
         """Check with OffsetForLeaderEpoch that new leaders have the records that were already fetched."""
         pending = {}
         for state in states:
-            name, partition = state.key
+            name, partition = state.topic_partition
             view = self._network.topology.topics[name]
             if state.topic != view.topic:
                 self._reset_after_truncation(state, EARLIEST, Failure(f"Topic {name} was deleted and created again."))
             else:
-                pending[state.key] = state, state.fetch_position, view.leaders[partition].epoch
+                pending[state.topic_partition] = state, state.fetch_position, view.leaders[partition].epoch
                 state.wait_until_ms = now_ms + self._network.configs.request_timeout_ms
         positions = {tp: position for tp, (_, position, _) in pending.items()}
         requested = truncation.request_epoch_ends(self._network, positions, partial(self._on_epoch_ends, pending))
@@ -413,8 +413,8 @@ class Fetcher:
             self._back_off(state)
             return
         where = "its first offset" if start == EARLIEST else f"offset {start}"
-        self._network.notice(f"{reason.message} Reading of {state.key} continues at {where}.")
-        self.assign({state.key: start})
+        self._network.notice(f"{reason.message} Reading of {state.topic_partition} continues at {where}.")
+        self.assign({state.topic_partition: start})
 
     def _node_to_fetch_from(self, state: _PartitionState, leader: int, now_ms: float) -> int:
         """The preferred replica of a partition if it can be reached, or else the leader."""
@@ -548,20 +548,20 @@ class Fetcher:
 
     def _on_error(self, state: _PartitionState, error: int) -> None:
         if error == ErrorCode.OFFSET_OUT_OF_RANGE and self._config.reset in RESETS:
-            message = f"Offset {state.next_fetch} of {state.key} is out of range"
+            message = f"Offset {state.next_fetch} of {state.topic_partition} is out of range"
             start = "start of the duration" if self._config.reset == "by_duration" else f"{self._config.reset} offset"
             self._network.notice(f"{message}; continuing at the {start}")
             state.next_fetch = RESETS[self._config.reset]
             self._knows_offsets = False
             state.leader_epoch = state.fetched_epoch = NO_EPOCH
         elif error == ErrorCode.OFFSET_OUT_OF_RANGE:
-            self._failures.append(OffsetOutOfRange(state.key, state.next_fetch))
+            self._failures.append(OffsetOutOfRange(state.topic_partition, state.next_fetch))
         elif error not in RETRIABLE:
-            self._failures.append(partition_failure(error, state.key))
+            self._failures.append(partition_failure(error, state.topic_partition))
         else:
             if error in STALE_METADATA:
                 self._network.refresh_metadata()
             elif state.reported_error != error:
-                self._network.notice(f"{state.key} cannot be read: {error_message(error)} Trying again")
+                self._network.notice(f"{state.topic_partition} cannot be read: {error_message(error)} Trying again")
                 state.reported_error = error
             self._back_off(state)

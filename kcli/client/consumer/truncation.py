@@ -71,7 +71,7 @@ class LogTruncated(Failure):
     def __init__(self, partition: TopicPartition, offset: int | None, advice: str | None = None) -> None:
         lost = "records" if offset is None else f"its records from offset {offset} on"
         super().__init__(f"{partition} has lost {lost}, possibly in an unclean leader election.", advice)
-        self.key = partition
+        self.topic_partition = partition
         self.offset = offset
 
 

@@ -109,7 +109,7 @@ class Reassignment(NamedTuple):
     removing: tuple[int, ...]
 
     @property
-    def key(self) -> TopicPartition:
+    def topic_partition(self) -> TopicPartition:
         return TopicPartition(self.topic, self.partition)
 
 

@@ -25,7 +25,7 @@ class ReplicaKey(NamedTuple):
         return f"{self.topic}-{self.partition}-{self.broker}"
 
     @property
-    def key(self) -> TopicPartition:
+    def topic_partition(self) -> TopicPartition:
         return TopicPartition(self.topic, self.partition)
 
 
@@ -38,7 +38,7 @@ class LeaderChange(NamedTuple):
     elected: int
 
     @property
-    def key(self) -> TopicPartition:
+    def topic_partition(self) -> TopicPartition:
         return TopicPartition(self.topic, self.partition)
 
 
@@ -50,7 +50,7 @@ class SkippedElection(NamedTuple):
     why: str
 
     @property
-    def key(self) -> TopicPartition:
+    def topic_partition(self) -> TopicPartition:
         return TopicPartition(self.topic, self.partition)
 
 
@@ -75,7 +75,7 @@ class StoredReplica(NamedTuple):
     future: bool
 
     @property
-    def key(self) -> TopicPartition:
+    def topic_partition(self) -> TopicPartition:
         return TopicPartition(self.topic, self.partition)
 
 
@@ -99,7 +99,7 @@ class TargetReplicas(NamedTuple):
     log_dirs: tuple[str, ...] = ()
 
     @property
-    def key(self) -> TopicPartition:
+    def topic_partition(self) -> TopicPartition:
         return TopicPartition(self.topic, self.partition)
 
     @property
@@ -152,7 +152,7 @@ class MoveStatus(NamedTuple):
     moving: bool
 
     @property
-    def key(self) -> TopicPartition:
+    def topic_partition(self) -> TopicPartition:
         return TopicPartition(self.topic, self.partition)
 
     @property

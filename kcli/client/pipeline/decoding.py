@@ -116,7 +116,7 @@ class FetchedBatch:
         return self._data
 
     @property
-    def key(self) -> TopicPartition:
+    def topic_partition(self) -> TopicPartition:
         return TopicPartition(self.topic, self.partition)
 
     @property
@@ -197,7 +197,7 @@ class FetchedBatch:
 
     @property
     def description(self) -> str:
-        return f"The batch at offset {self.head.base_offset} of {self.key}"
+        return f"The batch at offset {self.head.base_offset} of {self.topic_partition}"
 
 
 def own_records(closed_batch: Batch) -> list[Record]:

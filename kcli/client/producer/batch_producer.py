@@ -101,7 +101,7 @@ class BatchProducer(Sender):
 
     def _on_error(self, queue: PartitionQueue, batch: QueuedBatch, result: ProduceResult) -> None:
         is_corrupt = result.error == ErrorCode.CORRUPT_MESSAGE and batch.attempts >= CORRUPT_ATTEMPTS
-        if queue.key in self._rejections:
+        if queue.topic_partition in self._rejections:
             self._discard(queue, batch)
         elif not (result.error in ABOUT_RECORDS or is_corrupt) or batch.may_be_in_log:
             super()._on_error(queue, batch, result)
@@ -110,10 +110,10 @@ class BatchProducer(Sender):
             super()._on_error(queue, batch, result._replace(error=ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER))
         elif reasons := _reasons(batch.encoded, result):
             assert batch.number, "a batch is numbered when it is sent"
-            delivered = self._delivered_counts[queue.key]
+            delivered = self._delivered_counts[queue.topic_partition]
             in_write = {delivered + index: reason for index, reason in reasons.items()}
-            self._rejections[queue.key] = RejectedRecords(delivered, result.error, in_write)
-            self._rejected_numbers[queue.key] = batch.number
+            self._rejections[queue.topic_partition] = RejectedRecords(delivered, result.error, in_write)
+            self._rejected_numbers[queue.topic_partition] = batch.number
             self._discard(queue, batch)
         else:
             # The queue halves the batch, until the rejected record is alone.

@@ -107,7 +107,7 @@ class PartitionQueue:
         self.topic = topic
         self.partition = partition
         self._config = config
-        self.key = TopicPartition(topic, partition)
+        self.topic_partition = TopicPartition(topic, partition)
         self.producer_id = NO_ID_YET if config.idempotence else NO_PRODUCER[0]
         self._epoch = 0
         self._sequence = 0

@@ -100,7 +100,9 @@ class PartitionSender:
     def _result(self, body: memoryview | None) -> ProduceResult:
         if body is None:
             return NO_RESPONSE
-        return _read_results(self.connection, self.version, body, (self.topic,)).get(self.queue.key, NO_RESPONSE)
+        return _read_results(self.connection, self.version, body, (self.topic,)).get(
+            self.queue.topic_partition, NO_RESPONSE
+        )
 
 
 def _read_results(
@@ -126,7 +128,7 @@ def send_together(batches_to_send: Sequence[tuple[PartitionSender, QueuedBatch]]
 
     def pass_on(results: Mapping[TopicPartition, ProduceResult], default: ProduceResult) -> None:
         for sender, batch in batches_to_send:
-            sender.on_result(sender.queue, (batch,), results.get(sender.queue.key, default))
+            sender.on_result(sender.queue, (batch,), results.get(sender.queue.topic_partition, default))
 
     def on_response(bodies: Sequence[memoryview | None]) -> None:
         (body,) = bodies

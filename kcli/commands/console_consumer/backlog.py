@@ -30,9 +30,9 @@ class Backlog:
 
         If the end offset is not known yet, the chunk was fetched before the lookup and needs no trimming.
         """
-        if (end := self._end(chunk.key)) is not None:
+        if (end := self._end(chunk.topic_partition)) is not None:
             # The end of a printed chunk is committed, and another member may have committed a later offset.
-            chunk.end = min(chunk.end, max(end, self._member.position(chunk.key)))
+            chunk.end = min(chunk.end, max(end, self._member.position(chunk.topic_partition)))
 
     def unread(self) -> set[TopicPartition]:
         """Return the member's partitions whose backlog is not yet completely written to the output."""

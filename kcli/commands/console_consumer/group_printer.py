@@ -50,7 +50,7 @@ class GroupPrinter(Printer, GroupListener):
 
     def print_batch(self, batch: FetchedBatch) -> None:
         """Print a batch, unless its partition was revoked while writing earlier batches of the same fetch."""
-        if batch.key not in self._given_up:
+        if batch.topic_partition not in self._given_up:
             super().print_batch(batch)
 
     def write(self) -> None:
@@ -94,7 +94,7 @@ class GroupPrinter(Printer, GroupListener):
     def _add(self, source: Source, text: bytes, next_offset: int, records: Sequence[Record]) -> None:
         self.count += len(records)
         self.remaining -= len(records)
-        partition = source.key
+        partition = source.topic_partition
         split = partial(self._split, source, records, next_offset)
         self._queue.add(PrintedRecords(partition, text, next_offset, len(records), split))
         if self._queue.size >= FLUSH_BYTES:
@@ -107,7 +107,7 @@ class GroupPrinter(Printer, GroupListener):
             text = b""
             with suppress(Failure):  # it was skipped
                 text = self._text(source, [record])
-            printed.append(PrintedRecords(source.key, text, record.offset + 1, 1))
+            printed.append(PrintedRecords(source.topic_partition, text, record.offset + 1, 1))
         return [*printed[:-1], printed[-1]._replace(next_offset=next_offset)]
 
     def _revoke(self, partitions: Collection[TopicPartition]) -> None:

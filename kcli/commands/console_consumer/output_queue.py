@@ -14,7 +14,7 @@ class PrintedRecords(NamedTuple):
     split        returns one PrintedRecords per record, if there are several
     """
 
-    key: TopicPartition
+    topic_partition: TopicPartition
     text: bytes
     next_offset: int
     count: int  # type: ignore[assignment]  # a field, where tuples have a method
@@ -49,7 +49,7 @@ class OutputQueue:
     @property
     def partial_keys(self) -> frozenset[TopicPartition]:
         """The partition of the partly written record, if there is one."""
-        return frozenset({self._entries[0].key} if self._written else ())
+        return frozenset({self._entries[0].topic_partition} if self._written else ())
 
     def mark_written(self, size: int) -> dict[TopicPartition, int]:
         """Count `size` more bytes as written. Returns the next offsets of partitions with newly printed records."""
@@ -61,7 +61,7 @@ class OutputQueue:
             if self._written >= len(entry.text):
                 self._entries.popleft()
                 self._written -= len(entry.text)
-                next_offsets[entry.key] = entry.next_offset
+                next_offsets[entry.topic_partition] = entry.next_offset
             elif self._written and entry.split:
                 self._entries.popleft()
                 self._entries.extendleft(reversed(entry.split()))
@@ -72,9 +72,16 @@ class OutputQueue:
     def drop(self, partitions: Collection[TopicPartition] | None = None) -> int:
         """Drop the queued records of these partitions (None: all), except a partly written record. Return how many."""
         partial = [self._entries.popleft()] if self._written else []
-        dropped = [entry for entry in self._entries if partitions is None or entry.key in partitions]
+        dropped = [entry for entry in self._entries if partitions is None or entry.topic_partition in partitions]
         self._entries = deque(
-            [*partial, *(entry for entry in self._entries if partitions is not None and entry.key not in partitions)]
+            [
+                *partial,
+                *(
+                    entry
+                    for entry in self._entries
+                    if partitions is not None and entry.topic_partition not in partitions
+                ),
+            ]
         )
         self.size -= sum(len(entry.text) for entry in dropped)
         return sum(entry.count for entry in dropped)

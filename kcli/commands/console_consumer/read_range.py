@@ -218,7 +218,7 @@ class ReadRange:
 
     def limit(self, chunk: FetchedChunk) -> bool:
         """Trim a fetched chunk to the requested offset range, and return whether it should be printed."""
-        end = self._ends.get(chunk.key)
+        end = self._ends.get(chunk.topic_partition)
         if end is not None:
             chunk.end = min(chunk.end, end)
         return self._last.take(chunk)

@@ -54,7 +54,7 @@ class SearchedRecords:
             count = len(records)
             times = [record.timestamp for record in records]
         self._count += count
-        self._partitions.add(batch.key)
+        self._partitions.add(batch.topic_partition)
         for time in times:
             if time >= 0:
                 self._first_ms = min(self._first_ms, time)

@@ -18,7 +18,7 @@ Acknowledge = Callable[[TopicPartition, int, int, int], None]
 
 class _PrintedRecord(NamedTuple):
     text: bytes
-    key: TopicPartition
+    topic_partition: TopicPartition
     offset: int
 
 
@@ -56,21 +56,23 @@ class SharePrinter:
             if self.remaining <= 0 or self._unprintable:
                 return
             self.remaining -= 1
-            position = f"{delivered.key} at offset {record.offset}"
+            position = f"{delivered.topic_partition} at offset {record.offset}"
             try:
                 text = self._formatter.records(
-                    *delivered.key, delivered.append_time, self._formatter.decoded([record], *delivered.key)
+                    *delivered.topic_partition,
+                    delivered.append_time,
+                    self._formatter.decoded([record], *delivered.topic_partition),
                 )
             except Failure as failure:
                 self.count += 1  # Kafka's tool counts it, too
                 if rejects:
-                    self._acknowledge(delivered.key, record.offset, record.offset, REJECT)
+                    self._acknowledge(delivered.topic_partition, record.offset, record.offset, REJECT)
                     yield f"Rejected the record in {position}: {failure.message}"
                 else:
                     advice = f"The record is in {position}. --reject-message-on-error rejects it for the whole group."
                     self._unprintable = UnprintableRecord(failure.message, advice)
                 continue
-            self._queue.append(_PrintedRecord(text, delivered.key, record.offset))
+            self._queue.append(_PrintedRecord(text, delivered.topic_partition, record.offset))
 
     def write_some(self) -> None:
         """Write queued text for at most CHECK_MS. Raises OSError."""

@@ -110,7 +110,9 @@ class Copier:
                 self.deleted_copies = topics.check_copies(self._target, self.state)
             self.state = self.state._replace(is_complete=True)
         except LogTruncated as truncation:
-            truncation.advice = truncation.advice or render.after_truncation(truncation.key, truncation.offset)
+            truncation.advice = truncation.advice or render.after_truncation(
+                truncation.topic_partition, truncation.offset
+            )
             raise
         finally:
             self._save()
@@ -146,9 +148,9 @@ class Copier:
     ) -> Packed:
         """Pack batches for the target. `corrupt` is the reader's list of batches with a wrong CRC, and is emptied."""
         packed = packing.pack(batches, routes, self._task.filter, self._task.translate)
-        ends = {offset_range.key: offset_range.end for offset_range in ranges}
+        ends = {offset_range.topic_partition: offset_range.end for offset_range in ranges}
         for batch, corruption in corrupt:
-            batch.end = min(batch.end, ends.get(batch.key, 0))
+            batch.end = min(batch.end, ends.get(batch.topic_partition, 0))
             if batch.end > max(batch.start, batch.head.base_offset):
                 packed.unreadable.append(packing.left_batch(batch, corruption))
         corrupt.clear()
@@ -233,7 +235,9 @@ class Copier:
         state = self.state
         remaining = dict(self.state.remaining)
         for done in current.ranges:
-            remaining[done.key] = done._replace(start=done.end, end=max(done.end, remaining[done.key].end))
+            remaining[done.topic_partition] = done._replace(
+                start=done.end, end=max(done.end, remaining[done.topic_partition].end)
+            )
         totals = state.totals._replace(
             records=state.totals.records + sum(write.records for write in current.writes.values()),
             bytes=state.totals.bytes + sum(batch.size for batches in packed.batches.values() for batch in batches),

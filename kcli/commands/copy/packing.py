@@ -76,7 +76,7 @@ class Packed:
         """
         left_offsets = defaultdict[TopicPartition, list[int]](list)
         for part, _ in sorted(left):
-            left_offsets[part.key] += range(part.start, part.end)
+            left_offsets[part.topic_partition] += range(part.start, part.end)
         for target, origins in self._origins.items():
             indexes = set[int]()
             first_index = 0
@@ -102,7 +102,7 @@ def pack(
     for batch in sorted(batches, key=lambda batch: (batch.topic, batch.partition)):
         route = routes[batch.topic]
         head = batch.head
-        source = batch.key
+        source = batch.topic_partition
         try:
             records = _records_to_encode(batch, route, record_filter, translate)
         except Corrupt as corruption:

@@ -76,7 +76,7 @@ def merge_adjacent(left: Iterable[LeftRecords]) -> list[LeftRecords]:
     ranges: list[LeftRecords] = []
     for offsets, reason in sorted(left):
         last = ranges[-1].offsets if ranges and ranges[-1].reason == reason else None
-        if last and (last.key, last.end) == (offsets.key, offsets.start):
+        if last and (last.topic_partition, last.end) == (offsets.topic_partition, offsets.start):
             ranges[-1] = LeftRecords(last._replace(end=offsets.end), reason)
         else:
             ranges.append(LeftRecords(offsets, reason))
@@ -161,7 +161,7 @@ def remaining_ranges(
     """
     ranges = []
     for now in chosen:
-        left = earlier.get(now.key)
+        left = earlier.get(now.topic_partition)
         if left is None:
             ranges.append(now)
         elif not is_complete and bounds.last is not None:

@@ -78,7 +78,7 @@ class CopyRun:
         target = request.target.connection
         notice = print_message
         self._source = stack.enter_context(RangeSource(source, committed=request.committed, notice=notice))
-        self._keys = self._source.partitions(request.names, request.partitions)
+        self._topic_partitions = self._source.partitions(request.names, request.partitions)
         with options.open_admin(source) as admin:
             self._sources = topics.describe(admin, request.names)
         with request.target.named_in_failures():
@@ -132,7 +132,7 @@ class CopyRun:
         request = self._request
         source = self._source
         read = dict[TopicPartition, LogPosition]()
-        ranges = source.resolve(self._keys, request.bounds)
+        ranges = source.resolve(self._topic_partitions, request.bounds)
         if request.follow and any(part.start < (request.bounds.from_offset or 0) for part in ranges):
             message = f"--follow cannot start at offset {request.bounds.from_offset}: a partition ends before it."
             raise ConfigurationError(message, "Choose the partition with --partition, or an earlier offset.")
@@ -146,9 +146,13 @@ class CopyRun:
             state = CopyState({}, written=earlier.written) if earlier.is_complete else earlier
             if earlier.is_complete and earlier.left:
                 self._warn(render.left_earlier(plan.merge_adjacent(earlier.left)))
-        starts = {part.key: part.start for part in ranges if part.key not in read or read[part.key].offset < part.start}
+        starts = {
+            part.topic_partition: part.start
+            for part in ranges
+            if part.topic_partition not in read or read[part.topic_partition].offset < part.start
+        }
         read |= source.log_positions(starts)
-        return state._replace(remaining={part.key: part for part in ranges}, read=read)
+        return state._replace(remaining={part.topic_partition: part for part in ranges}, read=read)
 
     def _check_unchanged(
         self, read: Mapping[TopicPartition, LogPosition], written: Mapping[TopicPartition, LogPosition]
@@ -160,7 +164,7 @@ class CopyRun:
         try:
             self._source.check_unchanged(read)
         except LogTruncated as truncation:
-            truncation.advice = render.after_truncation(truncation.key, truncation.offset)
+            truncation.advice = render.after_truncation(truncation.topic_partition, truncation.offset)
             raise
         with topics.at_target(self._request.target):
             self._target.check_unchanged(written)
@@ -249,7 +253,7 @@ class CopyRun:
                 warnings.append(render.expired(route, old, retention_ms))
                 expires = True
         if not request.follow and (request.bounds.until_ms, request.bounds.until_offset) == (None, None):
-            warnings += source.open_transactions(self._keys)
+            warnings += source.open_transactions(self._topic_partitions)
         for warning in warnings:
             self._warn(warning)
         return CopyPlan(

@@ -126,17 +126,21 @@ def count_older(source: RangeSource, ranges: Sequence[OffsetRange], time_ms: int
     """Return an upper bound on the number of records in `ranges` before the first record at or after `time_ms`."""
     newer = _first_offsets_since(source, ranges, time_ms)
     older = [
-        part._replace(end=part.end if newer[part.key] < 0 else min(max(newer[part.key], part.start), part.end))
+        part._replace(
+            end=part.end
+            if newer[part.topic_partition] < 0
+            else min(max(newer[part.topic_partition], part.start), part.end)
+        )
         for part in ranges
-        if part.key in newer
+        if part.topic_partition in newer
     ]
     # A range may begin with offsets that retention or compaction has emptied.
     reader = source.read(source.existing_parts(older))
     count = 0
     reader.skip_corrupt_batches()
-    ends = {part.key: part.end for part in older}
+    ends = {part.topic_partition: part.end for part in older}
     for batch in reader:
-        if (partition := batch.key) in ends:
+        if (partition := batch.topic_partition) in ends:
             count += batch.count + ends.pop(partition) - batch.end
             reader.drop(partition)
     return count
@@ -148,7 +152,7 @@ def _first_offsets_since(source: RangeSource, ranges: Sequence[OffsetRange], tim
     The result is empty if a broker cannot search a corrupt batch; the copy itself forwards or reports that batch.
     """
     try:
-        return source.offsets({part.key: time_ms for part in ranges})
+        return source.offsets({part.topic_partition: time_ms for part in ranges})
     except BrokerError as error:
         if error.code != ErrorCode.CORRUPT_MESSAGE:
             raise
@@ -159,7 +163,7 @@ def last_records(target: RangeSource, topic: str) -> list[Record]:
     """The last record of a few partitions; none if the topic is empty or cannot be read."""
     try:
         filled = (part for part in target.resolve(target.partitions([topic])) if part.length)
-        ranges = target.resolve([part.key for part in islice(filled, PROBED_PARTITIONS)], Bounds(last=1))
+        ranges = target.resolve([part.topic_partition for part in islice(filled, PROBED_PARTITIONS)], Bounds(last=1))
         return [record for batch in target.read(ranges) for record in batch.records()]
     except Corrupt:
         return []
@@ -177,9 +181,9 @@ def has_record(source: RangeSource, ranges: Sequence[OffsetRange], record: Recor
     ends = _first_offsets_since(source, ranges, record.timestamp + 1)
     near = []
     for part in ranges:
-        if starts.get(part.key, -1) >= 0 and part.key in ends:
-            start = max(starts[part.key], part.start)
-            end = part.end if ends[part.key] < 0 else ends[part.key]
+        if starts.get(part.topic_partition, -1) >= 0 and part.topic_partition in ends:
+            start = max(starts[part.topic_partition], part.start)
+            end = part.end if ends[part.topic_partition] < 0 else ends[part.topic_partition]
             near.append(part._replace(start=start, end=max(start, min(end, part.end, start + PROBED_OFFSETS))))
     reader = source.read(near)
     reader.skip_corrupt_batches()

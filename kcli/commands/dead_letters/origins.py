@@ -117,14 +117,16 @@ class Origins:
 
     def _read(self, offsets: Mapping[TopicPartition, set[int]]) -> Iterable[tuple[TopicPartition, Record]]:
         for log in self._cluster.resolve(list(offsets)):
-            present = sorted(offset for offset in offsets[log.key] if log.start <= offset < log.end)
+            present = sorted(offset for offset in offsets[log.topic_partition] if log.start <= offset < log.end)
             for start, end in plan.offset_runs(present, MAX_GAP):
-                for batch in self._cluster.read([OffsetRange(*log.key, start, end)]):
+                for batch in self._cluster.read([OffsetRange(*log.topic_partition, start, end)]):
                     if _has_any(present, batch.start, batch.end):
                         # Dead-letter records whose originals are in a corrupt batch are reported as having no original.
                         with suppress(Corrupt):
                             yield from (
-                                (log.key, record) for record in batch.records() if record.offset in offsets[log.key]
+                                (log.topic_partition, record)
+                                for record in batch.records()
+                                if record.offset in offsets[log.topic_partition]
                             )
 
 

@@ -226,7 +226,7 @@ def _failure_reasons(admin: Admin, election_type: str, results: render.Partition
         with suppress(BrokerError):
             topics = admin.describe_topics(sorted({partition.topic for partition in unavailable}))
             preview = plan.preview(election_type, topics, unavailable, _live_brokers(admin))
-            reasons |= {skipped.key: skipped.why for skipped in preview.skipped}
+            reasons |= {skipped.topic_partition: skipped.why for skipped in preview.skipped}
     return reasons
 
 

@@ -46,7 +46,7 @@ def failures(results: PartitionErrors) -> Mapping[TopicPartition, BrokerError]:
 def preview(election_type: str, preview: ElectionPreview) -> str:
     """Format the leader changes that an election would make."""
     lines = [
-        f"{change.key}: leader {'none' if change.leader is None else change.leader} -> {change.elected}"
+        f"{change.topic_partition}: leader {'none' if change.leader is None else change.leader} -> {change.elected}"
         for change in preview.turns
     ]
     lines.append(
@@ -63,7 +63,7 @@ def skipped(preview: ElectionPreview) -> list[str]:
 
 def skipped_by_reason(preview: ElectionPreview) -> list[str]:
     """Return a line for each reason why the election skips partitions."""
-    return [f"Skipping {line}" for line in _by_reason({skip.key: skip.why for skip in preview.skipped})]
+    return [f"Skipping {line}" for line in _by_reason({skip.topic_partition: skip.why for skip in preview.skipped})]
 
 
 def losses(preview: ElectionPreview, topics: Iterable[Topic]) -> list[str]:
@@ -73,10 +73,12 @@ def losses(preview: ElectionPreview, topics: Iterable[Topic]) -> list[str]:
     }
     lines = []
     for change in preview.turns:
-        partition = partitions[change.key]
+        partition = partitions[change.topic_partition]
         last_in_sync = partition.isr or partition.elr or partition.last_known_elr
         note = f"; last in sync: {','.join(map(str, last_in_sync))}" if last_in_sync else ""
-        lines.append(f"{change.key}: leader none -> {change.elected}, which may lack the newest records{note}")
+        lines.append(
+            f"{change.topic_partition}: leader none -> {change.elected}, which may lack the newest records{note}"
+        )
     return [*lines, UNCLEAN]
 
 
@@ -113,9 +115,11 @@ def data(election_type: str, results: PartitionErrors, preview: ElectionPreview 
             {**_partition_data(partition), "error": rejected.name, "message": rejected.message}
             for partition, rejected in sorted(failures(results).items())
         ],
-        "skipped": [{**_partition_data(skip.key), "why": skip.why} for skip in (preview.skipped if preview else ())],
+        "skipped": [
+            {**_partition_data(skip.topic_partition), "why": skip.why} for skip in (preview.skipped if preview else ())
+        ],
         "moves": [
-            {**_partition_data(change.key), "leader": change.leader, "elected": change.elected}
+            {**_partition_data(change.topic_partition), "leader": change.leader, "elected": change.elected}
             for change in (preview.turns if preview and dry_run else ())
         ],
     }

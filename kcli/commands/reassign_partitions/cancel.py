@@ -32,8 +32,8 @@ def cancel(
     timeout_ms   how long moves between log directories may take to end
     controllers  whether `admin` is connected to controllers
     """
-    partitions = {target.key for target in plan.targets}
-    moves = [move for move in admin.list_partition_reassignments() if move.key in partitions]
+    partitions = {target.topic_partition for target in plan.targets}
+    moves = [move for move in admin.list_partition_reassignments() if move.topic_partition in partitions]
     data, error = _cancel_reassignments(admin, plan, moves, controllers=controllers)
     if error:
         return Report(error, data, failed=True)
@@ -57,8 +57,10 @@ def cancel(
 
 def planned_cancellation(admin: Admin, plan: ReassignmentPlan, *, preserve_throttles: bool) -> Report:
     """The dry run of `cancel`."""
-    partitions = {target.key for target in plan.targets}
-    changes = _cancellations(move for move in admin.list_partition_reassignments() if move.key in partitions)
+    partitions = {target.topic_partition for target in plan.targets}
+    changes = _cancellations(
+        move for move in admin.list_partition_reassignments() if move.topic_partition in partitions
+    )
     log_dirs = queries.describe_log_dirs(admin, {broker for _, _, broker in plan.directories})
     statuses = log_dir_statuses(plan.directories, log_dirs)
     changes += _log_dir_cancellations(status.replica for status in statuses if status.moving)
@@ -66,7 +68,7 @@ def planned_cancellation(admin: Admin, plan: ReassignmentPlan, *, preserve_throt
 
 
 def _cancellations(moves: Iterable[Reassignment]) -> list[str]:
-    return [f"cancel the move of {move.key}" for move in moves if move.adding or move.removing]
+    return [f"cancel the move of {move.topic_partition}" for move in moves if move.adding or move.removing]
 
 
 def _log_dir_cancellations(replicas: Iterable[ReplicaKey]) -> list[str]:
@@ -83,8 +85,10 @@ def _cancel_reassignments(
 
     Return the report data, and the error text for any rejected partitions.
     """
-    partitions = {target.key for target in plan.targets}
-    active = {move.key for move in moves if move.key in partitions and (move.adding or move.removing)}
+    partitions = {target.topic_partition for target in plan.targets}
+    active = {
+        move.topic_partition for move in moves if move.topic_partition in partitions and (move.adding or move.removing)
+    }
     responses = admin.alter_partition_reassignments(dict.fromkeys(sorted(active))) if active else {}
     rejected = {partition: rejection for partition, rejection in responses.items() if rejection is not None}
     data: dict[str, object] = {
@@ -130,11 +134,14 @@ def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
         text = "No partition is moving.\n" + (render.unthrottled(cleared.places) if cleared.data else "")
         return Report(text, {"action": "cancel", **lists, "clearedThrottles": cleared.data}, cleared.remaining)
     orders = previous_orders(
-        recent_entries(admin.cluster_id()), {move.key: replicas_if_cancelled(move) for move in moves}
+        recent_entries(admin.cluster_id()), {move.topic_partition: replicas_if_cancelled(move) for move in moves}
     )
     lines = [f"  the run {run.id} ends" for run in runs]
-    lines += [f"  {move.key} stays on {','.join(map(str, orders[move.key]))}" for move in moves]
-    lines += [f"  {replica.key} stays in {path} on broker {replica.broker}" for replica, path in relocating.items()]
+    lines += [f"  {move.topic_partition} stays on {','.join(map(str, orders[move.topic_partition]))}" for move in moves]
+    lines += [
+        f"  {replica.topic_partition} stays in {path} on broker {replica.broker}"
+        for replica, path in relocating.items()
+    ]
     lines += [f"  {partition} gets the former order of its replicas" for partition in half_stopped]
     topics = {move.topic for move in moves} | {topic for topic, _, _ in relocating}
     subject = confirmation.Subject(admin, topics | {topic for topic, _ in half_stopped})
@@ -164,8 +171,10 @@ def _stop_report(
     stop: stopping.Stop, cleared: ClearedThrottles, moves: Iterable[Reassignment], relocating: Mapping[ReplicaKey, str]
 ) -> Report:
     run = stop.run
-    cancelled = run.cancelled & {move.key for move in moves}
-    present_directories = {replica: path for replica, path in relocating.items() if replica.key in run.cancelled}
+    cancelled = run.cancelled & {move.topic_partition for move in moves}
+    present_directories = {
+        replica: path for replica, path in relocating.items() if replica.topic_partition in run.cancelled
+    }
     rejected = run.rejected_cancellations
     data = {
         "action": "cancel",

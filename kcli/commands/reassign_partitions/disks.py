@@ -130,10 +130,10 @@ def _show_and_execute(
     notes: Sequence[str] = (),
 ) -> Report:
     # A log that is not among its partition's replicas is about to be deleted.
-    moves = [move for move in moves if move.broker in cluster.layout.partitions.get(move.key, ())]
+    moves = [move for move in moves if move.broker in cluster.layout.partitions.get(move.topic_partition, ())]
     destinations = defaultdict[TopicPartition, dict[int, str]](dict)
     for move in moves:
-        destinations[move.key][move.broker] = move.destination
+        destinations[move.topic_partition][move.broker] = move.destination
     previous = {partition: cluster.layout.partitions[partition] for partition in destinations}
     targets = tuple(
         TargetReplicas(*partition, replicas, tuple(destinations[partition].get(broker, ANY) for broker in replicas))
@@ -148,12 +148,12 @@ def _show_and_execute(
     apply_options = plan_options.apply_options
     copies = [
         Copy(
-            key=move.key,
+            topic_partition=move.topic_partition,
             leader=None,
             destinations=frozenset(),
             followers=0,
             size=move.size,
-            write_rate=rates.get(move.key, 0),
+            write_rate=rates.get(move.topic_partition, 0),
             relocating=frozenset({move.broker}),
         )
         for move in moves

@@ -61,7 +61,9 @@ def execute(admin: Admin, plan: ReassignmentPlan, options: ExecuteOptions) -> Re
     topic_ids = {topic.name: topic.id for topic in topics}
     if not options.force:
         _check_fit(plan, cluster, replicas, moves)
-    log_dirs = queries.log_dirs_of_replicas(admin, cluster, (replicas[target.key] for target in plan.targets))
+    log_dirs = queries.log_dirs_of_replicas(
+        admin, cluster, (replicas[target.topic_partition] for target in plan.targets)
+    )
     other_brokers = {broker for target in plan.targets for broker in target.replicas} - {*log_dirs}
     log_dirs = {**log_dirs, **queries.describe_log_dirs(admin, other_brokers)}
     checks.check_log_dirs(plan, log_dirs)
@@ -84,7 +86,8 @@ def execute(admin: Admin, plan: ReassignmentPlan, options: ExecuteOptions) -> Re
         _set_throttles(admin, values, options, alive)
         is_sent = True
         responses = admin.alter_partition_reassignments(
-            {target.key: target.replicas for target in plan.targets}, allow_factor_change=options.allow_factor_change
+            {target.topic_partition: target.replicas for target in plan.targets},
+            allow_factor_change=options.allow_factor_change,
         )
     except Failure as failure:
         # After a timeout, the reassignment may have started.
@@ -128,9 +131,9 @@ def _earlier_attempt(
     earlier = resumed_entry(journal.recent_entries(entry.cluster_id), plan, None)
     if earlier is None or earlier.action != "execute" or len(earlier.plan) != len(plan.targets):
         return None
-    moving = {move.key for move in moves}
+    moving = {move.topic_partition for move in moves}
     present = {target[:3] for target in entry.former}
-    has_begun = all(target.key in moving or target[:3] in present for target in plan.targets)
+    has_begun = all(target.topic_partition in moving or target[:3] in present for target in plan.targets)
     return earlier if has_begun and earlier.topic_ids == entry.topic_ids else None
 
 
@@ -145,7 +148,7 @@ def _check_fit(
 ) -> None:
     """Raise Failure if the plan is for another cluster, or if its partitions have changed since it was made."""
     checks.check_cluster(plan, cluster.id)
-    without_moves = {move.key: replicas_if_cancelled(move) for move in moves}
+    without_moves = {move.topic_partition: replicas_if_cancelled(move) for move in moves}
     changed = checks.changed_partitions(plan, {**replicas, **without_moves})
     if changed:
         raise checks.stale_plan(changed)
@@ -155,8 +158,10 @@ def _warn_of_full_disks(plan: ReassignmentPlan, replicas: Mapping[TopicPartition
     """Warn if starting all moves at once could overfill a disk. Like Kafka's tool, --execute starts them regardless."""
     spaces = disk_order.disk_spaces(log_dirs)
     max_disk = plan.max_disk or MAX_DISK
-    sizes = {replica.key: size for replica, size in sorted(replica_sizes(log_dirs).items(), key=itemgetter(1))}
-    total = sum(sizes.get(target.key, 0) for target in plan.targets)
+    sizes = {
+        replica.topic_partition: size for replica, size in sorted(replica_sizes(log_dirs).items(), key=itemgetter(1))
+    }
+    total = sum(sizes.get(target.topic_partition, 0) for target in plan.targets)
     if all(total <= space.room(max_disk) for space in spaces.values()):
         return
     uses = disk_order.disk_uses(plan.targets, replicas, sizes, log_dirs)
@@ -168,10 +173,12 @@ def _warn_of_full_disks(plan: ReassignmentPlan, replicas: Mapping[TopicPartition
 
 def _previous_targets(current: Iterable[TargetReplicas], moves: Iterable[Reassignment]) -> tuple[TargetReplicas, ...]:
     """Return the assignment to roll back to: the current replicas, except those that a reassignment is still adding."""
-    before = {move.key: replicas_if_cancelled(move) for move in moves}
+    before = {move.topic_partition: replicas_if_cancelled(move) for move in moves}
     return tuple(
-        TargetReplicas(*target.key, before[target.key], (ANY,) * len(before[target.key]))
-        if target.key in before
+        TargetReplicas(
+            *target.topic_partition, before[target.topic_partition], (ANY,) * len(before[target.topic_partition])
+        )
+        if target.topic_partition in before
         else target
         for target in current
     )
@@ -226,7 +233,7 @@ def _withdraw(admin: Admin, entry: str | None, plan: ReassignmentPlan, claims: C
     """
     if claims:
         try:
-            cleared = release(admin, claims, {target.key for target in plan.targets})
+            cleared = release(admin, claims, {target.topic_partition for target in plan.targets})
         except Failure as failure:
             cleared = ClearedThrottles(remaining=(f"The throttles may still be set: {failure.message}",), claims=claims)
         for line in (*cleared.remaining, *cleared.notes):

@@ -229,7 +229,7 @@ def _moves_in_progress(admin: Admin, moving: Collection[TopicPartition]) -> Fail
 
 def _moving_partitions(admin: Admin) -> frozenset[TopicPartition]:
     try:
-        return frozenset(move.key for move in admin.list_partition_reassignments())
+        return frozenset(move.topic_partition for move in admin.list_partition_reassignments())
     except BrokerError as error:
         if not is_not_offered(admin, error):
             raise

@@ -41,8 +41,10 @@ class MovesProgress:
         admin = self._admin
         topics = sorted({move.topic for move in moves})
         leaders = leaders_by_partition(admin.describe_topics(topics))
-        copies = [Copy(move.key, leaders.get(move.key), frozenset(move.adding)) for move in moves]
-        moving = {move.key for move in moves}
+        copies = [
+            Copy(move.topic_partition, leaders.get(move.topic_partition), frozenset(move.adding)) for move in moves
+        ]
+        moving = {move.topic_partition for move in moves}
         alive = {broker.id for broker in admin.describe_cluster().brokers}
         brokers = alive.intersection(broker for move in moves for broker in move.replicas)
         sizes = sizes_at({broker: admin.describe_log_dirs(broker, partitions=moving) for broker in brokers}, now_ms)

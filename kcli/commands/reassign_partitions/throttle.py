@@ -42,7 +42,7 @@ def throttle(admin: Admin, rate: str, dry_run: bool) -> Report:
     bytes_per_s = _parse_positive_rate(rate)
     moves = admin.list_partition_reassignments()
     relocating = log_dir_moves_in_progress(admin)
-    moving_partitions = {replica.key for replica in relocating} | {move.key for move in moves}
+    moving_partitions = {replica.topic_partition for replica in relocating} | {move.topic_partition for move in moves}
     count = len(moving_partitions)
     routes = replication_routes(moves, (), {})
     cluster = admin.describe_cluster()

@@ -124,8 +124,8 @@ def list_reassignments(admin: Admin, *, controllers: bool, watch: bool) -> Repor
 
 def _status(admin: Admin, plan: ReassignmentPlan) -> PlanStatus:
     moves = admin.list_partition_reassignments()
-    moves_by_partition = {move.key: move for move in moves}
-    topics = sorted({target.topic for target in plan.targets if target.key not in moves_by_partition})
+    moves_by_partition = {move.topic_partition: move for move in moves}
+    topics = sorted({target.topic for target in plan.targets if target.topic_partition not in moves_by_partition})
     replicas = replicas_by_partition(admin.describe_topics(topics)) if topics else {}
     log_dirs = queries.describe_log_dirs(admin, {broker for _, _, broker in plan.directories})
     return PlanStatus(
@@ -137,11 +137,11 @@ def _status(admin: Admin, plan: ReassignmentPlan) -> PlanStatus:
 
 def _wait(admin: Admin, plan: ReassignmentPlan, timeout_ms: int | None) -> PlanStatus:
     polling = Polling(math.inf if timeout_ms is None else timeout_ms / 1000, POLL_S)
-    partitions = {target.key for target in plan.targets}
+    partitions = {target.topic_partition for target in plan.targets}
     progress = MovesProgress(admin, partitions)
     with ProgressBar() as bar:
         while (status := _status(admin, plan)).is_moving:
-            _show_progress(bar, progress, [move for move in status.moves if move.key in partitions])
+            _show_progress(bar, progress, [move for move in status.moves if move.topic_partition in partitions])
             if not polling.pause():
                 break
     return status
@@ -163,7 +163,7 @@ def _unknown_progress(progress: MovesProgress, moves: Sequence[Reassignment]) ->
 
 def _copy_progress(admin: Admin, plan: ReassignmentPlan, status: PlanStatus) -> CopyProgress:
     """Return how much data the plan's reassignments have copied."""
-    partitions = {target.key for target in plan.targets}
-    moves = [move for move in status.moves if move.key in partitions]
+    partitions = {target.topic_partition for target in plan.targets}
+    moves = [move for move in status.moves if move.topic_partition in partitions]
     topics = admin.describe_topics(sorted({move.topic for move in moves})) if moves else ()
     return queries.measure_copies(admin, moves, leaders_by_partition(topics))

@@ -40,15 +40,17 @@ def find_ranges(
         for partition in source.partitions(topics)
         if (window := window_in(topics[partition.topic], partition.partition))
     }
-    ranges = [_within(log, windows[log.key]) for log in source.resolve(list(windows))]
+    ranges = [_within(log, windows[log.topic_partition]) for log in source.resolve(list(windows))]
     start_times = {
         partition: window.timestamp.first for partition, window in windows.items() if window.timestamp.first > 0
     }
     starts = source.offsets(start_times)
-    ranges = [_from(offset_range, starts.get(offset_range.key, 0)) for offset_range in ranges]
+    ranges = [_from(offset_range, starts.get(offset_range.topic_partition, 0)) for offset_range in ranges]
     ranges = [offset_range for offset_range in ranges if offset_range.length > 0]
     ends = {} if read_to_end else _ends_by_time(source, admin, ranges, windows)
-    ranges = [offset_range._replace(end=ends.get(offset_range.key, offset_range.end)) for offset_range in ranges]
+    ranges = [
+        offset_range._replace(end=ends.get(offset_range.topic_partition, offset_range.end)) for offset_range in ranges
+    ]
     return TopicRanges(list(windows), ranges, bool(ends))
 
 
@@ -68,13 +70,21 @@ def _ends_by_time(
 
     The later records are only sampled. A partition is omitted if a sample is not past the time range.
     """
-    last_times = {part.key: last for part in ranges if (last := windows[part.key].timestamp.last) < LARGEST}
+    last_times = {
+        part.topic_partition: last
+        for part in ranges
+        if (last := windows[part.topic_partition].timestamp.last) < LARGEST
+    }
     ends = source.offsets({partition: max(last + LATE_MS, 0) for partition, last in last_times.items()})
-    rests = [rest for part in ranges if (rest := _from(part, ends.get(part.key, -1))).length > 0]
-    places = {(rest.key, rest.end - 1 - rest.length * index // SAMPLES) for rest in rests for index in range(SAMPLES)}
+    rests = [rest for part in ranges if (rest := _from(part, ends.get(part.topic_partition, -1))).length > 0]
+    places = {
+        (rest.topic_partition, rest.end - 1 - rest.length * index // SAMPLES)
+        for rest in rests
+        for index in range(SAMPLES)
+    }
     unordered = set()
     for (partition, _), batches in (admin.read_records(places) if places else {}).items():
         timestamp = None if isinstance(batches, BrokerError) else first_timestamp(memoryview(batches))
         if timestamp is None or timestamp <= last_times[partition]:
             unordered.add(partition)
-    return {rest.key: rest.start for rest in rests if rest.key not in unordered}
+    return {rest.topic_partition: rest.start for rest in rests if rest.topic_partition not in unordered}

@@ -32,7 +32,7 @@ def reassignments(snapshot: Snapshot) -> Iterator[Finding]:
         target = [broker for broker in move.replicas if broker not in move.removing]
         awaited = awaited_replicas(snapshot.release, replicas_if_cancelled(move), target)
         if dead_brokers := tuple(sorted({*move.adding, *awaited} - snapshot.alive)):
-            blocked[dead_brokers].append(move.key)
+            blocked[dead_brokers].append(move.topic_partition)
     for brokers, partitions in blocked.items():
         message = "Reassignments cannot finish because {brokers broker} is not alive: {partitions}."
         facts: dict[str, Fact] = {"brokers": brokers, "partitions": partition_names(partitions)}

@@ -23,7 +23,7 @@ class PartitionRow(NamedTuple):
     members  the members to which the partition is assigned; a share group may have several
     """
 
-    key: TopicPartition
+    topic_partition: TopicPartition
     offset: int | None
     end: int | None
     lag: int | None
@@ -81,8 +81,8 @@ def overview_data(overview: GroupOverview) -> dict[str, object]:
     if partitions is not None:
         data["offsets"] = [
             {
-                "topic": row.key.topic,
-                "partition": row.key.partition,
+                "topic": row.topic_partition.topic,
+                "partition": row.topic_partition.partition,
                 "offset": row.offset,
                 "logEndOffset": row.end,
                 "lag": row.lag,
@@ -109,7 +109,8 @@ def _summary(group: Group, partitions: Sequence[PartitionRow] | None) -> list[st
 def _partition_table(group: Group, partitions: Sequence[PartitionRow]) -> list[str]:
     headings = ["TOPIC", "PARTITION", "START" if group.type == SHARE_TYPE else "COMMITTED", "END", "LAG"]
     rows = [
-        [row.key.topic, str(row.key.partition), *map(_number, (row.offset, row.end, row.lag))] for row in partitions
+        [row.topic_partition.topic, str(row.topic_partition.partition), *map(_number, (row.offset, row.end, row.lag))]
+        for row in partitions
     ]
     optional_columns = {
         "CLIENT": [", ".join(map(_client, row.members)) for row in partitions],

@@ -192,7 +192,7 @@ def moves_in_progress(admin: Admin) -> dict[TopicPartition, Reassignment]:
     A user with only topic permissions sees none, and cannot move replicas either.
     """
     try:
-        return {move.key: move for move in admin.list_partition_reassignments()}
+        return {move.topic_partition: move for move in admin.list_partition_reassignments()}
     except BrokerError as error:
         if error.code not in (ErrorCode.CLUSTER_AUTHORIZATION_FAILED, ErrorCode.UNSUPPORTED_VERSION):
             raise

@@ -174,7 +174,7 @@ def _parse_cursor(cursor: str, topic: str, partitions: Collection[TopicPartition
         numbers = [[int(number[:MAX_DIGITS]) for number in part.split(":")] for part in parts]
         ranges = [OffsetRange(topic, partition, start, end) for partition, start, end in numbers]
         readable = {*partitions}
-        left_out = sum(part.length for part in ranges if part.key not in readable)
-        return int(total[:MAX_DIGITS]) - left_out, [part for part in ranges if part.key in readable]
+        left_out = sum(part.length for part in ranges if part.topic_partition not in readable)
+        return int(total[:MAX_DIGITS]) - left_out, [part for part in ranges if part.topic_partition in readable]
     except ValueError:
         raise UsageError("This is not the cursor of a search") from None

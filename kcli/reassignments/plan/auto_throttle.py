@@ -115,13 +115,13 @@ def busiest_copy_rate(copies: Collection[Copy], before: ReplicaSizes, after: Rep
     copied = Counter[Link]()
     for copy in copies:
         for broker in copy.destinations:
-            replica = ReplicaKey(*copy.key, broker)
+            replica = ReplicaKey(*copy.topic_partition, broker)
             growth = max(0, after.sizes.get(replica, 0) - before.sizes.get(replica, 0))
             copied[broker, "receives"] += growth
             if copy.leader is not None:
                 copied[copy.leader, "sends"] += growth
         for broker in copy.relocating:
-            replica = ReplicaKey(*copy.key, broker)
+            replica = ReplicaKey(*copy.topic_partition, broker)
             # A copy that is complete has taken the place of its replica.
             size = after.futures.get(replica, after.sizes.get(replica, 0) if replica in before.futures else 0)
             copied[broker, "relocates"] += max(0, size - before.futures.get(replica, 0))

@@ -98,11 +98,13 @@ def after_catching_up(log_dirs: LogDirs, lagging: Iterable[ReplicaKey], sizes: M
     """
     sizes_by_broker = defaultdict[int, dict[TopicPartition, int]](dict)
     for replica in lagging:
-        sizes_by_broker[replica.broker][replica.key] = sizes.get(replica.key, 0)
+        sizes_by_broker[replica.broker][replica.topic_partition] = sizes.get(replica.topic_partition, 0)
     refilled = dict(log_dirs)
     for broker, full_sizes in sizes_by_broker.items():
         if directories := log_dirs.get(broker):
-            unlisted = full_sizes.keys() - {stored.key for directory in directories for stored in directory.replicas}
+            unlisted = full_sizes.keys() - {
+                stored.topic_partition for directory in directories for stored in directory.replicas
+            }
             is_complete = not any(directory.error_code for directory in directories)
             unlisted_bytes = sum(full_sizes[partition] for partition in unlisted) if is_complete else 0
             refilled[broker] = tuple(_refilled(directory, full_sizes, unlisted_bytes) for directory in directories)
@@ -111,7 +113,7 @@ def after_catching_up(log_dirs: LogDirs, lagging: Iterable[ReplicaKey], sizes: M
 
 def _refilled(directory: LogDirectory, full_sizes: Mapping[TopicPartition, int], unlisted_bytes: int) -> LogDirectory:
     replicas = tuple(
-        stored if stored.future else stored._replace(size=max(stored.size, full_sizes.get(stored.key, 0)))
+        stored if stored.future else stored._replace(size=max(stored.size, full_sizes.get(stored.topic_partition, 0)))
         for stored in directory.replicas
     )
     growth = sum(stored.size for stored in replicas) - sum(stored.size for stored in directory.replicas)

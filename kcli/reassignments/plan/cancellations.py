@@ -47,13 +47,13 @@ def decide_cancellations(
     `turning` are the partitions that are moving to other replicas than planned, and that the user wants redirected.
     """
     goal = view.goal
-    overflows = view.in_flight.overflowing({target.key for target in moving}, goal.max_disk)
+    overflows = view.in_flight.overflowing({target.topic_partition for target in moving}, goal.max_disk)
     overflows = {partition: disk for partition, disk in overflows.items() if partition not in view.state.cancelling}
     is_aborted = goal.pace.abort_on == UNDER_REPLICATED and bool(view.state.health.confirmed)
-    pending = {target.key: Cancellation(view.now_ms) for target in turning} | {**view.state.cancelling}
+    pending = {target.topic_partition: Cancellation(view.now_ms) for target in turning} | {**view.state.cancelling}
     failed = {}
     for target in moving:
-        partition = target.key
+        partition = target.topic_partition
         if wait := view.broker_wait(view.missing_brokers(target)):
             waits.add(partition, wait)
         if partition in waits.expired or is_aborted:
@@ -68,12 +68,14 @@ def decide_cancellations(
             pending[partition] = Cancellation(view.now_ms, reason if partition in view.state.overflowed else None)
             failed.pop(partition, None)
     limit_ms = max(goal.pace.broker_timeout_ms, NOTICE_MS)
-    cancelled = [target for target in (*turning, *moving) if target.key in pending]
+    cancelled = [target for target in (*turning, *moving) if target.topic_partition in pending]
     failed |= {
-        target.key: STILL_RUNNING for target in cancelled if view.now_ms - pending[target.key].since_ms >= limit_ms
+        target.topic_partition: STILL_RUNNING
+        for target in cancelled
+        if view.now_ms - pending[target.topic_partition].since_ms >= limit_ms
     }
-    cancelled = [target for target in cancelled if target.key not in failed]
-    partitions = tuple(target.key for target in cancelled if target.key in view.cluster.moves)
+    cancelled = [target for target in cancelled if target.topic_partition not in failed]
+    partitions = tuple(target.topic_partition for target in cancelled if target.topic_partition in view.cluster.moves)
     return Cancellations(pending, partitions, _present_directories(cancelled, view), failed, overflows)
 
 
@@ -81,9 +83,9 @@ def below_min_isr_if_cancelled(
     moves: Iterable[Reassignment], partitions: Mapping[TopicPartition, Partition], min_isr: Mapping[str, int]
 ) -> list[TopicPartition]:
     """Return the partitions that meet min.insync.replicas only thanks to the replicas that are being added."""
-    described = [(move, partitions[move.key]) for move in moves if move.key in partitions]
+    described = [(move, partitions[move.topic_partition]) for move in moves if move.topic_partition in partitions]
     return [
-        move.key
+        move.topic_partition
         for move, partition in described
         if len(_isr_if_cancelled(partition, move)) < min_isr.get(move.topic, 0) <= len(partition.isr)
     ]
@@ -111,7 +113,7 @@ def _keeps_isr(partition: TopicPartition, view: RoundView) -> bool:
 
 
 def _present_directories(targets: Iterable[TargetReplicas], view: RoundView) -> dict[ReplicaKey, str]:
-    replicas = (ReplicaKey(*target.key, broker) for target in targets for broker in target.directories)
+    replicas = (ReplicaKey(*target.topic_partition, broker) for target in targets for broker in target.directories)
     return {
         replica: view.places[replica][0] for replica in replicas if replica in view.futures and replica in view.places
     }

@@ -18,13 +18,13 @@ def check_plan(plan: ReassignmentPlan) -> None:
         raise Failure("Partition reassignment list cannot be empty")
     if not all(target.replicas for target in plan.targets):
         raise Failure("Partition replica list cannot be empty")
-    partitions = [target.key for target in plan.targets]
+    partitions = [target.topic_partition for target in plan.targets]
     if len({*partitions}) < len(partitions):
         repeated = sorted(partition for partition, count in Counter(partitions).items() if count > 1)
         names = ",".join(str(partition) for partition in repeated)
         raise Failure(f"Partition reassignment contains duplicate topic partitions: {names}")
     problems = ". ".join(
-        f"{target.key} contains multiple entries for {_repeated(target.replicas)}"
+        f"{target.topic_partition} contains multiple entries for {_repeated(target.replicas)}"
         for target in plan.targets
         if len({*target.replicas}) < len(target.replicas)
     )
@@ -80,7 +80,7 @@ def changed_partitions(
     A partition that is already at its target does not count, so that a plan can be executed again. Nor does the order
     of replicas, which differs after a canceled move.
     """
-    targets = {target.key: target.replicas for target in plan.targets}
+    targets = {target.topic_partition: target.replicas for target in plan.targets}
     return sorted(
         (partition, then, current[partition])
         for partition, then in plan.former.items()

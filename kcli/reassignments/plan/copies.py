@@ -41,7 +41,7 @@ class Copy(NamedTuple):
     relocating  the brokers that copy their replica to another log directory
     """
 
-    key: TopicPartition
+    topic_partition: TopicPartition
     leader: int | None
     destinations: frozenset[int]
     followers: int = 0
@@ -230,6 +230,6 @@ def enough_throttle(copies: Iterable[Copy], at_least: int = 0) -> str:
 def _write_rates(copies: Sequence[Copy]) -> str:
     def describe(copy: Copy) -> str:
         replicas = f" for each of {len(copy.destinations)} new replicas" if len(copy.destinations) > 1 else ""
-        return f"{copy.key} grows by {format_size(copy.write_rate)}/s{replicas}"
+        return f"{copy.topic_partition} grows by {format_size(copy.write_rate)}/s{replicas}"
 
     return few_of([describe(copy) for copy in copies], most=MAX_NAMED)

@@ -50,7 +50,7 @@ def partition_sizes(cluster: Observation) -> dict[TopicPartition, int]:
     """Return the bytes of each partition's largest replica, ignoring replicas that are still being copied."""
     sizes = dict[TopicPartition, int]()
     for replica, (_, size) in replica_places(cluster.log_dirs).items():
-        partition = replica.key
+        partition = replica.topic_partition
         if partition not in cluster.moves or replica.broker not in cluster.moves[partition].adding:
             sizes[partition] = max(size, sizes.get(partition, 0))
     return sizes
@@ -70,7 +70,7 @@ def copies_in_flight(cluster: Observation, sizes: Mapping[TopicPartition, int]) 
                     {(broker, path): sizes.get(partition, 0) for path in open_paths(cluster.log_dirs, broker)}
                 )
     for replica, (path, copied) in replica_places(cluster.log_dirs, future=True).items():
-        lacking[replica.broker, path][replica.key] = max(0, sizes.get(replica.key, 0) - copied)
+        lacking[replica.broker, path][replica.topic_partition] = max(0, sizes.get(replica.topic_partition, 0) - copied)
     spaces = {
         directory: space._replace(used=space.used + sum(lacking.get(directory, {}).values()))
         for directory, space in disk_spaces(cluster.log_dirs).items()

@@ -63,13 +63,18 @@ def with_original_orders(demotions: Iterable[RecordedReassignment]) -> list[Reco
     entries = []
     for entry in demotions:
         previous = {
-            target.key: originals.get((target.key, target.replicas), target.replicas) for target in entry.former
+            target.topic_partition: originals.get((target.topic_partition, target.replicas), target.replicas)
+            for target in entry.former
         }
         originals |= {
-            (target.key, target.replicas): previous[target.key] for target in entry.plan if target.key in previous
+            (target.topic_partition, target.replicas): previous[target.topic_partition]
+            for target in entry.plan
+            if target.topic_partition in previous
         }
         entries.append(
-            entry._replace(former=tuple(target._replace(replicas=previous[target.key]) for target in entry.former))
+            entry._replace(
+                former=tuple(target._replace(replicas=previous[target.topic_partition]) for target in entry.former)
+            )
         )
     return entries
 
@@ -86,9 +91,11 @@ def restore_orders(layout: ReplicaLayout, demotions: Mapping[int, Sequence[Recor
             message = f"Broker {broker} was not demoted from this machine"
             raise Failure(message, "To give it leaders:", command=("reassign", "balance", "--leaders-only"))
         for target in (target for entry in entries for target in entry.former):
-            if broker in target.replicas and broker in layout.partitions.get(target.key, ()):
+            if broker in target.replicas and broker in layout.partitions.get(target.topic_partition, ()):
                 position = target.replicas.index(broker)
-                positions[target.key][broker] = min(position, positions[target.key].get(broker, position))
+                positions[target.topic_partition][broker] = min(
+                    position, positions[target.topic_partition].get(broker, position)
+                )
     if moving := sorted(layout.moving & positions.keys()):
         message = f"The order of replicas cannot change while they are being reassigned: {few_of([*map(str, moving)])}"
         raise Failure(message, "Repeat the command when they are done:", command=("reassign", "list", "--watch"))

@@ -57,20 +57,20 @@ def order_moves(layout: ReplicaLayout, moves: Moves) -> DiskOrder:
 
 def layout_after(layout: ReplicaLayout, order: DiskOrder) -> ReplicaLayout:
     """The layout as the cluster would report it after the moves, with the space that is then free."""
-    moves = {target.key: target.replicas for target in order.targets}
+    moves = {target.topic_partition: target.replicas for target in order.targets}
     broker_growth = Counter[int]()
     directory_growth = Counter[Directory]()
     arrivals = defaultdict[Directory, list[StoredReplica]](list)
     for use in order.uses:
         for directory, size in use.arrivals.items():
-            arrivals[directory].append(StoredReplica(*use.target.key, size, lag=0, future=False))
+            arrivals[directory].append(StoredReplica(*use.target.topic_partition, size, lag=0, future=False))
             directory_growth[directory] += size
         for directory, size in use.departures.items():
             directory_growth[directory] -= size
-        before = {*layout.partitions[use.target.key]}
+        before = {*layout.partitions[use.target.topic_partition]}
         after = {*use.target.replicas}
         for broker in before ^ after:
-            broker_growth[broker] += layout.sizes.get(use.target.key, 0) * (1 if broker in after else -1)
+            broker_growth[broker] += layout.sizes.get(use.target.topic_partition, 0) * (1 if broker in after else -1)
 
     def changed(broker: int, directory: LogDirectory) -> LogDirectory:
         staying = [

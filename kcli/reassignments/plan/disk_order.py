@@ -165,8 +165,8 @@ def choose_directories(
         for directory in use.arrivals.keys() & room.keys():
             room[directory] -= use.arrivals[directory]
         for broker, path in _paths(use.target).items():
-            if path == ANY and broker not in replicas[use.target.key] and len(choices.get(broker, ())) > 1:
-                unplaced[broker].append(use.target.key)
+            if path == ANY and broker not in replicas[use.target.topic_partition] and len(choices.get(broker, ())) > 1:
+                unplaced[broker].append(use.target.topic_partition)
     chosen = defaultdict[TopicPartition, dict[int, str]](dict)
     for broker, partitions in unplaced.items():
         directories = [(broker, path) for path in choices[broker]]
@@ -183,8 +183,8 @@ def choose_directories(
             room[best] -= size
             chosen[partition][broker] = best[1]
     return [
-        target._replace(log_dirs=tuple((_paths(target) | chosen[target.key]).values()))
-        if target.key in chosen
+        target._replace(log_dirs=tuple((_paths(target) | chosen[target.topic_partition]).values()))
+        if target.topic_partition in chosen
         else target
         for target in targets
     ]
@@ -206,7 +206,7 @@ def disk_uses(
     only_disk = {broker: disks[0].path for broker in log_dirs if len(disks := _online_disks(log_dirs, broker)) == 1}
     uses = []
     for target in targets:
-        partition = target.key
+        partition = target.topic_partition
         paths = _paths(target)
         size = sizes.get(partition, 0)
         arrivals = dict[Directory, int]()
@@ -234,14 +234,14 @@ def safe_order(uses: Sequence[DiskUse], spaces: Mapping[Directory, DiskSpace], m
     filling = [use for use in waiting if tight.isdisjoint(use.departures)]
     order += _best_attempt(making_room, room)
     order += _fitting_moves(filling, room)
-    ordered_keys = {use.target.key for use in order}
+    ordered_keys = {use.target.topic_partition for use in order}
     blocked = {}
     for use in waiting:
-        if use.target.key not in ordered_keys:
+        if use.target.topic_partition not in ordered_keys:
             directory = max(use.arrivals.keys() & room.keys(), key=lambda place: use.arrivals[place] - room[place])
             capacity = spaces[directory].capacity
             needed = int(max_disk * capacity) - room[directory] + use.arrivals[directory]
-            blocked[use.target.key] = FullDisk(directory, capacity, needed)
+            blocked[use.target.topic_partition] = FullDisk(directory, capacity, needed)
     return DiskOrder(tuple(order), blocked)
 
 

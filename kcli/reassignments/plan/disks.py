@@ -19,7 +19,7 @@ _AIM = 0.5
 
 
 class DiskMove(NamedTuple):
-    key: TopicPartition
+    topic_partition: TopicPartition
     broker: int
     source: str
     destination: str
@@ -84,7 +84,7 @@ class _Disks:
             for partition, size in sizes.items()
             if self._origins[partition] != path
         ]
-        return sorted(moves, key=lambda move: (-move.size, move.key))
+        return sorted(moves, key=lambda move: (-move.size, move.topic_partition))
 
 
 def _sizes(directory: LogDirectory) -> dict[TopicPartition, int]:
@@ -133,7 +133,7 @@ def balance_directories(
         aim = _AIM * policy.tolerance
         spare_bytes = max_bytes
         while step := _best_step(disks, topics, spare_bytes, aim):
-            disks.move(step.key, step.source, step.destination)
+            disks.move(step.topic_partition, step.source, step.destination)
             spare_bytes -= step.size
         # One directory may have grown by the noise, and another one shrunk.
         fills = zip(fills_before, disks.ranked_fills(), strict=True)

@@ -36,7 +36,7 @@ def remaining_replicas(drained: Cordons, partitions: Partitions, log_dirs: LogDi
     for broker, paths in sorted(drained.items()):
         is_whole = ALL_LOG_DIRS in paths
         directories = [directory for directory in log_dirs.get(broker) or () if is_whole or directory.path in paths]
-        stored = {replica.key for directory in directories for replica in directory.replicas}
+        stored = {replica.topic_partition for directory in directories for replica in directory.replicas}
         assigned = {partition for partition, state in partitions.items() if is_whole and broker in state.replicas}
         if stored or assigned:
             remaining[broker] = sorted(stored | assigned)

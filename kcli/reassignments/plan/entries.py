@@ -11,7 +11,7 @@ Entries = Sequence[RecordedReassignment]
 
 
 def plan_of(entry: RecordedReassignment) -> ReassignmentPlan:
-    previous = {target.key: target.replicas for target in entry.former}
+    previous = {target.topic_partition: target.replicas for target in entry.former}
     return ReassignmentPlan(
         entry.plan,
         entry.cluster_id,
@@ -29,7 +29,7 @@ def rollback_plan(entry: RecordedReassignment) -> ReassignmentPlan:
     if not any(target.directories for target in entry.plan):
         # The plan specified no log directories, so brokers choose them again.
         targets = tuple(target._replace(log_dirs=(ANY,) * len(target.replicas)) for target in targets)
-    planned = {target.key: target.replicas for target in entry.plan}
+    planned = {target.topic_partition: target.replicas for target in entry.plan}
     return ReassignmentPlan(
         targets, entry.cluster_id, planned, topic_ids=entry.topic_ids or {}, max_disk=entry.max_disk
     )
@@ -42,9 +42,11 @@ def undone_by(rollback: RecordedReassignment) -> RecordedReassignment:
 
 def _last_related_entry(entries: Entries, plan: ReassignmentPlan) -> RecordedReassignment | None:
     """Return the last entry that shares a partition or the cordons with a plan; None if it was rolled back or ended."""
-    partitions = {target.key for target in plan.targets}
+    partitions = {target.topic_partition for target in plan.targets}
     for entry in entries:
-        if any(target.key in partitions for target in entry.plan) or (plan.cordons and entry.cordons == plan.cordons):
+        if any(target.topic_partition in partitions for target in entry.plan) or (
+            plan.cordons and entry.cordons == plan.cordons
+        ):
             return None if entry.ended or any(later.undoes == entry.id for later in entries) else entry
     return None
 
@@ -55,11 +57,11 @@ def resumed_entry(entries: Entries, plan: ReassignmentPlan, undoes: str | None) 
     if entry is None or (undoes and entry.undoes != undoes):
         return None
     # A run may have specified more log directories than its plan, and has not recorded the partitions that it skipped.
-    planned = {target.key: target for target in plan.targets}
+    planned = {target.topic_partition: target for target in plan.targets}
     is_same = all(
-        target.key in planned
-        and planned[target.key].replicas == target.replicas
-        and planned[target.key].directories.items() <= target.directories.items()
+        target.topic_partition in planned
+        and planned[target.topic_partition].replicas == target.replicas
+        and planned[target.topic_partition].directories.items() <= target.directories.items()
         for target in entry.plan
     )
     return entry if is_same else None
@@ -113,8 +115,8 @@ def continuation(
 
 def _merged(targets: Sequence[TargetReplicas], preferred: Sequence[TargetReplicas]) -> tuple[TargetReplicas, ...]:
     """Return the union of two lists of targets; for a partition in both, `preferred` wins."""
-    partitions = {target.key for target in preferred}
-    return (*(target for target in targets if target.key not in partitions), *preferred)
+    partitions = {target.topic_partition for target in preferred}
+    return (*(target for target in targets if target.topic_partition not in partitions), *preferred)
 
 
 def cordons_to_restore(entries: Entries, undone: RecordedReassignment) -> Cordons:
@@ -123,9 +125,12 @@ def cordons_to_restore(entries: Entries, undone: RecordedReassignment) -> Cordon
     These are the values from before that entry. For a broker that gets replicas back, the values from before other
     entries are used as well.
     """
-    planned = {target.key: target.replicas for target in undone.plan}
+    planned = {target.topic_partition: target.replicas for target in undone.plan}
     receivers = {
-        broker for target in undone.former for broker in target.replicas if broker not in planned.get(target.key, ())
+        broker
+        for target in undone.former
+        for broker in target.replicas
+        if broker not in planned.get(target.topic_partition, ())
     }
     rolled_back = {entry.undoes for entry in entries if entry.outcome == "done"}
     cordons = {
@@ -141,10 +146,10 @@ def cordons_to_restore(entries: Entries, undone: RecordedReassignment) -> Cordon
 def previous_orders(entries: Entries, present: Mapping[TopicPartition, Replicas]) -> dict[TopicPartition, Replicas]:
     """Return the replica lists in `present`, in the original order where a journaled reassignment is unfinished."""
     last = {
-        target.key: (entry, target.replicas)
+        target.topic_partition: (entry, target.replicas)
         for entry in reversed(entries)
         for target in entry.former
-        if target.key in present
+        if target.topic_partition in present
     }
     orders = {
         partition: order
@@ -159,8 +164,8 @@ def orders_if_cancelled(entries: Entries) -> dict[tuple[TopicPartition, str | No
 
     The keys are (partition, topic ID).
     """
-    last = {target.key: (entry, target) for entry in reversed(entries) for target in entry.plan}
-    previous = {target.key: target.replicas for entry in reversed(entries) for target in entry.former}
+    last = {target.topic_partition: (entry, target) for entry in reversed(entries) for target in entry.plan}
+    previous = {target.topic_partition: target.replicas for entry in reversed(entries) for target in entry.former}
     orders = {}
     for partition, (entry, target) in last.items():
         before = previous.get(partition, ())

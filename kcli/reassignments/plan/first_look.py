@@ -25,10 +25,12 @@ def can_resume(plan: ReassignmentPlan, entry: RecordedReassignment, cluster: Obs
     """Whether the plan can resume this journal entry: not if other clients have reassigned its partitions since."""
     recorded = entries.plan_of(entry)
     replicas = _present_replicas(recorded, cluster)
-    if not {target.key for target in _existing_targets(plan, cluster)} <= {target.key for target in entry.plan}:
+    if not {target.topic_partition for target in _existing_targets(plan, cluster)} <= {
+        target.topic_partition for target in entry.plan
+    }:
         return False
     if entry.outcome == "done":
-        is_in_place = all(replicas.get(target.key) in (None, target.replicas) for target in entry.plan)
+        is_in_place = all(replicas.get(target.topic_partition) in (None, target.replicas) for target in entry.plan)
         is_for_successor = not plan.topic_ids and len(replicas) < len(_existing_targets(plan, cluster))
         return is_in_place and not is_for_successor and cluster.moves.keys().isdisjoint(replicas)
     changed = checks.changed_partitions(recorded, replicas)
@@ -36,11 +38,13 @@ def can_resume(plan: ReassignmentPlan, entry: RecordedReassignment, cluster: Obs
 
 
 def _existing_targets(plan: ReassignmentPlan, cluster: Observation) -> list[TargetReplicas]:
-    return [target for target in plan.targets if not missing_reason(target.key, plan.topic_ids, cluster)]
+    return [target for target in plan.targets if not missing_reason(target.topic_partition, plan.topic_ids, cluster)]
 
 
 def _present_replicas(plan: ReassignmentPlan, cluster: Observation) -> dict[TopicPartition, Replicas]:
-    return {target.key: cluster.replicas(target.key) for target in _existing_targets(plan, cluster)}
+    return {
+        target.topic_partition: cluster.replicas(target.topic_partition) for target in _existing_targets(plan, cluster)
+    }
 
 
 def goal_of(plan: ReassignmentPlan, cluster: Observation, *, force: bool, is_begun: bool) -> Goal:
@@ -54,20 +58,23 @@ def goal_of(plan: ReassignmentPlan, cluster: Observation, *, force: bool, is_beg
     replicas = _present_replicas(plan, cluster)
     targets = _existing_targets(plan, cluster)
     elsewhere = {
-        target.key: destination
+        target.topic_partition: destination
         for target in targets
-        if (destination := cluster.destination(target.key)) and not is_moving_to(target, cluster)
+        if (destination := cluster.destination(target.topic_partition)) and not is_moving_to(target, cluster)
     }
     # A move to the replicas before the plan is no conflict: this plan is its rollback.
     conflicts = [
-        (target.key, target.replicas, elsewhere[target.key])
+        (target.topic_partition, target.replicas, elsewhere[target.topic_partition])
         for target in targets
-        if target.key in elsewhere and elsewhere[target.key] not in (target.replicas, plan.former.get(target.key))
+        if target.topic_partition in elsewhere
+        and elsewhere[target.topic_partition] not in (target.replicas, plan.former.get(target.topic_partition))
     ]
     changed = checks.changed_partitions(plan, replicas)
     foreign = set() if force else {partition for partition, _, _ in (*conflicts, *changed)}
     unfinished = {
-        target.key for target in targets if target.key in cluster.moves or replicas[target.key] != target.replicas
+        target.topic_partition
+        for target in targets
+        if target.topic_partition in cluster.moves or replicas[target.topic_partition] != target.replicas
     }
     if foreign and not (is_begun and unfinished - foreign):
         raise checks.stale_plan(changed) if changed else checks.conflicting_plan(sorted(conflicts))
@@ -95,22 +102,22 @@ def overwritten_changes(plan: ReassignmentPlan, goal: Goal, cluster: Observation
     This happens with --force, or if only the replica order changed.
     """
     return [
-        target.key
+        target.topic_partition
         for target in plan.targets
-        if target.key in plan.former
-        and target.key in goal.origins
+        if target.topic_partition in plan.former
+        and target.topic_partition in goal.origins
         and not is_moving_to(target, cluster)
-        and goal.origins[target.key] not in (plan.former[target.key], target.replicas)
+        and goal.origins[target.topic_partition] not in (plan.former[target.topic_partition], target.replicas)
     ]
 
 
 def _relocating_elsewhere(targets: Iterable[TargetReplicas], cluster: Observation) -> set[TopicPartition]:
     futures = disk_order.replica_places(cluster.log_dirs, future=True)
     return {
-        target.key
+        target.topic_partition
         for target in targets
         for broker, path in target.directories.items()
-        if futures.get(ReplicaKey(*target.key, broker), (path, 0))[0] != path
+        if futures.get(ReplicaKey(*target.topic_partition, broker), (path, 0))[0] != path
     }
 
 
@@ -119,9 +126,15 @@ def check_brokers(plan: ReassignmentPlan, goal: Goal, cluster: Observation, regi
     if goal.to_cancel or any(is_moving_to(target, cluster) for target in plan.targets):
         return
     alive = cluster.controller.alive
-    moves = [target for target in _existing_targets(plan, cluster) if cluster.replicas(target.key) != target.replicas]
+    moves = [
+        target
+        for target in _existing_targets(plan, cluster)
+        if cluster.replicas(target.topic_partition) != target.replicas
+    ]
     controller = cluster.controller._replace(cordoned=())
-    obstacles = [find_obstacle(controller, cluster.replicas(target.key), target.replicas) for target in moves]
+    obstacles = [
+        find_obstacle(controller, cluster.replicas(target.topic_partition), target.replicas) for target in moves
+    ]
     dead = {obstacle.broker for obstacle in obstacles if obstacle}
     unknown = dead - {
         *registered,
@@ -141,15 +154,22 @@ def safe_targets(plan: ReassignmentPlan, goal: Goal, cluster: Observation) -> tu
     replicas = _present_replicas(plan, cluster)
     sizes = partition_sizes(cluster)
     log_dirs = cluster.log_dirs
-    begun = [target for target in plan.targets if target.key in replicas and is_moving_to(target, cluster)]
-    others = [target for target in plan.targets if target.key in replicas and not is_moving_to(target, cluster)]
+    begun = [target for target in plan.targets if target.topic_partition in replicas and is_moving_to(target, cluster)]
+    others = [
+        target for target in plan.targets if target.topic_partition in replicas and not is_moving_to(target, cluster)
+    ]
     spaces = copies_in_flight(cluster, sizes).spaces
     others = disk_order.choose_directories(others, replicas, sizes, log_dirs, spaces, goal.max_disk)
     order = disk_order.safe_order(disk_order.disk_uses(others, replicas, sizes, log_dirs), spaces, goal.max_disk)
     if not (begun or goal.to_cancel):
         order.check(goal.max_disk)
-    blocked = [target for target in others if target.key in order.blocked]
-    return (*begun, *order.targets, *blocked, *(target for target in plan.targets if target.key not in replicas))
+    blocked = [target for target in others if target.topic_partition in order.blocked]
+    return (
+        *begun,
+        *order.targets,
+        *blocked,
+        *(target for target in plan.targets if target.topic_partition not in replicas),
+    )
 
 
 def with_cordons(cluster: Observation, cordons: Cordons) -> Observation:

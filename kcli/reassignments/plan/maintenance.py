@@ -40,12 +40,14 @@ def _leads_again(broker: int, entry: RecordedReassignment, layout: ReplicaLayout
     all of them are demoted: kcli's own plans may have had no other leader for it.
     """
     given_up = [
-        target for target in entry.former if target.replicas[:1] == (broker,) and target.key in layout.partitions
+        target
+        for target in entry.former
+        if target.replicas[:1] == (broker,) and target.topic_partition in layout.partitions
     ]
     regained = [
         target
         for target in given_up
-        if (replicas := layout.partitions[target.key])[:1] == (broker,)
+        if (replicas := layout.partitions[target.topic_partition])[:1] == (broker,)
         and {*replicas} == {*target.replicas}
         and not {*replicas} <= demoted
     ]

@@ -49,7 +49,7 @@ def current_targets(
             paths[broker] = {**paths[broker], **in_directory} if paths[broker] else in_directory
     no_paths: dict[TopicPartition, str] = {}
     current = []
-    for tp in sorted({target.key for target in targets}):
+    for tp in sorted({target.topic_partition for target in targets}):
         brokers = replicas[tp]
         current.append(
             TargetReplicas(*tp, brokers, tuple([paths.get(broker, no_paths).get(tp, ANY) for broker in brokers]))
@@ -63,7 +63,7 @@ def partition_statuses(
     replicas: Mapping[TopicPartition, Replicas],
 ) -> tuple[MoveStatus, ...]:
     """The status of each partition, in order."""
-    target_replicas = {target.key: target.replicas for target in targets}
+    target_replicas = {target.topic_partition: target.replicas for target in targets}
     return tuple(
         [
             MoveStatus(
@@ -94,7 +94,7 @@ def log_dir_statuses(targets: Mapping[ReplicaKey, str], log_dirs: LogDirs) -> tu
             paths.get((replica, False)),
             paths.get((replica, True)),
         )
-        for replica, path in sorted(targets.items(), key=lambda item: (item[0].broker, item[0].key))
+        for replica, path in sorted(targets.items(), key=lambda item: (item[0].broker, item[0].topic_partition))
     )
 
 
@@ -127,7 +127,7 @@ def copy_progress(
     sizes = replica_sizes(log_dirs)
     copied = total = replicas = 0
     for move in moves:
-        partition = move.key
+        partition = move.topic_partition
         leader = leaders.get(partition)
         size = 0 if leader is None else sizes.get(ReplicaKey(*partition, leader), 0)
         for broker in move.adding:

@@ -81,7 +81,7 @@ def _copy(layout: ReplicaLayout, partition: TopicPartition, target: Replicas) ->
     leader = in_sync[0] if in_sync else None
     destinations = frozenset(target) - {*replicas}
     return Copy(
-        key=partition,
+        topic_partition=partition,
         leader=leader,
         destinations=destinations,
         followers=len(in_sync[1:]),

@@ -91,8 +91,8 @@ class ProgressMeter:
         self._totals = dict[TopicPartition, int]()
         self._lacking = dict[TopicPartition, Mapping[Link, int]]()
         for copy in copies:
-            self._totals[copy.key] = copy.size * len(copy.receivers)
-            self._lacking[copy.key] = {link: copy.size * times for link, times in copy.links.items()}
+            self._totals[copy.topic_partition] = copy.size * len(copy.receivers)
+            self._lacking[copy.topic_partition] = {link: copy.size * times for link, times in copy.links.items()}
         self._moving = dict[TopicPartition, tuple[Copy, Readings]]()
         self._new_replica_sizes = dict[ReplicaKey, int]()
         self._overall = Readings()
@@ -110,23 +110,23 @@ class ProgressMeter:
         self._moving = {}
         self._is_broker_silent = False
         for copy in moving:
-            size = None if copy.leader is None else sizes.sizes.get(ReplicaKey(*copy.key, copy.leader))
+            size = None if copy.leader is None else sizes.sizes.get(ReplicaKey(*copy.topic_partition, copy.leader))
             if size is None or not copy.receivers:
                 continue
             lacking = {broker: max(0, size - self._copied_bytes(copy, broker, sizes)) for broker in copy.receivers}
             reading = Reading(sizes.time_ms, size * len(copy.receivers), sum(lacking.values()))
-            self._totals[copy.key] = reading.total
-            self._lacking[copy.key] = {
+            self._totals[copy.topic_partition] = reading.total
+            self._lacking[copy.topic_partition] = {
                 (broker, way): sum(map(lacking.__getitem__, copy.destinations)) if way == "sends" else lacking[broker]
                 for broker, way in copy.links
             }
-            _, readings = previous.get(copy.key, (copy, None))
+            _, readings = previous.get(copy.topic_partition, (copy, None))
             if readings is None or readings.has_shrunk(reading):
                 readings = Readings()
             readings.add(reading)
             if readings.span_ms >= MIN_WINDOW_MS:
                 copy = copy._replace(write_rate=readings.write_rate // len(copy.receivers))
-            self._moving[copy.key] = copy._replace(size=size), readings
+            self._moving[copy.topic_partition] = copy._replace(size=size), readings
             for link in copy.links:
                 self._links.setdefault(link, Readings())
         for partition in done:
@@ -146,7 +146,7 @@ class ProgressMeter:
         return lacking
 
     def _copied_bytes(self, copy: Copy, broker: int, sizes: ReplicaSizes) -> int:
-        replica = ReplicaKey(*copy.key, broker)
+        replica = ReplicaKey(*copy.topic_partition, broker)
         has_begun = replica in self._new_replica_sizes
         if replica not in sizes.sizes:
             self._is_broker_silent |= has_begun

@@ -41,16 +41,18 @@ def decide(goal: Goal, state: RunState, cluster: Observation, now_ms: int) -> De
     """Decide what to request now. `now_ms` comes from a monotonic clock."""
     view = RoundView(goal, _after_observation(state, goal, cluster), cluster, now_ms)
     targets = [current_target(target, view) for target in state.targets]
-    statuses = {target.key: status_of(target, view) for target in targets}
+    statuses = {target.topic_partition: status_of(target, view) for target in targets}
     stages: Stages = {stage: [] for stage in Stage}
     for target in targets:
-        if statuses[target.key].contradiction is None:
-            stages[statuses[target.key].stage].append(target)
+        if statuses[target.topic_partition].contradiction is None:
+            stages[statuses[target.topic_partition].stage].append(target)
     state = _after_stages(view, statuses, stages)
 
     waits = Waits(state.waiting_since_ms, now_ms)
     cancellations = decide_cancellations(stages[Stage.MOVING], stages[Stage.TURNING], view, waits)
-    moving = tuple(view.copy(target) for target in stages[Stage.MOVING] if target.key not in cancellations.failed)
+    moving = tuple(
+        view.copy(target) for target in stages[Stage.MOVING] if target.topic_partition not in cancellations.failed
+    )
     # Moves that are being cancelled still take disk space, and cause load.
     if state.is_stopping or state.vanished or stages[Stage.TURNING]:
         starts = Starts()
@@ -60,7 +62,9 @@ def decide(goal: Goal, state: RunState, cluster: Observation, now_ms: int) -> De
         is_settled = not (state.contradictions or cancellations.pending.keys() - state.failed.keys())
         starts = decide_starts(stages[Stage.PENDING], moving, view, waits, is_settled=is_settled)
     failed = {**state.failed, **cancellations.failed, **starts.failed}
-    left_running = [view.copy(target) for target in targets if target.key in failed and _is_own_move(target, view)]
+    left_running = [
+        view.copy(target) for target in targets if target.topic_partition in failed and _is_own_move(target, view)
+    ]
     throttle, config_changes = _throttle((*moving, *left_running), starts, view)
     elections = () if state.is_stopping else _elections(stages[Stage.DONE], view)
 
@@ -71,7 +75,9 @@ def decide(goal: Goal, state: RunState, cluster: Observation, now_ms: int) -> De
         start=starts.moves,
         elect=elections[: goal.pace.batch_size],
     )
-    waiting = [target for target in (*stages[Stage.TURNING], *stages[Stage.PENDING]) if target.key not in failed]
+    waiting = [
+        target for target in (*stages[Stage.TURNING], *stages[Stage.PENDING]) if target.topic_partition not in failed
+    ]
     is_busy = moving or actions.cancel or actions.cancel_relocations or len(elections) > len(actions.elect)
     has_more = (waiting or state.contradictions) and not state.is_stopping
     state = state._replace(
@@ -86,11 +92,11 @@ def decide(goal: Goal, state: RunState, cluster: Observation, now_ms: int) -> De
     return Decision(
         state,
         actions,
-        done=tuple(target.key for target in stages[Stage.DONE]),
+        done=tuple(target.topic_partition for target in stages[Stage.DONE]),
         moving=moving,
-        left_running=tuple(copy.key for copy in left_running),
+        left_running=tuple(copy.topic_partition for copy in left_running),
         waiting=tuple(map(view.copy, waiting)),
-        skipped={target.key: statuses[target.key].reason for target in stages[Stage.SKIPPED]},
+        skipped={target.topic_partition: statuses[target.topic_partition].reason for target in stages[Stage.SKIPPED]},
         waits=dict(waits.reportable),
         overflows=cancellations.overflows,
         is_finished=not (is_busy or has_more),
@@ -104,7 +110,7 @@ def _after_observation(state: RunState, goal: Goal, cluster: Observation) -> Run
         health = health.after_survey(cluster.under_replicated)
     if goal.pace.abort_on == NEVER:
         health = health._replace(confirmed=frozenset())
-    relocating = {replica.key for replica in disk_order.replica_places(cluster.log_dirs, future=True)}
+    relocating = {replica.topic_partition for replica in disk_order.replica_places(cluster.log_dirs, future=True)}
     cancelled = state.cancelling.keys() - cluster.moves.keys() - relocating
     reasons = {partition: reason for partition in cancelled if (reason := state.cancelling[partition].reason)}
     return state._replace(
@@ -119,17 +125,21 @@ def _after_observation(state: RunState, goal: Goal, cluster: Observation) -> Run
 
 def _after_stages(view: RoundView, statuses: Mapping[TopicPartition, Status], stages: Stages) -> RunState:
     state = view.state
-    done = frozenset(target.key for target in stages[Stage.DONE])
+    done = frozenset(target.topic_partition for target in stages[Stage.DONE])
     contradictions = {partition: status.contradiction for partition, status in statuses.items() if status.contradiction}
-    failed = {target.key: statuses[target.key].reason for target in stages[Stage.FAILED]}
+    failed = {target.topic_partition: statuses[target.topic_partition].reason for target in stages[Stage.FAILED]}
     # A partition that is done counts as submitted, so it is not moved again if another client moves it back.
     submitted = {**state.submitted, **dict.fromkeys(done, Submission())}
     for target in stages[Stage.MOVING]:
-        relocating = submitted[target.key].relocating if target.key in submitted else view.copy(target).relocating
-        submitted[target.key] = Submission(relocating)
+        relocating = (
+            submitted[target.topic_partition].relocating
+            if target.topic_partition in submitted
+            else view.copy(target).relocating
+        )
+        submitted[target.topic_partition] = Submission(relocating)
     for target in stages[Stage.PENDING]:
-        if statuses[target.key].reason != ONLY_ORDER_LEFT:
-            submitted.pop(target.key, None)
+        if statuses[target.topic_partition].reason != ONLY_ORDER_LEFT:
+            submitted.pop(target.topic_partition, None)
     unfinished = {partition for partition, status in statuses.items() if status.reason == MOVE_VANISHED}
     vanished = state.vanished & unfinished
     if not stages[Stage.MOVING]:
@@ -146,17 +156,17 @@ def _after_stages(view: RoundView, statuses: Mapping[TopicPartition, Status], st
 
 
 def _is_own_move(target: TargetReplicas, view: RoundView) -> bool:
-    return target.key in view.state.submitted and is_moving_to(target, view.cluster)
+    return target.topic_partition in view.state.submitted and is_moving_to(target, view.cluster)
 
 
 def _throttle(moving: Collection[Copy], starts: Starts, view: RoundView) -> tuple[Throttle, tuple[ConfigChanges, ...]]:
     cluster = view.cluster
-    own = {copy.key for copy in moving}
+    own = {copy.topic_partition for copy in moving}
     other_moves = [move for partition, move in cluster.moves.items() if partition not in own]
-    relocating = {replica.broker for replica in view.futures if replica.key not in own}
+    relocating = {replica.broker for replica in view.futures if replica.topic_partition not in own}
     others = throttle_claims.other_throttles(other_moves, cluster.configs, relocating)
     use = _throttle_use((*moving, *(start.copy for start in starts.moves)), cluster)
-    idle = {target.key for target in view.state.targets} - cluster.moves.keys()
+    idle = {target.topic_partition for target in view.state.targets} - cluster.moves.keys()
     return throttle_claims.claim_throttles(view.state.throttle, use, cluster.configs, others, idle)
 
 
@@ -166,7 +176,9 @@ def _throttle_use(copies: Iterable[Copy], cluster: Observation) -> ThrottleUse:
     for copy in copies:
         relocating |= copy.relocating
         if copy.destinations:
-            routes[copy.key] = ReplicationRoute(frozenset(cluster.replicas(copy.key)), copy.destinations)
+            routes[copy.topic_partition] = ReplicationRoute(
+                frozenset(cluster.replicas(copy.topic_partition)), copy.destinations
+            )
     return ThrottleUse(routes, frozenset(relocating))
 
 
@@ -178,17 +190,17 @@ def _elections(done: Iterable[TargetReplicas], view: RoundView) -> tuple[TopicPa
     goal = view.goal
     partitions = set()
     for target in done if goal.elect else ():
-        described = view.cluster.partitions[target.key]
+        described = view.cluster.partitions[target.topic_partition]
         preferred = target.replicas[0]
-        is_due = goal.former.get(target.key, ())[:1] != (preferred,) or described.leader in goal.demoted
+        is_due = goal.former.get(target.topic_partition, ())[:1] != (preferred,) or described.leader in goal.demoted
         can_lead = preferred in described.isr and preferred in view.cluster.controller.alive
         if is_due and can_lead and preferred not in goal.demoted and described.leader != preferred:
-            partitions.add(target.key)
+            partitions.add(target.topic_partition)
     return tuple(sorted(partitions - view.state.elections_tried))
 
 
 def _reordered(targets: tuple[TargetReplicas, ...], first: Sequence[TargetReplicas]) -> tuple[TargetReplicas, ...]:
     if not first:
         return targets
-    ranks = {target.key: rank for rank, target in enumerate(first)}
-    return tuple(sorted(targets, key=lambda target: ranks.get(target.key, len(ranks))))
+    ranks = {target.topic_partition: rank for rank, target in enumerate(first)}
+    return tuple(sorted(targets, key=lambda target: ranks.get(target.topic_partition, len(ranks))))

@@ -32,7 +32,7 @@ class RoundView:
 
     def misplaced(self, target: TargetReplicas) -> set[int]:
         """Return the brokers whose replica is not known to be in the plan's log directory, or is moving out of it."""
-        partition = target.key
+        partition = target.topic_partition
         if partition in self.state.placed:
             return set()
         brokers = set()
@@ -49,11 +49,11 @@ class RoundView:
 
     def relocations(self, target: TargetReplicas) -> dict[int, str]:
         """Return, by broker, the log directory to which a misplaced replica of this partition is being copied."""
-        replicas = (ReplicaKey(*target.key, broker) for broker in self.misplaced(target))
+        replicas = (ReplicaKey(*target.topic_partition, broker) for broker in self.misplaced(target))
         return {replica.broker: self.futures[replica][0] for replica in replicas if replica in self.futures}
 
     def copy(self, target: TargetReplicas) -> Copy:
-        partition = target.key
+        partition = target.topic_partition
         described = self.cluster.partitions[partition]
         destinations = frozenset(target.replicas).difference(self.cluster.replicas(partition))
         return Copy(
@@ -69,8 +69,8 @@ class RoundView:
     def missing_brokers(self, target: TargetReplicas) -> list[int]:
         """Return the brokers that a move needs in order to finish, but that are down or have the replica offline."""
         controller = self.cluster.controller
-        described = self.cluster.partitions[target.key]
-        replicas = self.cluster.replicas(target.key)
+        described = self.cluster.partitions[target.topic_partition]
+        replicas = self.cluster.replicas(target.topic_partition)
         needed = awaited_replicas(controller.release, replicas, target.replicas)
         if described.leader not in controller.alive and needed:  # there is no replica to copy from
             needed += replicas

@@ -62,7 +62,7 @@ def is_moving_to(target: TargetReplicas, cluster: Observation) -> bool:
 
     A second reassignment can leave a replica both added and removed. Such a move never ends.
     """
-    move = cluster.moves.get(target.key)
+    move = cluster.moves.get(target.topic_partition)
     if move is None or {*move.adding} & {*move.removing}:
         return False
     return {*move.replicas} - {*move.removing} == {*target.replicas}
@@ -70,8 +70,8 @@ def is_moving_to(target: TargetReplicas, cluster: Observation) -> bool:
 
 def current_target(target: TargetReplicas, view: RoundView) -> TargetReplicas:
     """Return the target with its demoted brokers last. A finished partition keeps any later change of its order."""
-    described = view.cluster.partitions.get(target.key)
-    if target.key in view.state.placed and described and {*described.replicas} == {*target.replicas}:
+    described = view.cluster.partitions.get(target.topic_partition)
+    if target.topic_partition in view.state.placed and described and {*described.replicas} == {*target.replicas}:
         order = described.replicas
     else:
         order = tuple(sorted(target.replicas, key=view.goal.demoted.__contains__))
@@ -81,7 +81,7 @@ def current_target(target: TargetReplicas, view: RoundView) -> TargetReplicas:
 
 
 def status_of(target: TargetReplicas, view: RoundView) -> Status:
-    partition = target.key
+    partition = target.topic_partition
     cluster = view.cluster
     if reason := missing_reason(partition, view.goal.topic_ids, cluster):
         return Status(Stage.SKIPPED, reason)
@@ -107,8 +107,10 @@ def status_of(target: TargetReplicas, view: RoundView) -> Status:
 
 
 def _has_new_replicas_in_sync(target: TargetReplicas, view: RoundView) -> bool:
-    added = {*target.replicas}.difference(view.goal.origins.get(target.key, target.replicas))
-    return target.key in view.state.placed or added.issubset(view.cluster.partitions[target.key].isr)
+    added = {*target.replicas}.difference(view.goal.origins.get(target.topic_partition, target.replicas))
+    return target.topic_partition in view.state.placed or added.issubset(
+        view.cluster.partitions[target.topic_partition].isr
+    )
 
 
 def _moving_elsewhere(partition: TopicPartition, view: RoundView) -> Status:
@@ -119,13 +121,13 @@ def _moving_elsewhere(partition: TopicPartition, view: RoundView) -> Status:
 
 def _may_be_relocating(target: TargetReplicas, view: RoundView) -> bool:
     """Whether a requested log directory move may be in progress on a broker that did not respond to this poll."""
-    is_requested = target.key in view.state.submitted
+    is_requested = target.topic_partition in view.state.submitted
     return is_requested and any(view.cluster.log_dirs.get(broker) is None for broker in view.misplaced(target))
 
 
 def _status_at_rest(target: TargetReplicas, view: RoundView) -> Status:
     """Return the status (pending, failed or skipped) of a partition that is neither moving nor at its target."""
-    partition = target.key
+    partition = target.topic_partition
     goal = view.goal
     replicas = view.cluster.partitions[partition].replicas
     origin = goal.origins.get(partition, ())
@@ -152,10 +154,10 @@ def _has_vanished(target: TargetReplicas, view: RoundView) -> bool:
 
     A broker that restarts forgets the log directory requested for a new replica. That replica is moved once more.
     """
-    submission = view.state.submitted.get(target.key)
+    submission = view.state.submitted.get(target.topic_partition)
     if submission is None or not submission.is_confirmed:
         return False
-    has_arrived = view.cluster.partitions[target.key].replicas == target.replicas
+    has_arrived = view.cluster.partitions[target.topic_partition].replicas == target.replicas
     return not has_arrived or view.misplaced(target) <= submission.relocating
 
 

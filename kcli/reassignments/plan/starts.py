@@ -31,8 +31,14 @@ def wait_for_recovery(pending: Collection[TargetReplicas], view: RoundView, wait
     """Start no moves while partitions outside the plan are under-replicated, and fail them if the wait times out."""
     wait = Wait("the under-replicated partitions outside the plan", view.goal.pace.broker_timeout_ms)
     for target in pending:
-        waits.add(target.key, wait)
-    return Starts(failed={target.key: wait.timeout_message for target in pending if target.key in waits.expired})
+        waits.add(target.topic_partition, wait)
+    return Starts(
+        failed={
+            target.topic_partition: wait.timeout_message
+            for target in pending
+            if target.topic_partition in waits.expired
+        }
+    )
 
 
 def decide_starts(
@@ -43,13 +49,17 @@ def decide_starts(
     `is_settled` is False while the result of a cancellation or of a contradiction may still free disk space.
     """
     goal = view.goal
-    failed = {target.key: reason for target in pending if (reason := _rejection(target, view))}
-    pending = [target for target in pending if target.key not in failed]
-    copies = {target.key: view.copy(target) for target in pending}
-    blocked = {target.key: wait for target in pending if (wait := _broker_wait(target, copies[target.key], view))}
+    failed = {target.topic_partition: reason for target in pending if (reason := _rejection(target, view))}
+    pending = [target for target in pending if target.topic_partition not in failed]
+    copies = {target.topic_partition: view.copy(target) for target in pending}
+    blocked = {
+        target.topic_partition: wait
+        for target in pending
+        if (wait := _broker_wait(target, copies[target.topic_partition], view))
+    }
     uses = _disk_uses(pending, copies, view)
     fitting = disk_order.startable_moves(uses, view.in_flight.spaces_for_new_moves, goal.max_disk)
-    startable = [target for target in fitting if target.key not in blocked]
+    startable = [target for target in fitting if target.topic_partition not in blocked]
     is_idle = is_settled and not (moving or startable)
     for partition, wait in blocked.items():
         if is_idle and wait.broker not in goal.alive_at_start:
@@ -59,15 +69,17 @@ def decide_starts(
         if partition in waits.expired:
             failed[partition] = wait.timeout_message
     if is_idle:
-        without_room = _wait_for_room([use for use in uses if use.target.key not in blocked], view, waits)
+        without_room = _wait_for_room([use for use in uses if use.target.topic_partition not in blocked], view, waits)
         return without_room._replace(failed={**failed, **without_room.failed})
-    targets = {target.key: target for target in sorted(startable, key=lambda target: _spare_replicas(target, view))}
+    targets = {
+        target.topic_partition: target for target in sorted(startable, key=lambda target: _spare_replicas(target, view))
+    }
     batch = next_batch((copies[partition] for partition in targets), moving, goal.pace, view.state.throttle.rate)
-    return Starts(tuple(_start(targets[copy.key], copy, view) for copy in batch), failed)
+    return Starts(tuple(_start(targets[copy.topic_partition], copy, view) for copy in batch), failed)
 
 
 def _rejection(target: TargetReplicas, view: RoundView) -> str | None:
-    replicas = view.cluster.replicas(target.key)
+    replicas = view.cluster.replicas(target.topic_partition)
     obstacle = (
         None if replicas == target.replicas else find_obstacle(view.cluster.controller, replicas, target.replicas)
     )
@@ -82,7 +94,7 @@ def _broker_wait(target: TargetReplicas, copy: Copy, view: RoundView) -> Wait | 
     silent = [broker for broker in view.cluster.silent if broker in involved]
     wait = view.broker_wait([*view.missing_brokers(target), *silent])
     has_capacities = bool(view.in_flight.spaces)
-    if wait is None and copy.receivers and has_capacities and target.key not in view.state.sizes:
+    if wait is None and copy.receivers and has_capacities and target.topic_partition not in view.state.sizes:
         return Wait(f"broker {copy.leader} to report the size", view.goal.pace.broker_timeout_ms, copy.leader)
     return wait
 
@@ -93,7 +105,7 @@ def _disk_uses(
     goal = view.goal
     rate = view.state.throttle.rate
     sizes = {partition: copy.size_at_end(rate, goal.pace.moves_per_broker) for partition, copy in copies.items()}
-    replicas = {target.key: view.cluster.replicas(target.key) for target in pending}
+    replicas = {target.topic_partition: view.cluster.replicas(target.topic_partition) for target in pending}
     log_dirs = view.cluster.log_dirs
     spaces = view.in_flight.spaces_for_new_moves
     targets = disk_order.choose_directories(pending, replicas, sizes, log_dirs, spaces, goal.max_disk)
@@ -126,10 +138,10 @@ def _spare_replicas(target: TargetReplicas, view: RoundView) -> int:
     """Return the ISR size minus min.insync.replicas, capped at 1, as a sort key that puts partitions at risk first."""
     if target.topic not in view.goal.min_isr:
         return 1
-    return min(1, len(view.cluster.partitions[target.key].isr) - view.goal.min_isr[target.topic])
+    return min(1, len(view.cluster.partitions[target.topic_partition].isr) - view.goal.min_isr[target.topic])
 
 
 def _start(target: TargetReplicas, copy: Copy, view: RoundView) -> Start:
-    replicas = None if view.cluster.replicas(target.key) == target.replicas else target.replicas
+    replicas = None if view.cluster.replicas(target.topic_partition) == target.replicas else target.replicas
     directories = {broker: path for broker, path in target.directories.items() if broker in copy.receivers}
     return Start(copy, replicas, directories)

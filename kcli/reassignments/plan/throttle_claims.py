@@ -205,7 +205,7 @@ def release_claims(
     is_late     whether the run ended earlier, in which case values that others have set since then are kept
     """
     others = other_throttles(moves, configs, relocating)
-    idle = {*partitions} - {move.key for move in moves}
+    idle = {*partitions} - {move.topic_partition for move in moves}
     changes = ConfigChanges()
     remaining = {key: claim for key, claim in claims.items() if key not in configs}
     for key in sorted(claims.keys() & configs.keys()):
@@ -292,7 +292,7 @@ def left_behind(entries: Iterable[RecordedReassignment], configs: ThrottleConfig
         key
         for entry in entries
         for key, change in release_claims(
-            entry.claims, {target.key for target in entry.plan}, configs, moves=(), is_late=True
+            entry.claims, {target.topic_partition for target in entry.plan}, configs, moves=(), is_late=True
         ).changes.items()
         if change.operation == "subtract" or change.value != configs[key]
     ]

@@ -49,10 +49,14 @@ def replication_routes(
     routes = {}
     for move in moves:
         sources = frozenset(move.replicas) - frozenset(move.adding)
-        routes[move.key] = ReplicationRoute(sources, frozenset(move.adding))
+        routes[move.topic_partition] = ReplicationRoute(sources, frozenset(move.adding))
     for target in targets:
-        sources = routes[target.key].sources if target.key in routes else frozenset(replicas[target.key])
-        routes[target.key] = ReplicationRoute(sources, frozenset(target.replicas) - sources)
+        sources = (
+            routes[target.topic_partition].sources
+            if target.topic_partition in routes
+            else frozenset(replicas[target.topic_partition])
+        )
+        routes[target.topic_partition] = ReplicationRoute(sources, frozenset(target.replicas) - sources)
     return routes
 
 

@@ -54,7 +54,7 @@ class LastRecords:
         Batches fetched only to count records are not printed. Of the first printed batch, records before the last N are
         skipped.
         """
-        partition = chunk.key
+        partition = chunk.topic_partition
         window = self._windows.get(partition)
         if window is None:
             if to_skip := self._to_skip.pop(partition, 0):

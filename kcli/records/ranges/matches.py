@@ -43,7 +43,7 @@ class MatchSearch:
         self._needed = limit
         self._matching = matching
         self._backwards = backwards
-        self._not_read_to_end = {part.key: part for part in ranges if part.length}
+        self._not_read_to_end = {part.topic_partition: part for part in ranges if part.length}
         self.merge = Merge[FoundRecord](ranges, limit, backwards=backwards)
         source.limit_fetches(max(MIN_FETCH_BYTES, ROUND_BYTES // max(1, len(ranges))))
 
@@ -59,22 +59,22 @@ class MatchSearch:
         while self._needed and (pieces := self.merge.next_pieces()):
             yield from self._read_pieces(pieces)
             for piece in filter(self._reaches_far_end, pieces):
-                del self._not_read_to_end[piece.key]
+                del self._not_read_to_end[piece.topic_partition]
             matches = self.merge.take(self._needed)
             self._needed -= len(matches)
             yield matches
 
     def _reaches_far_end(self, piece: OffsetRange) -> bool:
-        whole = self._not_read_to_end.get(piece.key)
+        whole = self._not_read_to_end.get(piece.topic_partition)
         return whole is not None and (piece.start <= whole.start if self._backwards else piece.end >= whole.end)
 
     def _read_pieces(self, pieces: Sequence[OffsetRange]) -> Iterator[None]:
-        unfinished = {piece.key: _Piece(piece, self._needed, backwards=self._backwards) for piece in pieces}
+        unfinished = {piece.topic_partition: _Piece(piece, self._needed, backwards=self._backwards) for piece in pieces}
         reader = self._source.read(pieces)
         due_s = time.monotonic() + PAUSE_INTERVAL_S
         while unfinished:
             for batch in reader.poll(1000 * PAUSE_INTERVAL_S):
-                unfinished[batch.key].add(batch, self._matching(batch))
+                unfinished[batch.topic_partition].add(batch, self._matching(batch))
             for partition in [
                 partition for partition, piece in unfinished.items() if reader.position(partition) >= piece.offsets.end
             ]:

@@ -36,7 +36,7 @@ class OffsetRange(NamedTuple):
     end: int
 
     @property
-    def key(self) -> TopicPartition:
+    def topic_partition(self) -> TopicPartition:
         return TopicPartition(self.topic, self.partition)
 
     @property

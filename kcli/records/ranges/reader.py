@@ -80,11 +80,11 @@ class RangeReader:
 
     def add(self, offset_range: OffsetRange) -> None:
         """Add a range to read, replacing any current range of the same partition."""
-        self.drop(offset_range.key)
-        self._ranges[offset_range.key] = offset_range
+        self.drop(offset_range.topic_partition)
+        self._ranges[offset_range.topic_partition] = offset_range
         if offset_range.length > 0 or self._follow:
-            self._unfinished[offset_range.key] = offset_range.start
-            self._fetcher.assign({offset_range.key: offset_range.start})
+            self._unfinished[offset_range.topic_partition] = offset_range.start
+            self._fetcher.assign({offset_range.topic_partition: offset_range.start})
 
     def drop(self, partition: TopicPartition) -> None:
         """Stop reading a partition, and end its range at the current position."""
@@ -113,7 +113,7 @@ class RangeReader:
 
     def progress(self) -> ReadProgress:
         ranges = self._ranges.values()
-        offsets_read = sum(self.position(offset_range.key) - offset_range.start for offset_range in ranges)
+        offsets_read = sum(self.position(offset_range.topic_partition) - offset_range.start for offset_range in ranges)
         offsets = sum(offset_range.length for offset_range in ranges)
         return ReadProgress(offsets_read, offsets, self._records, self._bytes)
 
@@ -153,7 +153,7 @@ class RangeReader:
     def _cut(self, batch: FetchedBatch) -> bool:
         """Clip a batch to its range, and return whether any records remain."""
         if not self._follow:
-            batch.end = min(batch.end, self._ranges[batch.key].end)
+            batch.end = min(batch.end, self._ranges[batch.topic_partition].end)
         return batch.head.base_offset < batch.end and batch.count > 0
 
     def _advance(self) -> bool:
@@ -187,7 +187,7 @@ class RangeReader:
 
         Raises Failure if the log ends before the position.
         """
-        partition = failure.key
+        partition = failure.topic_partition
         if partition not in self._unfinished or failure.offset < self._unfinished[partition]:
             return  # the response to a request that was repeated meanwhile
         position = self._unfinished[partition]

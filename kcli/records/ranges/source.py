@@ -173,8 +173,10 @@ class RangeSource:
 
     def existing_parts(self, ranges: Sequence[OffsetRange]) -> list[OffsetRange]:
         """The ranges without the offsets that were deleted from the starts of their logs."""
-        firsts = self.offsets({part.key: EARLIEST for part in ranges if part.length})
-        return [part._replace(start=min(max(part.start, firsts.get(part.key, 0)), part.end)) for part in ranges]
+        firsts = self.offsets({part.topic_partition: EARLIEST for part in ranges if part.length})
+        return [
+            part._replace(start=min(max(part.start, firsts.get(part.topic_partition, 0)), part.end)) for part in ranges
+        ]
 
     def offsets(
         self, times: Mapping[TopicPartition, int], *, committed: bool | None = None
@@ -203,8 +205,8 @@ class RangeSource:
 
     def estimate(self, ranges: Sequence[OffsetRange]) -> dict[TopicPartition, Estimate]:
         """Estimate the size of each range from a few samples. Requires only permission to read."""
-        self._keep_metadata_of(offset_range.key for offset_range in ranges)
-        samples = {offset_range.key: ReadProgress(0, offset_range.length, 0, 0) for offset_range in ranges}
+        self._keep_metadata_of(offset_range.topic_partition for offset_range in ranges)
+        samples = {offset_range.topic_partition: ReadProgress(0, offset_range.length, 0, 0) for offset_range in ranges}
         for index in range(SAMPLES):
             parts = [_part(offset_range, index) for offset_range in ranges]
             reader = RangeReader(self.network, self._configs._replace(partition_bytes=SAMPLE_BYTES), parts)
@@ -212,16 +214,18 @@ class RangeSource:
             while not reader.is_finished:
                 batches = reader.poll()
                 for batch in batches:
-                    partition = batch.key
+                    partition = batch.topic_partition
                     count = batch.count
                     size = batch.head.size * count // batch.head.count
                     sample = samples[partition]
                     samples[partition] = sample._replace(records=sample.records + count, bytes=sample.bytes + size)
                 for batch in batches:
-                    reader.drop(batch.key)
+                    reader.drop(batch.topic_partition)
             for part in parts:
-                offsets_read = samples[part.key].offsets_read + reader.position(part.key) - part.start
-                samples[part.key] = samples[part.key]._replace(offsets_read=offsets_read)
+                offsets_read = (
+                    samples[part.topic_partition].offsets_read + reader.position(part.topic_partition) - part.start
+                )
+                samples[part.topic_partition] = samples[part.topic_partition]._replace(offsets_read=offsets_read)
         return {partition: extrapolate(sample, sample.offsets) for partition, sample in samples.items()}
 
     def read(
@@ -234,7 +238,7 @@ class RangeSource:
         after: Mapping[TopicPartition, LogPosition] | None = None,
     ) -> RangeReader:
         """Start reading ranges, at most one per partition. With `markers`, transaction markers are included."""
-        self._keep_metadata_of(offset_range.key for offset_range in ranges)
+        self._keep_metadata_of(offset_range.topic_partition for offset_range in ranges)
         configs = self._configs._replace(markers=markers)
         return RangeReader(self.network, configs, ranges, follow=follow, rate=rate, after=after)
 
@@ -283,8 +287,10 @@ class RangeSource:
         network = self.network
         last_records = LastRecords(count)
         fetcher = Fetcher(network, without_waiting(self._configs)._replace(reset="earliest"))
-        pending = {offset_range.key: offset_range for offset_range in ranges if offset_range.length and count}
-        starts = {offset_range.key: offset_range.end for offset_range in ranges}
+        pending = {
+            offset_range.topic_partition: offset_range for offset_range in ranges if offset_range.length and count
+        }
+        starts = {offset_range.topic_partition: offset_range.end for offset_range in ranges}
         fetcher.assign(
             {partition: last_records.start(partition, part.start, part.end) for partition, part in pending.items()}
         )
@@ -293,7 +299,7 @@ class RangeSource:
         while pending:
             chunks, _ = fetcher.poll_chunks(leaderless.check())
             for chunk in chunks:
-                if (partition := chunk.key) in pending and last_records.take(chunk):
+                if (partition := chunk.topic_partition) in pending and last_records.take(chunk):
                     batch = next(chunk.batches())
                     starts[partition] = min(max(batch.start, batch.head.base_offset), pending.pop(partition).end)
                     fetcher.drop([partition])
@@ -306,7 +312,7 @@ class RangeSource:
                 deadline_ms = network.now_ms() + self._configs.api_ms
             elif network.now_ms() >= deadline_ms:
                 leaderless.raise_if_unread()
-        return [offset_range._replace(start=starts[offset_range.key]) for offset_range in ranges]
+        return [offset_range._replace(start=starts[offset_range.topic_partition]) for offset_range in ranges]
 
 
 def describe_open_transactions(stable: Mapping[TopicPartition, int], ends: Mapping[TopicPartition, int]) -> list[str]:

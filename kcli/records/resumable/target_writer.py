@@ -125,10 +125,10 @@ class TargetWriter:
         arrived = {tp: Arrived(start) for tp, start in starts.items()}
         reader = self._cluster.read([OffsetRange(*tp, start.offset, ends[tp]) for tp, start in starts.items()])
         for batch in reader:
-            arrived[batch.key].add(batch)
+            arrived[batch.topic_partition].add(batch)
         for deleted in reader.deleted:
-            batches = arrived[deleted.key].batches
-            arrived[deleted.key].is_known = bool(batches) and batches[-1][1].end > deleted.end
+            batches = arrived[deleted.topic_partition].batches
+            arrived[deleted.topic_partition].is_known = bool(batches) and batches[-1][1].end > deleted.end
         for tp, partition in arrived.items():
             if partition.batches and tp in self.written:
                 head = partition.batches[-1][1].head

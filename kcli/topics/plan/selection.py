@@ -97,7 +97,7 @@ def combine_descriptions(
     topics: Iterable[Topic], configs: Callable[[str], Sequence[ConfigEntry]], moves: Iterable[Reassignment]
 ) -> tuple[TopicDescription, ...]:
     """Combine the topics' metadata, configs and reassignments into descriptions."""
-    moves_by_partition = {move.key: move for move in moves}
+    moves_by_partition = {move.topic_partition: move for move in moves}
     descriptions = []
     for topic in topics:
         all_configs = configs(topic.name)

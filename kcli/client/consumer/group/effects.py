@@ -34,7 +34,7 @@ class SyncGroup(NamedTuple):
 
 
 class FetchOffsets(NamedTuple):
-    keys: tuple[TopicPartition, ...]
+    topic_partitions: tuple[TopicPartition, ...]
 
 
 class Heartbeat(NamedTuple):
@@ -65,7 +65,7 @@ class StartReading(NamedTuple):
 
 
 class StopReading(NamedTuple):
-    keys: frozenset[TopicPartition]
+    topic_partitions: frozenset[TopicPartition]
 
 
 class Notify(NamedTuple):

@@ -29,7 +29,7 @@ class ReadPositions:
     def add(self, chunks: Iterable[FetchedChunk]) -> None:
         """Add chunks from the fetcher, in order."""
         for chunk in chunks:
-            partition = chunk.key
+            partition = chunk.topic_partition
             self._firsts.setdefault(partition, chunk.start)
             self._ends[partition] = chunk.end
             self._chunks.append(chunk)
@@ -43,7 +43,7 @@ class ReadPositions:
             if not self._batches:
                 self._batches.extend(self._chunks.popleft().batches())
             batch = self._batches.popleft()
-            partition = batch.key
+            partition = batch.topic_partition
             records = batch.records()
             self._records.extend((partition, record) for record in records)
             if not records:  # compaction has removed all its records
@@ -80,9 +80,9 @@ class ReadPositions:
             self._ends.pop(partition, None)
 
     def _discard(self, partitions: set[TopicPartition]) -> None:
-        if any(chunk.key in partitions for chunk in self._chunks):
-            self._chunks = deque(chunk for chunk in self._chunks if chunk.key not in partitions)
+        if any(chunk.topic_partition in partitions for chunk in self._chunks):
+            self._chunks = deque(chunk for chunk in self._chunks if chunk.topic_partition not in partitions)
         if self._batches:
-            self._batches = deque(batch for batch in self._batches if batch.key not in partitions)
+            self._batches = deque(batch for batch in self._batches if batch.topic_partition not in partitions)
         if self._records:
             self._records = deque(entry for entry in self._records if entry[0] not in partitions)

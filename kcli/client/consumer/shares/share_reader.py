@@ -52,7 +52,7 @@ class DeliveredRecord(NamedTuple):
 class DeliveredRecords(NamedTuple):
     """Delivered records of one partition."""
 
-    key: TopicPartition
+    topic_partition: TopicPartition
     append_time: bool
     records: Sequence[DeliveredRecord]
 

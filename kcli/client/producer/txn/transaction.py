@@ -76,7 +76,7 @@ class InitProducerId(NamedTuple):
 
 class AddPartitions(NamedTuple):
     producer: ProducerEpoch
-    keys: tuple[TopicPartition, ...]
+    topic_partitions: tuple[TopicPartition, ...]
 
 
 class EndTransaction(NamedTuple):

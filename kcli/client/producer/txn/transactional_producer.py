@@ -100,7 +100,7 @@ class TransactionRequests(ProducerIdSource):
         self._send_all(self.state.on_time(self._network.now_ms()))
 
     def prepare(self, outbox: PartitionQueue) -> bool:
-        if not self.state.may_write(outbox.key):
+        if not self.state.may_write(outbox.topic_partition):
             self.request_id()
             return False
         if (outbox.producer_id, outbox.epoch) != self.state.producer:

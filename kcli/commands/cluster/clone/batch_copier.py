@@ -49,18 +49,18 @@ class BatchCopier:
         deletions = 0
         with DeferredStop(reader.stop):
             for offset_range in ranges:
-                self._local.open_log(offset_range.key, offset_range.start)
+                self._local.open_log(offset_range.topic_partition, offset_range.start)
             while not reader.is_finished:
                 batches = reader.poll()
                 for deleted in reader.deleted[deletions:]:
-                    self._local.skip_to(deleted.key, deleted.end)
+                    self._local.skip_to(deleted.topic_partition, deleted.end)
                 deletions = len(reader.deleted)
                 self._append(self._within_limit(batches))
                 if self.is_full:
                     return
                 bar.update(reader.progress)
             for offset_range in ranges:  # its last offsets may have been markers, aborted, or compacted
-                self._local.extend_to(offset_range.key, reader.position(offset_range.key))
+                self._local.extend_to(offset_range.topic_partition, reader.position(offset_range.topic_partition))
 
     def _within_limit(self, batches: list[FetchedBatch]) -> list[FetchedBatch]:
         """Return the leading batches that fit into `max_bytes`.
@@ -80,7 +80,7 @@ class BatchCopier:
     def _append(self, batches: Sequence[FetchedBatch]) -> None:
         if self._schemas is not None:
             self._schemas.copy_schemas_of(batches)
-        for partition, of_partition in groupby(batches, lambda batch: batch.key):
+        for partition, of_partition in groupby(batches, lambda batch: batch.topic_partition):
             pieces = []
             heads = []
             records = 0

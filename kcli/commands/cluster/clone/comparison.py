@@ -84,7 +84,7 @@ class Comparison:
         for own_bounds, partitions in partitions_by_bounds.items():
             with_ends = own_bounds._replace(until_ms=bounds.until_ms, until_offset=bounds.until_offset)
             for part in source.resolve(partitions, with_ends):
-                start = positions[part.key] if self._has_start(part.key) else part.start
+                start = positions[part.topic_partition] if self._has_start(part.topic_partition) else part.start
                 ranges.append(part._replace(start=start, end=max(start, part.end)))
         return sorted(ranges)
 

@@ -199,7 +199,7 @@ def fit_ranges(ranges: Iterable[OffsetRange], share: float, newest: Iterable[Top
     shortened = []
     for part in ranges:
         length = min(part.length, max(1, int(part.length * share * SIZE_MARGIN)))
-        start = part.end - length if part.key in from_end else part.start
+        start = part.end - length if part.topic_partition in from_end else part.start
         shortened.append(part._replace(start=start, end=start + length))
     return shortened
 

@@ -151,16 +151,21 @@ class _Run:
         failures = render.conflicts(comparison.conflicts, self._dir_option)
         if failures and not ranges:
             raise Failure("\n".join(failures))
-        starts = self._source.ranges.log_positions({part.key: part.start for part in ranges})
+        starts = self._source.ranges.log_positions({part.topic_partition: part.start for part in ranges})
         ranges = self._confirm(ranges, comparison)
         # The prompt may have been open for a long time.
         self._source.ranges.check_unchanged(starts)
-        copied = {part.key for part in ranges}
+        copied = {part.topic_partition for part in ranges}
         groups = {group: {tp: offsets[tp] for tp in offsets.keys() & copied} for group, offsets in groups.items()}
         groups = {group: offsets for group, offsets in groups.items() if offsets}
         clone = self._prepare(clone._replace(topics=comparison.topics), comparison, ranges, groups)
         copier, deleted = self._copy(ranges, starts, committed=clone.isolation_level == plan.READ_COMMITTED)
-        logs = {part.key: OffsetRange(*part.key, *self._local.describe_log(part.key)[:2]) for part in ranges}
+        logs = {
+            part.topic_partition: OffsetRange(
+                *part.topic_partition, *self._local.describe_log(part.topic_partition)[:2]
+            )
+            for part in ranges
+        }
         for group, offsets in groups.items():
             self._local.commit_offsets(group, offsets)
         ends = {tp: clone.topics[tp.topic].partition(tp.partition)._replace(end=log.end) for tp, log in logs.items()}
@@ -185,7 +190,7 @@ class _Run:
         if request.max_bytes is not None and estimate.bytes > request.max_bytes:
             has_start = (request.bounds.since_ms, request.bounds.from_offset) != (None, None)
             new_topics = {topic.name for topic in comparison.new if not has_start}
-            newest = [part.key for part in ranges if part.topic in new_topics]
+            newest = [part.topic_partition for part in ranges if part.topic in new_topics]
             print_message(f"--max-size skips the {'oldest' if newest else 'newest'} of {describe_size(estimate)}.")
             ranges = plan.fit_ranges(ranges, request.max_bytes / estimate.bytes, newest)
             estimate = total(self._source.ranges.estimate(ranges).values())
@@ -225,7 +230,7 @@ class _Run:
         if discarded := [render.from_offset(*item) for item in comparison.local_records.items()]:
             print_message(f"Deleted the local records of {few_of(discarded)}.")
         local.skip_producer_ids(plan.first_producer_id(wall_clock_ms()))
-        min_epochs = {part.key: clone.topics[part.topic].first_local_epoch for part in ranges}
+        min_epochs = {part.topic_partition: clone.topics[part.topic].first_local_epoch for part in ranges}
         for directory in self._cluster.directories():
             # The source's records may be more sensitive than the directory's default permissions assume.
             directory.protect()
@@ -234,7 +239,7 @@ class _Run:
         starts = {}
         for part in ranges:
             saved_start = clone.topics[part.topic].partition(part.partition).start
-            starts[part.key] = ClonedPartition(part.start if saved_start is None else saved_start)
+            starts[part.topic_partition] = ClonedPartition(part.start if saved_start is None else saved_start)
         clone = plan.with_partitions(clone, starts)
         state.save(self._cluster, clone)
         if self._source.schemas is not None:

@@ -138,7 +138,7 @@ def copyable_partitions(layout: ReplicaLayout, reorderable: Collection[TopicPart
     Most Kafka releases would wait for such a replica before completing the reassignment.
     """
     alive = {*layout.brokers}
-    lagging = {replica.key for replica in lagging_replicas(layout)}
+    lagging = {replica.topic_partition for replica in lagging_replicas(layout)}
     return frozenset(tp for tp in reorderable if alive.issuperset(layout.partitions[tp])) - lagging
 
 
@@ -198,7 +198,9 @@ def _search_once(layout: ReplicaLayout, scope: _Scope) -> _Pass:
     start = standing(numbered, replicas)
     repaired_bytes = sum(numbered.sizes[move.partition] for move in replicas.log)
     if scope.copies_only_repairs:
-        copyable = [partition for partition in copyable if not _has_weight(layout, numbered.keys[partition])]
+        copyable = [
+            partition for partition in copyable if not _has_weight(layout, numbered.topic_partitions[partition])
+        ]
 
     def balance_leaders(assigned: Sequence[Sequence[int]]) -> Assignment:
         return _balanced_leaders(numbered, assigned, reorderable, scope.report)
@@ -308,7 +310,7 @@ def place(layout: ReplicaLayout, placements: Mapping[TopicPartition, Placement])
     # A broker that has to give up all its replicas has no share in the balance.
     staying = frozenset[int]().union(*allowed_sets, *unplaced)
     numbered = NumberedLayout(layout, layout.eligible_brokers & staying)
-    placed = {partition: placements[tp] for partition, tp in enumerate(numbered.keys) if tp in placements}
+    placed = {partition: placements[tp] for partition, tp in enumerate(numbered.topic_partitions) if tp in placements}
     numbers = {brokers: frozenset(numbered.numbers(brokers)) for brokers in allowed_sets}
     replicas = ReplicaAssignment(
         numbered,
@@ -316,7 +318,7 @@ def place(layout: ReplicaLayout, placements: Mapping[TopicPartition, Placement])
         factors={partition: placement.factor for partition, placement in placed.items()},
     )
     for partition, placement in placed.items():
-        tp = numbered.keys[partition]
+        tp = numbered.topic_partitions[partition]
         replicas.shrink(partition, placement.factor, numbered.numbers(layout.isr.get(tp, layout.partitions[tp])))
     for partition, placement in placed.items():
         replicas.grow(partition, placement.factor)
@@ -357,7 +359,7 @@ def _moves(
             changed.add(partition)
     spread_takeovers(replicas, changed, {*movable}, leaders.open)
     return {
-        layout.keys[partition]: layout.ids(replicas[partition])
+        layout.topic_partitions[partition]: layout.ids(replicas[partition])
         for partition in dict.fromkeys([*first_partitions, *range(len(replicas))])
         if replicas[partition] != layout.replicas[partition]
     }

@@ -37,13 +37,15 @@ class NumberedLayout:
 
         sizes = layout.sizes
         rates = {**layout.rates, **dict.fromkeys(layout.sampled, 0)}
-        self.keys = sorted(layout.partitions, key=lambda tp: (-sizes.get(tp, 0), -rates.get(tp, 0), tp))
-        self.sizes = [sizes.get(tp, 0) for tp in self.keys]
-        self.rates = [rates.get(tp, 0) for tp in self.keys]
-        self.leader_rates = [layout.rates.get(tp, 0) for tp in self.keys]
-        self.topics = _numbered(topic for topic, _ in self.keys)
-        self.topic_names = [*dict.fromkeys(topic for topic, _ in self.keys)]
-        self.replicas = [[self._broker_numbers[broker] for broker in layout.partitions[tp]] for tp in self.keys]
+        self.topic_partitions = sorted(layout.partitions, key=lambda tp: (-sizes.get(tp, 0), -rates.get(tp, 0), tp))
+        self.sizes = [sizes.get(tp, 0) for tp in self.topic_partitions]
+        self.rates = [rates.get(tp, 0) for tp in self.topic_partitions]
+        self.leader_rates = [layout.rates.get(tp, 0) for tp in self.topic_partitions]
+        self.topics = _numbered(topic for topic, _ in self.topic_partitions)
+        self.topic_names = [*dict.fromkeys(topic for topic, _ in self.topic_partitions)]
+        self.replicas = [
+            [self._broker_numbers[broker] for broker in layout.partitions[tp]] for tp in self.topic_partitions
+        ]
 
         rules = layout.policy.rules
         ruled_topics = {topic: rules[name] for topic, name in enumerate(self.topic_names) if name in rules}
@@ -75,7 +77,7 @@ class NumberedLayout:
 
     def partitions(self, tps: Collection[TopicPartition]) -> list[int]:
         """The numbers of these partitions, the heaviest first."""
-        return [partition for partition, tp in enumerate(self.keys) if tp in tps]
+        return [partition for partition, tp in enumerate(self.topic_partitions) if tp in tps]
 
     def numbers(self, broker_ids: Iterable[int]) -> list[int]:
         """Return the numbers for these broker ids, skipping brokers that are neither alive nor host replicas."""

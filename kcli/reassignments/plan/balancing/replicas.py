@@ -182,7 +182,7 @@ class ReplicaAssignment(Assignment):
         racks = self._layout.racks
         for partition in layout.partitions(moves):
             assigned = self.assigned[partition]
-            target = {*layout.numbers(moves[layout.keys[partition]])}
+            target = {*layout.numbers(moves[layout.topic_partitions[partition]])}
             pairs = product({*assigned} - target, target - {*assigned})
             for source, destination in sorted(pairs, key=lambda pair: (racks[pair[0]] != racks[pair[1]], pair)):
                 if source in assigned and destination not in assigned:
@@ -220,8 +220,9 @@ class ReplicaAssignment(Assignment):
         broker_ids = self._layout.ids(destinations)
         # Lagging replicas explain why a disk that looks empty has no space, and a dead broker may have some.
         problems = problem_sentences(layout, layout.unhealthy.keys() & {*broker_ids, *layout.dead_brokers})
+        topic_partition = self._layout.topic_partitions[partition]
         return Failure(
-            f"{self._layout.keys[partition]} is {format_size(self.sizes[partition])} and would fill every disk beyond "
+            f"{topic_partition} is {format_size(self.sizes[partition])} and would fill every disk beyond "
             f"{100 * layout.policy.max_disk:g}% on all eligible brokers: {few_of(broker_ids)}",
             " ".join([*problems, "Add a broker or a disk, or raise --max-disk."]),
         )

@@ -44,7 +44,7 @@ class Room:
         if room is None:
             self.largest[broker] -= size
             return
-        replica = ReplicaKey(*self._layout.keys[partition], self._layout.broker_ids[broker])
+        replica = ReplicaKey(*self._layout.topic_partitions[partition], self._layout.broker_ids[broker])
         if size > 0 and not is_original:
             self._paths[replica] = max(room, key=room.__getitem__)
         if (path := self._paths.get(replica)) in room:

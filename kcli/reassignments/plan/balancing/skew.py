@@ -77,7 +77,7 @@ def measure_skew(layout: ReplicaLayout) -> Skew:
     leaders = leader_assignment(numbered, numbered.replicas)
 
     def partitions_with(find_faults: Callable[[int], Sequence[int]]) -> tuple[TopicPartition, ...]:
-        return tuple(sorted(tp for partition, tp in enumerate(numbered.keys) if find_faults(partition)))
+        return tuple(sorted(tp for partition, tp in enumerate(numbered.topic_partitions) if find_faults(partition)))
 
     return Skew(
         replicas=replicas.measures(),
@@ -99,7 +99,7 @@ def in_uneven_racks(layout: ReplicaLayout) -> set[TopicPartition]:
     """Return the partitions that could be spread more evenly over the racks, without computing the full Skew."""
     numbered = NumberedLayout(layout, layout.open_brokers)
     replicas = ReplicaAssignment(numbered)
-    return {tp for partition, tp in enumerate(numbered.keys) if replicas.crowded_replicas(partition)}
+    return {tp for partition, tp in enumerate(numbered.topic_partitions) if replicas.crowded_replicas(partition)}
 
 
 def _uneven_leaders(layout: NumberedLayout, leaders: Assignment) -> UnevenLeaders | None:
@@ -114,7 +114,7 @@ def _uneven_leaders(layout: NumberedLayout, leaders: Assignment) -> UnevenLeader
         return UnevenLeaders(tuple(sorted(uneven)))
     busiest = max(led, key=leaders.rates.__getitem__)
     share = round(leaders.traffic.shares[leaders.assigned[busiest][0]])
-    return UnevenLeaders(tuple(sorted(uneven)), layout.keys[busiest], leaders.rates[busiest], share)
+    return UnevenLeaders(tuple(sorted(uneven)), layout.topic_partitions[busiest], leaders.rates[busiest], share)
 
 
 def _overload(
@@ -130,7 +130,7 @@ def _overload(
             share=round(load.shares[broker]),
             ratio=peak,
             limit=load.limit,
-            partition=layout.keys[heaviest],
+            partition=layout.topic_partitions[heaviest],
             amount=amounts[heaviest],
             without_room=layout.ids(_without_room(assignment, amounts[heaviest]) if load is assignment.disk else ()),
         )

@@ -74,7 +74,7 @@ def test_replica_move_may_start_only_if_it_leaves_disk_space_for_moves_planned_b
 def test_target_log_dir_is_specified_if_the_broker_could_pick_a_full_one(size, path):
     log_dirs = {0: (disk(size, (0, size)),), 1: (disk(80, path="/a"), disk(0, path="/b"))}
     target = TargetReplicas("t", 0, (1,), (ANY,))
-    result = order_by_disks([target], {target.key: (0,)}, {target.key: size}, log_dirs)
+    result = order_by_disks([target], {target.topic_partition: (0,)}, {target.topic_partition: size}, log_dirs)
     assert result.targets == (target._replace(log_dirs=(path,)),)
 
 

@@ -19,7 +19,7 @@ def directory(path: str, capacity_gb: int, *sizes_gb: int) -> LogDirectory:
 
 
 def after(directories: Sequence[LogDirectory], moves: Sequence[DiskMove]) -> list[LogDirectory]:
-    destinations = {move.key: move.destination for move in moves}
+    destinations = {move.topic_partition: move.destination for move in moves}
     places = [
         (destinations.get(replica[:2], log_dir.path), replica)
         for log_dir in directories

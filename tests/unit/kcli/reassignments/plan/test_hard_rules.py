@@ -204,12 +204,12 @@ def highest_fill(layout, moves):
     fills = [0.0]
     for target in order.targets:
         for broker, path in zip(target.replicas, target.log_dirs, strict=True):
-            if broker not in layout.partitions[target.key]:
+            if broker not in layout.partitions[target.topic_partition]:
                 place = (broker, "/d0" if len(layout.log_dirs[broker]) == 1 else path)
-                used[place] += layout.sizes[target.key]
+                used[place] += layout.sizes[target.topic_partition]
                 fills.append(used[place] / directories[place].total_bytes)
-        for broker in {*layout.partitions[target.key]} - {*target.replicas}:
-            used[places[target.key, broker]] -= layout.sizes[target.key]
+        for broker in {*layout.partitions[target.topic_partition]} - {*target.replicas}:
+            used[places[target.topic_partition, broker]] -= layout.sizes[target.topic_partition]
     return max(fills)
 
 

@@ -12,7 +12,7 @@ def copy(partition, leader, destination, size, write_rate=0):
 
 
 def batch(candidates, pace, moving=(), throttle=None):
-    return [chosen.key[1] for chosen in next_batch(candidates, moving, pace, throttle)]
+    return [chosen.topic_partition[1] for chosen in next_batch(candidates, moving, pace, throttle)]
 
 
 SMALL = [copy(0, 1, 4, 10), copy(1, 2, 4, 20), copy(2, 3, 4, 5)]

@@ -67,7 +67,7 @@ def test_retention_does_not_lower_the_write_rate():
 
 
 def test_waiting_partitions_count_as_uncopied_and_finished_ones_as_copied():
-    meter = ProgressMeter([COPY._replace(size=100), COPY._replace(key=B, size=50)])
+    meter = ProgressMeter([COPY._replace(size=100), COPY._replace(topic_partition=B, size=50)])
     record(meter, 0, 120, 30)
     assert meter.progress(None) == PlanProgress(0, 2, 30, 170, None, None)
     meter.record([], [A], ReplicaSizes(1000, {}))

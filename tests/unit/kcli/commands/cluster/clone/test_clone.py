@@ -119,9 +119,11 @@ def test_clone_of_a_time_range_has_the_source_records_before_and_after_a_pull(kc
     topics.delete_some()
     since, until = sorted([topics.random_time(), topics.random_time()])
     with admin_of(source.bootstrap) as admin:
-        latest = ends(admin, topics.keys)
-        first_ends = {tp: latest[tp] if at < 0 else at for tp, at in ends(admin, topics.keys, until).items()}
-        starts = ends(admin, topics.keys, since)
+        latest = ends(admin, topics.topic_partitions)
+        first_ends = {
+            tp: latest[tp] if at < 0 else at for tp, at in ends(admin, topics.topic_partitions, until).items()
+        }
+        starts = ends(admin, topics.topic_partitions, since)
         starts = {tp: first_ends[tp] if at < 0 else min(at, first_ends[tp]) for tp, at in starts.items()}
 
     options = [*topics.options, "--since", since, "--until", until, "--port", 0, "--output", "json"]
@@ -131,7 +133,9 @@ def test_clone_of_a_time_range_has_the_source_records_before_and_after_a_pull(kc
     topics.write(rounds=1)
     assert kcli("pull").out.endswith("The cluster is up again.\n")
     with admin_of(source.bootstrap) as admin:
-        assert clones.assert_same(topics, bootstrap, starts, ends(admin, topics.keys), "read_committed") > 50
+        assert (
+            clones.assert_same(topics, bootstrap, starts, ends(admin, topics.topic_partitions), "read_committed") > 50
+        )
 
 
 def test_read_uncommitted_keeps_aborted_records_and_markers(kcli: Kcli, source: Broker) -> None:
@@ -141,7 +145,7 @@ def test_read_uncommitted_keeps_aborted_records_and_markers(kcli: Kcli, source: 
     options = [*topics.options, "--isolation-level", "read_uncommitted", "--port", 0, "--output", "json"]
     bootstrap = kcli("up", "--from-bootstrap-server", source.bootstrap, *options).data["bootstrapServers"]
     with admin_of(source.bootstrap) as admin:
-        offsets = ends(admin, topics.keys, EARLIEST), ends(admin, topics.keys)
+        offsets = ends(admin, topics.topic_partitions, EARLIEST), ends(admin, topics.topic_partitions)
     assert clones.assert_same(topics, bootstrap, *offsets, "read_uncommitted") > 50
 
 
