@@ -18,10 +18,9 @@ from tests.moves.admin import ModelAdmin
 from tests.moves.cluster import CORDONS, DELETE_DELAY_S, MIN_ISR
 from tests.moves.disturbances import TOOL_RATES, Disturbances
 from tests.moves.layouts import MB, build_cluster, build_plan, new_partitions
-from tests.moves.rules import Rules
+from tests.moves.rules import ROUND_S, Rules
 from tests.support.operator import Operator
 
-ROUND_S = 5
 MAX_ROUNDS = 600  # of a run without faults
 MAX_REPETITIONS = 3
 # The chance of each fault in a round.

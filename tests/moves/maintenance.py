@@ -13,13 +13,12 @@ from unittest import mock
 from tests.moves.admin import ModelAdmin
 from tests.moves.disturbances import Disturbances
 from tests.moves.layouts import MB, build_cluster, new_partitions
-from tests.moves.rules import Rules
+from tests.moves.rules import ROUND_S, Rules
 from tests.support.world import run
 
 COMMANDS = 5
 MAX_DISK = 0.95
 THROTTLE = 20 * MB
-ROUND_S = 5
 MAX_COMMAND_S = 3600
 START_NS = 1_800_000_000 * 10**9
 # The chance of each event in a round.

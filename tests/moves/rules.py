@@ -2,7 +2,11 @@
 
 import math
 
+from kcli.reassignments.observer import ROUNDS_PER_FULL_LISTING
 from tests.moves.cluster import CORDONS, DIRECTORY_RATE, MIN_ISR
+from tests.moves.disturbances import TOOL_RATES
+
+ROUND_S = 5
 
 
 class Rules:
@@ -11,6 +15,8 @@ class Rules:
         self._max_disk = max_disk
         # For each copy that an operator has begun with a throttle: the rate, and the brokers that were alive then.
         self._throttled = {}
+        self._actors = set()
+        self._unnoticed_until_s = {}  # by broker and path
         self._lifted = set()  # the copies whose throttle another client has changed since their run's last round
 
     def note_lifted_throttles(self):
@@ -21,6 +27,11 @@ class Rules:
         self._lifted.difference_update(partitions)
 
     def before_request(self, actor, name, arguments):
+        self._actors.add(actor)
+        if name == "alter_replica_log_dirs":
+            self._note_relocations(*arguments)
+        elif name == "incremental_alter_configs":
+            self._note_restored_rates(arguments[0])
         if name == "alter_partition_reassignments":
             for tp, target in arguments[0].items():
                 if target is not None:
@@ -40,6 +51,17 @@ class Rules:
         elif name == "incremental_alter_configs" and not actor.may_change_throttles:
             names = {change.name for changes in arguments[0].values() for change in changes}
             assert names <= {CORDONS}, f"a run without a throttle changes {names}"
+
+    def _note_relocations(self, broker, paths):
+        """No request lists the moves between log directories, so other operators notice them only at a full listing."""
+        for tp, path in paths.items():
+            if (partition := self._cluster.partition(tp)) and broker in partition.logs:
+                self._unnoticed_until_s[broker, path] = self._cluster.now_s + ROUNDS_PER_FULL_LISTING * ROUND_S
+
+    def _note_restored_rates(self, changes):
+        """A run that ends restores the rate that it has found, even if Kafka's tool has set it."""
+        if {change.value for of_resource in changes.values() for change in of_resource} & {*map(str, TOOL_RATES)}:
+            self.note_lifted_throttles()
 
     def _check_move(self, actor, tp, target):
         partition = self._cluster.partition(tp)
@@ -93,6 +115,10 @@ class Rules:
         """
         for log in (log for log in grown_logs if not (log.disk.is_hidden or log.began_hidden)):
             disk = log.disk
+            if len(self._actors) > 1 and self._cluster.now_s <= self._unnoticed_until_s.get(
+                (disk.broker, disk.path), 0
+            ):
+                continue
             copied = disk.used - (disk.written - log.written_before)
             is_empty = log.size <= disk.written - log.written_before
             assert is_empty or copied <= self._max_disk * disk.capacity, (

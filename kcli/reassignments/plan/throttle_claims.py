@@ -79,12 +79,14 @@ class Throttle(NamedTuple):
 class OtherThrottles(NamedTuple):
     """The throttles of other operators' moves in progress.
 
-    keys   the rates that limit those moves
-    rates  the values that were set for those moves, and are not a permanent throttle
+    keys        the rates that limit those moves
+    rates       the values that were set for those moves, and are not a permanent throttle
+    partitions  the moving partitions, whose throttled replicas are not permanent either
     """
 
     keys: frozenset[ConfigKey] = frozenset()
     rates: frozenset[str] = frozenset()
+    partitions: frozenset[TopicPartition] = frozenset()
 
 
 def other_throttles(
@@ -95,7 +97,8 @@ def other_throttles(
     listed = throttles.listed_routes(routes, configs)
     throttled = throttles.listed_routes(routes, configs, wildcard=True)
     rates = {value for key in ThrottleUse(listed).rate_keys if (value := configs.get(key))}
-    return OtherThrottles(frozenset(ThrottleUse(throttled, frozenset(relocating)).rate_keys), frozenset(rates))
+    keys = ThrottleUse(throttled, frozenset(relocating)).rate_keys
+    return OtherThrottles(frozenset(keys), frozenset(rates), frozenset(routes))
 
 
 def claim_throttles(
@@ -117,7 +120,7 @@ def claim_throttles(
     previously_needed = throttle.use.config_keys
     for key in sorted((needed.keys() | {key for key in claims if key.kind == "topic"}) & configs.keys()):
         listed = throttles.parse_list(configs[key])
-        claim = claims.get(key) or throttle.inherited.get(key) or ThrottleClaim(configs[key])
+        claim = claims.get(key) or throttle.inherited.get(key) or _list_claim(key, configs[key], others)
         stale = _own_replicas(key, claim, listed, idle) - needed.get(key, set())
         missing = set() if ALL_REPLICAS in listed else needed.get(key, set()) - listed
         if configs[key] is None and key in previously_needed:  # another client has deleted the whole list
@@ -148,6 +151,13 @@ def claim_throttles(
             was_lifted |= key in previously_needed and claim.value is not None and not is_own
     throttle = throttle._replace(claims=claims, use=use, listed=listed_moves, was_lifted=was_lifted)
     return throttle, (removals, changes)
+
+
+def _list_claim(key: ConfigKey, value: str | None, others: OtherThrottles) -> ThrottleClaim:
+    """Return the first claim of a list of throttled replicas, which records the permanent part of the list."""
+    listed = throttles.parse_list(value)
+    temporary = _own_replicas(key, ThrottleClaim(None), listed, others.partitions)
+    return ThrottleClaim(throttles.list_text(listed - temporary) if temporary else value)
 
 
 def _rate_claim(throttle: Throttle, key: ConfigKey, value: str | None, others: OtherThrottles) -> ThrottleClaim:
