@@ -102,8 +102,8 @@ class Printer:
         for record in records:
             shown = [getattr(form, part) or b"" for form in (record, original(record)) for part in parts]
             headers = header_fields(record)
-            hidden = [text for text in self._filter.texts if not any(map(text.assert_sole_owner, shown))]
-            if any(not any(map(text.assert_sole_owner, headers)) for text in hidden):
+            hidden = [text for text in self._filter.texts if not any(map(text.occurs_in, shown))]
+            if any(not any(map(text.occurs_in, headers)) for text in hidden):
                 self.searched.hidden_matches["the key"] += 1
             elif hidden and not prints_headers:
                 self.searched.hidden_matches["a header"] += 1

@@ -56,7 +56,7 @@ class Text(NamedTuple):
     ignores_case: bool = False
     pattern: re.Pattern[bytes] | None = None
 
-    def assert_sole_owner(self, data: bytes) -> bool:
+    def occurs_in(self, data: bytes) -> bool:
         data = data.lower() if self.ignores_case else data
         return self.content in data if self.pattern is None else self.pattern.search(data) is not None
 
@@ -112,11 +112,11 @@ class RecordFilter(NamedTuple):
         fields = [field for field in (record.key, record.value) if field is not None]
         if record.headers:
             fields += header_fields(record)
-        missing = [text for text in self.texts if not any(map(text.assert_sole_owner, fields))]
+        missing = [text for text in self.texts if not any(map(text.occurs_in, fields))]
         if missing and self.decoder:
             for decode, data in ((self.decoder.value, record.value), (self.decoder.key, record.key)):
                 if missing and (decoded := decode(data, record.headers, topic, is_shown=False)):
-                    missing = [text for text in missing if not text.assert_sole_owner(decoded.text)]
+                    missing = [text for text in missing if not text.occurs_in(decoded.text)]
         return not missing
 
     def positions(self, records: bytes) -> Iterator[int] | None:
@@ -132,7 +132,7 @@ class RecordFilter(NamedTuple):
         texts += [Text(value) for _, value in self.headers if value]
         if not texts:
             return None
-        return texts[0].positions(records) if all(text.assert_sole_owner(records) for text in texts[1:]) else iter(())
+        return texts[0].positions(records) if all(text.occurs_in(records) for text in texts[1:]) else iter(())
 
 
 def header_fields(record: Record) -> list[bytes]:
