@@ -33,7 +33,10 @@ MYPY_OPTIONS = ("--config-file=", "--ignore-missing-imports", "--follow-imports=
 
 
 def write_codecs() -> None:
-    """Write the codecs of each request and its response, in the newest version that kcli speaks."""
+    """Generate the module of precompiled request encoders and response decoders for common Kafka APIs.
+
+    Each API is generated in the newest version that kcli supports.
+    """
     sys.path[:0] = [str(ROOT), str(ROOT / "server")]
     from kcli.client.admin.api_codecs import codec as api_codec
     from kcli.client.pipeline.api_versions import VERSIONS

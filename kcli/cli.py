@@ -160,7 +160,10 @@ class Commands(click.Group):
         return help_text.program_overview(str(self.help), COMMANDS, DAILY)
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> "list[CompletionItem]":
-        """Complete command names from the table, because click would import every command for its description."""
+        """Return shell completions for kcli's command names, using the static COMMANDS table.
+
+        Click's default would import every command to get its description.
+        """
         from click.shell_completion import CompletionItem
 
         summaries = {**COMMANDS, **{alias: f"The same as {command}." for alias, command in ALIASES.items()}}

@@ -25,7 +25,10 @@ def on_config(config: Any) -> None:
 
 
 def _entry(pages: Path, title: str, link: str) -> dict[str, str | Menu]:
-    """A page of the index. The README of a directory stands for all pages of that directory."""
+    """Return the site menu item for a link in the manual's index.
+
+    A link to a README becomes a submenu with all pages of the README's directory.
+    """
     page = Path(posixpath.normpath(f"docs/{link}"))
     if page.name != "README.md":
         return {title: page.as_posix()}

@@ -34,7 +34,7 @@ def configs(admin: Admin) -> AuthorizerConfig:
 
 
 def ignored_ranges(admin: Admin, acls: Iterable[Acl]) -> list[str]:
-    """Return the CIDR ranges among these ACLs' hosts if the brokers are too old to match ranges, or else nothing."""
+    """Return the CIDR ranges in these ACLs that the brokers ignore because they are older than Kafka 4.4."""
     ranges = [host for host in dict.fromkeys(acl.entry.host for acl in acls) if is_range(host)]
     return ranges if ranges and releases.is_before_4_4(admin) else []
 

@@ -40,6 +40,9 @@ def is_any_topic_hidden(admin: Admin, names: Collection[str]) -> bool:
 
 
 def may_hide_transactions(admin: Admin) -> bool:
-    """Whether a list of transactions may be incomplete. ACLs that only restrict certain IDs are not detected."""
+    """Return whether ListTransactions may omit transactional IDs that this user may not describe.
+
+    ACLs that only restrict certain IDs are not detected.
+    """
     result = admin.describe_transactions([_UNUSED_TRANSACTIONAL_ID])[_UNUSED_TRANSACTIONAL_ID]
     return isinstance(result, BrokerError) and result.code == ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED

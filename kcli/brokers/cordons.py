@@ -9,7 +9,10 @@ from kcli.errors import BrokerError
 
 
 def cordoned_log_dirs(admin: Admin, brokers: Iterable[int]) -> dict[int, tuple[str, ...]]:
-    """Return the cordoned paths, or *, of each broker that responds and shows its configs to this user."""
+    """Return each broker's cordoned log directories (KIP-1066), where * means all of its directories.
+
+    Brokers whose configs cannot be read are omitted.
+    """
     configs = admin.describe_configs([ConfigResource("broker", str(broker)) for broker in brokers], [CORDONED_LOG_DIRS])
     return {
         int(resource.name): tuple(

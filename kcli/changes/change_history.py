@@ -126,7 +126,10 @@ def _fitted_lines(line: str) -> list[str]:
 
 
 def outcome_note(entry: Entry) -> str:
-    """Return the suffix for the line of an unfinished entry. Manifests and reassignments add their own notes."""
+    """Return the note that `history` appends to a journal entry whose change did not finish, or "".
+
+    Manifests and reassignments add their own notes.
+    """
     return OUTCOME_NOTES.get(entry.outcome, "") if isinstance(entry, ChangeEntry) else ""
 
 
@@ -170,7 +173,7 @@ def last_is_undone(newest_first: Iterable[Entry]) -> bool:
 
 
 def last_in_effect(newest_first: Iterable[EntryType]) -> EntryType | None:
-    """The newest change that is not undone."""
+    """Return the newest journal entry that is not an undo and has not been undone, or None."""
     undone = UndoneEntries()
     return next((entry for entry in newest_first if undone.undo_of(entry) is None and entry.what != UNDO), None)
 
@@ -197,7 +200,10 @@ def change_to_undo(
 
 
 def settle_undo(journal: Journal[EntryType], entry: EntryType) -> None:
-    """Mark an interrupted undo of `entry` as done. Call this when the cluster is found to have the previous values."""
+    """Mark an interrupted undo of the journal entry `entry` as done.
+
+    Call this when the cluster turns out to have the values that the undo was restoring.
+    """
     unfinished = journal.last_unfinished(entry.cluster_id)
     if unfinished is not None and unfinished.undoes == entry.id:
         journal.complete(unfinished.id, outcome=DONE)

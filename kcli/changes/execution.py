@@ -127,10 +127,10 @@ def raise_first_error(errors: Errors[Key]) -> None:
 
 
 def _read_again(change: Change[Key, Value]) -> tuple[Mapping[Key, Value], dict[Key, BrokerError]]:
-    """Read the resources again; return their current values, and errors for the keys whose topics were replaced.
+    """Reread the resources before changing them, to detect concurrent changes.
 
-    Raises ConfigurationError: the plan is out of date, and it was confirmed at a prompt or derived from the previous
-    values.
+    Return their current values, and an error for each resource whose topic was deleted or recreated. Raises
+    ConfigurationError if the plan is out of date and was confirmed at a prompt or derived from the previous values.
     """
     resources = change.resources
     if change.precondition is not None:
@@ -206,7 +206,10 @@ class Delivery(Generic[Key, Value]):
                 self._outcomes[key] = DONE if error is None else REJECTED
 
     def read_back(self) -> None:
-        """Poll until the cluster reports the new values, to settle keys whose requests had no clear response."""
+        """Poll the changed resources until the cluster reports their new values, or a time limit passes.
+
+        This also determines the outcome of requests that got no clear response.
+        """
         resources = self._resources
         pending = [key for key in self._new if self._is_awaited(key)]
         # An acknowledged change is done, even if the cluster cannot be read; an unknown one stays unknown.

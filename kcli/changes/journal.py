@@ -155,7 +155,7 @@ class Journal(Generic[EntryType]):
         return None
 
     def complete(self, entry: str, **rest: object) -> None:
-        """Add newly known fields to an entry. Errors are printed, not raised."""
+        """Add fields, such as the change's outcome, to a journal entry. Errors are printed, not raised."""
         try:
             with atomic_writes.lock_directory(self.directory):
                 text = json.dumps({**self._unchecked_document(entry), **rest}, indent=self._indent)
@@ -168,7 +168,10 @@ class Journal(Generic[EntryType]):
             self._warn(error)
 
     def mark_active(self, entry: str) -> None:
-        """Make an entry the newest one, for a run that is resumed or has taken long. Errors are only reported."""
+        """Make a journal entry sort as the newest, because its command was resumed or has run for a long time.
+
+        Errors are printed, not raised.
+        """
         try:
             with atomic_writes.lock_directory(self.directory):
                 previous = last_activities(self.tool).get(entry)
@@ -180,7 +183,7 @@ class Journal(Generic[EntryType]):
             self._warn(error)
 
     def forget(self, entry: str | None) -> None:
-        """Delete an entry, if there is one, since nothing was changed."""
+        """Delete a journal entry, such as that of a change that had no effect. Do nothing if `entry` is None."""
         if entry is not None:
             with suppress(FileNotFoundError):
                 os.remove(self._path(entry))
@@ -226,9 +229,9 @@ class Journal(Generic[EntryType]):
                 yield candidate
 
     def last_unfinished(self, cluster_id: str | None) -> EntryType | None:
-        """Return the tool's last entry if it belongs to this cluster and is not done; otherwise None.
+        """Return this journal's newest entry if it records an unfinished change to this cluster, or else None.
 
-        Every change calls this, so only such an entry is validated: the schema library is slow to import.
+        Every change calls this and the schema library is slow to import, so finished entries are not validated.
         """
         # An entry that cannot be read is not continued. `history` and `undo` report it.
         with suppress(Failure, OSError, ValueError):
@@ -239,7 +242,10 @@ class Journal(Generic[EntryType]):
         return None
 
     def recent_unchecked(self, count: int) -> Iterator[EntryType]:
-        """Yield the newest `count` entries of all clusters, unvalidated: the schema library is slow to import."""
+        """Yield the newest `count` journal entries, for any cluster, without validating their JSON schema.
+
+        Validation is skipped because the schema library is slow to import.
+        """
         with suppress(Failure):
             for entry in islice(self._newest_ids(), count):
                 with suppress(OSError, LookupError, TypeError, ValueError):
@@ -337,7 +343,10 @@ def _quick_order(entry: str) -> tuple[str, int, str]:
 
 
 def last_write(tool: str) -> str:
-    """Return the modification time of an unlistable journal directory, as the last possible id of that second."""
+    """Return when a tool's journal directory was last modified, formatted as a journal entry id.
+
+    This dates a directory that cannot be listed. The id sorts after all real ids of the same second.
+    """
     try:
         seconds = os.stat(_directory(tool)).st_mtime
     except OSError:
@@ -395,7 +404,7 @@ def entry_data(entry: ChangeEntry) -> Document:
 
 
 def read_entry(entry: str, document: Document) -> ChangeEntry:
-    """The entry with this id and document."""
+    """Build a ChangeEntry from the id and the JSON document of a journal entry."""
     common = {name: value for name, value in document.items() if name in ChangeEntry._fields}
     details = {name: value for name, value in document.items() if name not in common}
     return ChangeEntry(**{**common, "id": entry, "details": details})

@@ -44,7 +44,7 @@ def if_allowed(
 
 
 def if_available(admin: Admin, read: Callable[[], Result]) -> Result | Unknown:
-    """The result of a read for a preview; Unknown if it fails for any reason, or takes too long."""
+    """Call `read` to fetch optional data from the cluster; return Unknown if it fails or times out."""
     try:
         with request_trace.optional_requests(), admin.within(PREVIEW_TIMEOUT_MS):
             return read()

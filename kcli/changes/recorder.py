@@ -34,7 +34,10 @@ class Recorder(Generic[Key, Value]):
 
     @property
     def is_empty(self) -> bool:
-        """Whether there is no entry because there was nothing to record, and not because of a write error."""
+        """Return whether no journal entry was written because the change had nothing to record.
+
+        False if the entry is missing because of a write error.
+        """
         return self.entry is None and self._add_entry is not None
 
     def write_intention(self, previous: Mapping[Key, Value], new: Mapping[Key, Value]) -> None:
@@ -58,7 +61,7 @@ class Recorder(Generic[Key, Value]):
             self.entry = add_entry(**fields, outcome=UNKNOWN)
 
     def _assume_lag(self) -> None:
-        """Use the journal's values as the previous values if a lagging broker never reported the change being undone.
+        """Take the pre-undo values from the journal if a lagging broker has not yet reported the original change.
 
         Otherwise the undo would appear to change nothing, and would get no journal entry.
         """
@@ -79,7 +82,10 @@ class Recorder(Generic[Key, Value]):
         return self._resources.matches(key, self._previous[key], self._new[key])
 
     def write_outcome(self, outcome: str, possibly_made: Collection[Key]) -> None:
-        """Record the outcome, keeping only the keys that were not rejected. If none are left, delete the entry."""
+        """Write the change's outcome to its journal entry, keeping only the resources in `possibly_made`.
+
+        The entry is deleted if the cluster rejected the change for every resource.
+        """
         journal = self._resources.journal
         if journal is None or (self.entry is None and self._add_entry is None):
             return

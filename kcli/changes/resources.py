@@ -33,11 +33,14 @@ class Resources(ABC, Generic[Key, Value]):
 
     @abstractmethod
     def read(self, keys: Collection[Key]) -> Mapping[Key, Value]:
-        """The present values. A key is left out if its value is unknown. Raises Failure."""
+        """Read the current values of these resources from the cluster, omitting unknown values. Raises Failure."""
 
     @abstractmethod
     def send(self, values: Mapping[Key, Value]) -> Errors[Key]:
-        """Request these values, and return the error for each key. Raises Failure if the whole request fails."""
+        """Send the requests that set the resources to `values`, and return each resource's error or None.
+
+        Raises Failure if the whole request fails.
+        """
 
     @abstractmethod
     def name(self, key: Key) -> str:
@@ -49,7 +52,7 @@ class Resources(ABC, Generic[Key, Value]):
 
     @abstractmethod
     def within(self, timeout_ms: int) -> AbstractContextManager[None]:
-        """Limit the time of the reads in this block."""
+        """Return a context manager that limits reads from the cluster to `timeout_ms`."""
 
     def describe(self, key: Key, value: Value) -> str:
         """Return the resource's name with a value, for use in a sentence."""
@@ -84,7 +87,10 @@ class Resources(ABC, Generic[Key, Value]):
         return outcomes.is_rejection(failure)
 
     def to_entry(self, previous: Mapping[Key, Value], new: Mapping[Key, Value]) -> Document | None:
-        """The tool's own fields of the journal entry; None if there is nothing to record."""
+        """Return the journal entry fields that record a change from `previous` to `new` values.
+
+        Return None if there is nothing to record.
+        """
         return None
 
     def from_entry(self, entry: ChangeEntry) -> tuple[Mapping[Key, Value], Mapping[Key, Value]]:

@@ -40,7 +40,10 @@ class Undo(NamedTuple, Generic[Key, Value]):
 
 
 def plan_undo(resources: Resources[Key, Value], entry: ChangeEntry, *, dry_run: bool) -> Undo[Key, Value]:
-    """Read what an entry has changed, and warn of what has happened to it since. Raises Failure."""
+    """Plan how to revert the change recorded in a journal entry. Raises Failure.
+
+    Warns about resources that have been changed again since the entry was written.
+    """
     previous, new = resources.from_entry(entry)
     ids, replaced = _check_topics(resources, entry, resources.topics(previous))
     skipped = {key: replaced[topic] for key in previous if (topic := resources.topic(key)) in replaced}

@@ -9,9 +9,9 @@ from kafka.errors import KafkaTimeoutError
 
 
 class KafkaProducer(kafka.KafkaProducer):  # type: ignore[misc]
-    """A producer whose `close` drops unsent records after the timeout.
+    """A producer whose `close` drops the records that are still unsent when its timeout expires.
 
-    Since kafka-python 2.2, the base class raises instead and stays open.
+    Since kafka-python 2.2, the base class raises an error instead and stays open.
     """
 
     _is_closing = False

@@ -23,7 +23,10 @@ def parse_release(typed: object) -> str | None:
 
 
 def offered_release(cluster: LocalCluster) -> str | None:
-    """The earlier release that a cluster imitates; None if it offers all versions. Raises Failure."""
+    """Return the earlier Kafka release whose API versions the cluster offers. Raises Failure.
+
+    Returns None if the cluster offers all API versions.
+    """
     path = os.path.join(cluster.path, API_VERSIONS_RELEASE)
     with suppress(FileNotFoundError), reading(path), open(path, encoding="utf-8", errors="replace") as file:
         return file.read().strip() or None

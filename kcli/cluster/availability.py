@@ -23,10 +23,10 @@ class ClusterHealth(NamedTuple):
 
 
 def health(quorum: Quorum | None, topics: Sequence[Topic] | None, responding: Collection[int]) -> ClusterHealth:
-    """Summarize the state of the cluster.
+    """Return the active controller, and the counts of led, under-replicated and offline partitions.
 
-    quorum, topics  None: no node reports them
-    responding      the nodes that respond. Without an active controller, other nodes are still registered as leaders
+    quorum, topics  None if no node could describe them
+    responding      the nodes that respond. A partition led by any other node counts as offline
     """
     active = quorum.leader if quorum and quorum.leader >= 0 else None
     if topics is None:
@@ -53,9 +53,9 @@ class BrokerReport(NamedTuple):
 def reason_to_keep_all(
     nodes: Sequence[LocalNode], quorum: Quorum, committed: int, reports: Sequence[BrokerReport]
 ) -> str | None:
-    """Return why no node of the cluster should be stopped now; None if it is safe to stop a node.
+    """Return why it is unsafe to stop any node now, e.g. under-replicated partitions; None if it is safe.
 
-    committed  the offset up to which every node must have the metadata log
+    committed  the metadata log offset that every node must have reached
     """
     ids = {node.id for node in nodes}  # the quorum remembers removed nodes for minutes
     log_ends: dict[int, int] = {}
@@ -80,9 +80,10 @@ def reason_to_keep_all(
 
 
 def _will_recover(partition: Partition, nodes: Collection[int]) -> bool:
-    """Return whether `nodes` include a replica that the partition is waiting for, as its leader or to rejoin the ISR.
+    """Return whether the partition is offline or under-replicated, and one of `nodes` can repair that.
 
-    There is no use in waiting for replicas that only other nodes have, e.g. a lost host.
+    A node can if its replica can be elected leader, or can rejoin the ISR. Replicas on other nodes, such as a lost
+    host, are not worth waiting for.
     """
     if partition.leader is None:
         electable = {*partition.isr, *(partition.elr or ()), *(partition.last_known_elr or ())}

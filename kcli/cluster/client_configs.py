@@ -12,9 +12,9 @@ from kcli.errors import Failure
 def librdkafka_config(
     cluster: LocalCluster, user: str = security_configs.ADMIN, password: str | None = None
 ) -> dict[str, str]:
-    """Return the addresses and, for a secured cluster, the user's credentials. Raises Failure.
+    """Return a librdkafka config with bootstrap.servers and, if needed, credentials. Raises Failure.
 
-    password  by default the stored one
+    password  None means the password in the user's client.properties
     """
     nodes = [read_node(directory) for directory in cluster.directories()]
     config = {"bootstrap.servers": node_configs.bootstrap_servers(nodes)}

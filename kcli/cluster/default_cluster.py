@@ -14,7 +14,10 @@ LOOPBACK = ("localhost", "127.0.0.1", "::1")
 
 
 def _nodes(*, running: bool) -> list[LocalNode]:
-    """The nodes of the default cluster; empty if it cannot be read, which `kcli cluster status` reports."""
+    """Return the default local cluster's nodes, or [] if its files cannot be read.
+
+    `kcli cluster status` reports the read error.
+    """
     try:
         directories = LocalCluster(default_path()).directories()
         return [read_node(directory) for directory in directories if not running or directory.state().status == RUNNING]

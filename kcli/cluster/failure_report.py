@@ -64,7 +64,7 @@ class FailureReport:
 
 
 def request_lines(requests: Iterable[RecordedRequest]) -> list[str]:
-    """Format requests for the report, folding those with the same client, errors, API and node."""
+    """Format failed requests as report lines, merging those with the same client, errors, API and node."""
     entries = ((_identity(request), _shortened(str(request))) for request in requests)
     return _first_and_last(_folded(entries), MAX_REQUESTS)
 
@@ -95,7 +95,7 @@ def _warning_entries(log: Iterable[str]) -> Iterator[str]:
 
 
 def _folded(entries: Iterable[tuple[Hashable, str]]) -> list[str]:
-    """Return the first text of each key in the (key, text) pairs, prefixed with "N times:" if the key repeats."""
+    """Merge (key, line) pairs with equal keys into their first line, prefixed with "N times:" if N > 1."""
     texts: dict[Hashable, str] = {}
     counts = Counter[Hashable]()
     for identity, text in entries:

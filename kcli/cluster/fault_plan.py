@@ -123,7 +123,7 @@ def error_name(typed: str | int) -> str:
 
 
 def registry_error(typed: str | int) -> str:
-    """Return the digits of a schema registry error. Raises Failure."""
+    """Validate a schema registry HTTP status or error code, and return it as a string. Raises Failure."""
     digits = str(typed).strip()
     if registry_status(digits) is None:
         raise Failure(
@@ -262,9 +262,9 @@ def _check_true_error(effect: Effect, broker_count: int | None) -> None:
 
 
 def _check_requests(selector: Selector, effect: Effect) -> None:
-    """Raise Failure unless the fault's effect applies to all selected request types.
+    """Raise Failure unless the fault's effect is possible for every API that the selector lists.
 
-    If no type is selected, the effect must apply to some type.
+    If the selector lists no API, the effect must be possible for at least one.
     """
     possible = effect.possible_requests
     for request in selector.requests:

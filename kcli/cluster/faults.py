@@ -35,7 +35,7 @@ FIRING_ADVICE = "Check that the client sends such a request: kcli cluster reques
 
 
 class Selection(TypedDict, total=False):
-    """The selectors that a request must match, in addition to its name. `node` is the broker that receives it."""
+    """Filters that limit a fault to certain requests of an API. `node` is the receiving broker's id."""
 
     topic: str | None
     partition: int | None
@@ -181,9 +181,9 @@ def _describe_unfired(rules: Sequence[CountedRule]) -> list[str]:
 
 
 def wait_until_fired(cluster: LocalCluster, rule: Rule, times: int, timeout_s: float) -> int:
-    """Wait until a rule has fired `times` times and, with for-real, has caused its condition.
+    """Wait until a fault rule has fired `times` times, and return its fire count. Raises Failure.
 
-    Return the count. Raises Failure.
+    For a rule with `for_real`, also wait for the state change that it causes, such as a leader move.
     """
     if type(times) is not int or not 1 <= times <= (rule.times or times):
         limit = "" if rule.times is None else f", and fault {rule.id} fires at most {count_of(rule.times, 'time')}"
@@ -262,9 +262,10 @@ def remove_rules(cluster: LocalCluster, ids: Collection[int] | None = None) -> l
 
 
 def _remove_counts(cluster: LocalCluster, last_id: int, remaining: Sequence[Rule]) -> None:
-    """Delete the counter files of removed rules, except the fire counts of the newest rules.
+    """Delete the files that count how often removed fault rules matched and fired.
 
-    A `with` block may still read its rule's count after a reset has removed the rule.
+    The fire counts of the newest rules are kept: a test's `with` block may still read its rule's count after a cluster
+    reset has removed the rule.
     """
     kept_ids = {str(rule.id) for rule in remaining}
     kept_names = {RULES, *(f"{last_id - age}{FIRED_SUFFIX}" for age in range(MAX_RULES))}

@@ -20,10 +20,10 @@ from kcli_server.model.cluster_directory import CREATE_INTERNAL_TOPIC, DESCRIBE_
 
 
 class _TopicView(NamedTuple):
-    """A topic as one node's metadata shows it. It has no partitions if it does not exist.
+    """A topic in one node's metadata. `partitions` is empty if the topic does not exist.
 
     partitions  the leader and the replicas of each partition
-    brokers     for each registered broker, whether it can lead
+    brokers     each registered broker's id, and whether the broker can become a leader
     """
 
     offset: int
@@ -52,7 +52,7 @@ def move_leader(cluster: LocalCluster, topic: str, partition: int, to: int, time
 
 
 class Coordinated(NamedTuple):
-    """A group or a transactional id, which need not exist yet."""
+    """The group id or transactional id whose coordinator is looked up or moved. It need not exist yet."""
 
     group: str | None
     transactional_id: str | None

@@ -48,7 +48,10 @@ class LocalCluster:
         write_atomically(self.client_properties(user), format_properties(configs), secret=True)
 
     def users(self) -> list[str]:
-        """The users with a client.properties here. Older versions created two users, and no list."""
+        """Return the SASL users that have a client.properties file in the cluster's directory.
+
+        Older kcli versions wrote no user list, and always created the same two users.
+        """
         try:
             with open(self._path(USERS), encoding="utf-8") as file:
                 return file.read().split()
@@ -112,7 +115,7 @@ class LocalCluster:
         return os.path.exists(self._path(name))
 
     def partition_text(self) -> str:
-        """The network partition in force, as the user wrote it; empty if there is none."""
+        """Return the active simulated network partition, such as `0,1 | 2,3`, or "" if there is none."""
         try:
             with open(self._path(PARTITION), encoding="utf-8") as file:
                 return file.read().strip()
@@ -187,7 +190,7 @@ class LocalCluster:
         self.delete_directories(directories)
 
     def delete_directories(self, directories: Sequence[NodeDirectory]) -> None:
-        """Delete the directories of nodes; their ids can be used again."""
+        """Delete node directories. Unlike `remove_nodes`, this leaves the node ids free for reuse."""
         for directory in directories:
             shutil.rmtree(directory.path, ignore_errors=not os.path.exists(directory.path))
 

@@ -73,9 +73,9 @@ def _check_policy(topic: str, policies: str, policy: str) -> None:
 def _offsets_of_leaders(
     cluster: LocalCluster, topic: str, partition_count: int, policy: str, timeout_s: float
 ) -> dict[int, OffsetRange]:
-    """Return each partition's offsets from its leader.
+    """Return each partition's log start and end offsets, as its leader reports them.
 
-    Wait until all have running leaders: one may just have been killed.
+    Waits until every partition has a running leader, since a leader may just have been killed.
     """
     arguments = {"topic": topic, "deletes_expired": policy == DELETE_POLICY}
     polling = Polling(timeout_s, POLL_S)

@@ -64,9 +64,10 @@ def last_node_directory(configs: Mapping[str, str], node: str) -> str:
 
 
 def _guess_cluster(path: str, cluster: str) -> str | None:
-    """Guess which cluster directory held the log directory `path` at the last start, if no marker file exists.
+    """Guess the cluster directory's path at the last start from the path of one of its log directories.
 
-    Older versions wrote no marker file. Returns None if it was the current directory, `cluster`.
+    This is for older kcli versions, which did not record that path. Returns None if there is no sign that the directory
+    has moved.
     """
     parents = list(_parents(path))
     original = next((parent for parent in parents if _is_cluster(parent)), None)
@@ -97,7 +98,9 @@ def _is_cluster(directory: str) -> bool:
 
 
 def claim_directories(configs: Mapping[str, str], node: str, last_directory: str) -> None:
-    """Mark the node's directory, and its log directories outside the cluster, with a file holding the path `node`.
+    """Write owner files, so that a copied cluster cannot share log directories with its original.
+
+    The files hold the path `node`. They go into the node's directory and its log directories outside the cluster.
 
     last_directory  the path of the node's directory at its last start
     Raises Failure if another node, such as the original of this copy, uses one of the log directories.

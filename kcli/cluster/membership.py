@@ -178,10 +178,10 @@ def planned_removal(cluster: LocalCluster, directories: Sequence[NodeDirectory],
 
 
 class _Removal(NamedTuple):
-    """The result of checking a broker removal.
+    """The impact of removing brokers from a cluster.
 
-    It has the remaining nodes that respond, their --bootstrap-server option, and the numbers of partitions with any
-    replica, and with all replicas, on the removed brokers.
+    `others` are the remaining nodes that respond, and `bootstrap` is their --bootstrap-server option. `with_replicas`
+    counts the partitions with a replica on the removed brokers, and `only_there` those with no other replica.
     """
 
     others: Sequence[LocalNode]

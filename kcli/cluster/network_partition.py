@@ -11,7 +11,7 @@ ADVICE = "For example: kcli cluster partition 0,1 2,3"
 
 
 def parse_sides(words: Sequence[str], nodes: Collection[int]) -> tuple[tuple[int, ...], ...]:
-    """Read the sides of a partition: `0,1 | 2,3` or `0,1 2,3`, in one word or several.
+    """Parse the node ids on each side of a network partition: `0,1 | 2,3` or `0,1 2,3`.
 
     Raises Failure: there are fewer than two sides, or the cluster has no such node.
     """

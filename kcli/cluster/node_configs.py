@@ -238,7 +238,7 @@ def _check_size(nodes: int) -> None:
 
 
 def server_properties(nodes: Sequence[Node], node: Node, data: str, config: Mapping[str, str]) -> dict[str, str]:
-    """The configs of one node. `config` has the user's configs for all nodes, which replace our defaults."""
+    """Return one node's server.properties. The user's cluster-wide `config` overrides the defaults."""
     configs = {
         "process.roles": ",".join(node.roles),
         "node.id": str(node.id),

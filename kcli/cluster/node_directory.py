@@ -92,7 +92,7 @@ class NodeDirectory:
 
     @property
     def has_process_record(self) -> bool:
-        """Whether kcli has started the node, and it has not stopped cleanly since."""
+        """Return whether the node's pid file exists: kcli started the node, and it has not stopped cleanly."""
         return os.path.exists(self._process_record)
 
     def exit_reason(self) -> str | None:
@@ -183,7 +183,10 @@ class NodeDirectory:
             os.remove(self._process_record)
 
     def kill(self) -> bool:
-        """Kill the process (SIGKILL); False if there is none. Its record stays, so that the node counts as crashed."""
+        """Kill the node with SIGKILL; return False if it is not running.
+
+        Its pid file is kept, so that the node is reported as crashed.
+        """
         process = self._process()
         if process is None or not processes.send_signal(process, signal.SIGKILL):
             return False
@@ -210,7 +213,10 @@ class NodeDirectory:
         )
 
     def _record_stop_request(self, requested: bool) -> None:
-        """Record whether a stop was requested. On a full disk this is skipped; the process exits anyway."""
+        """Record in the node's pid file whether a stop was requested, to distinguish a stop from a crash.
+
+        On a full disk this is skipped; the process exits anyway.
+        """
         record = process_record.read_record(self._process_record)
         if record and record.stop_requested != requested:
             with suppress(Failure):

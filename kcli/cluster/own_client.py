@@ -20,7 +20,7 @@ def connect_to_running(cluster: LocalCluster, configs: Mapping[str, str] = {}) -
 
 
 def own_connection(cluster: LocalCluster, configs: Mapping[str, str] = {}) -> Connection:
-    """Return the connection that `connect_to_running` uses, for callers that open it themselves."""
+    """Return the addresses and configs with which kcli's admin client connects to the running brokers."""
     running = [directory for directory in cluster.directories() if directory.state().status == RUNNING]
     nodes = [read_node(directory) for directory in running]
     brokers = [node for node in nodes if node.port is not None]
@@ -34,7 +34,9 @@ def own_connection(cluster: LocalCluster, configs: Mapping[str, str] = {}) -> Co
 
 
 def _route(directory: NodeDirectory) -> str | None:
-    """Return the broker's advertised and actual PLAINTEXT addresses as `ADVERTISED=ACTUAL`; None if none is advertised.
+    """Return `ADVERTISED=ACTUAL`, which maps a broker's advertised PLAINTEXT address to its listen address.
+
+    Returns None if the broker advertises no PLAINTEXT listener.
 
     Raises Failure if the listener needs TLS or SASL.
     """

@@ -24,11 +24,10 @@ def end_offsets(cluster: LocalCluster, topics: Iterable[str]) -> dict[TopicParti
 def finished_offsets(
     cluster: LocalCluster, group: str, partitions: Iterable[TopicPartition]
 ) -> dict[TopicPartition, list[tuple[int, int]]]:
-    """Return each partition's (first, last) offset ranges that will not be delivered again.
+    """Return, by partition, the (first, last) offset ranges that a share group will not receive again.
 
-    Only ranges past the share-partition start offset are included.
-
-    Clients see only a count of these offsets. A partition is omitted if no running node reports it. Raises Failure.
+    Only ranges past the share-partition start offset are included. Clients see only a count of these offsets. A
+    partition is omitted if no running node reports it. Raises Failure.
     """
     replies = send_command(cluster.directories(), FINISHED_OFFSETS, {"group": group, "partitions": [*partitions]})
     return {

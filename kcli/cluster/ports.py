@@ -149,7 +149,7 @@ def listening_pid(port: int) -> int | None:
 
 
 def _sockets_at(port: int) -> set[tuple[str, str]]:
-    """The state of each socket at a port of this machine, and its name in /proc/PID/fd."""
+    """Return the TCP state and the /proc/PID/fd link target of each socket with this local port."""
     sockets = set()
     for path in ("/proc/net/tcp", "/proc/net/tcp6"):
         with suppress(FileNotFoundError), open(path, encoding="ascii") as file:

@@ -85,7 +85,10 @@ def _device_and_inode(directory: str) -> str:
 
 
 def _belongs_to(record: ProcessRecord, directory: str) -> bool:
-    """Return whether a record belongs to this directory, by the recorded inode or the process's working directory."""
+    """Return whether a pid file was written for this node directory, rather than copied from another.
+
+    This compares the recorded inode, or else the process's working directory.
+    """
     if record.directory == _device_and_inode(directory):
         return True
     runs_there = processes.runs_in(record.process, directory) if record.is_visible else None

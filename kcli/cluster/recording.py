@@ -29,7 +29,7 @@ from kcli_server.model.cluster_directory import RECORDINGS, UNFINISHED_SUFFIX, W
 
 
 class Recording(Sequence[RecordedRequest]):
-    """The matching requests that completed between its creation and `close`, or the end of its `with` block.
+    """Captures the client requests that a local cluster completes until `close` or the end of a `with` block.
 
     It is a sequence, in the order in which the requests arrived, and can be read while it is recording. Reading raises
     Failure if requests are missing because the nodes had reached their limit on disk.
@@ -91,7 +91,7 @@ class Recording(Sequence[RecordedRequest]):
         return self._requests[max(len(self._requests) - count, 0) :]
 
     def close(self) -> None:
-        """End the recording on all nodes, and remove its files. What it has recorded can still be read."""
+        """Stop recording requests on all nodes and delete the files. Captured requests remain readable."""
         if self._files is None:
             return
         try:
@@ -106,7 +106,7 @@ class Recording(Sequence[RecordedRequest]):
             self._files = None
 
     def _read(self) -> None:
-        """Add what the nodes have written since the last call. Raises Failure."""
+        """Load the requests that the nodes have logged to disk since the last call. Raises Failure."""
         if self._files is None:
             return
         # The directory is gone if the cluster was wiped.

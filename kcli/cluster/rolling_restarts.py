@@ -14,7 +14,7 @@ Item = TypeVar("Item")
 
 
 def timeout_option(function: Callable[..., Any]) -> Callable[..., Any]:
-    """Add --timeout; the function gets it as `timeout_s`, for `wait_until_healthy`."""
+    """Decorate a command with --timeout (passed as `timeout_s`): how long a restarted node may take to catch up."""
     return click.option(
         "--timeout",
         "timeout_s",

@@ -26,10 +26,10 @@ MAX_TAIL_BYTES = 64 * 1024
 
 
 class RecordedServer(NamedTuple):
-    """A server that `kcli server-start` has started.
+    """A server process started by `kcli server-start`, as described by its pid file.
 
     roles   the value of process.roles
-    record  the path of the record
+    record  the path of the pid file
     """
 
     process: Process
@@ -99,9 +99,9 @@ class StartupEvent(Enum):
 def next_startup_event(
     servers: Sequence[StartingServer], tick: Callable[[], None]
 ) -> tuple[StartingServer, StartupEvent] | None:
-    """Wait for the next event of these servers. Returns None if there is none within START_TIMEOUT_S.
+    """Wait until a starting server reports its state or exits; return None after START_TIMEOUT_S.
 
-    tick  called now and then, to show progress
+    tick  called periodically, to show progress
     """
     deadline = time.monotonic() + START_TIMEOUT_S
     poll = select.poll()
@@ -164,7 +164,7 @@ def log_tail(log: str, log_start: int = 0) -> list[str]:
 
 
 def record_server(process: Process, node: str, roles: str, config: str) -> None:
-    """Write the record that `kcli server-stop` reads. Raises Failure."""
+    """Write a server's pid file, by which `kcli server-stop` finds the process. Raises Failure."""
     directory = _records_directory()
     pid_namespace = processes.pid_namespace()
     with writing(directory):
@@ -175,7 +175,7 @@ def record_server(process: Process, node: str, roles: str, config: str) -> None:
 
 
 def forget_server(server: RecordedServer) -> None:
-    """Remove the record of a server that has ended."""
+    """Delete the pid file of a server that has exited."""
     if os.path.exists(server.record):
         os.remove(server.record)
 

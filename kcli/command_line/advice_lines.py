@@ -29,7 +29,7 @@ def advice_line(words: Sequence[str], cluster_options: Iterable[str] = ()) -> st
 
 
 def shortened(words: Sequence[str]) -> list[str]:
-    """Return the command line with its action and its main object as positional arguments instead of options."""
+    """Rewrite a kcli command line with positional arguments: `--describe --topic t` becomes `describe t`."""
     command, *rest = _with_short_beginning(words)
     name = conventions.ALIASES.get(command, command)
     beginning = [command]

@@ -236,7 +236,10 @@ class _ConnectionOptions(NamedTuple):
 
     @property
     def address(self) -> str | None:
-        """The address that was typed. An empty one, from an unset variable, must not select another cluster."""
+        """Return the value of --bootstrap-server, or else of --bootstrap-controller.
+
+        An empty value, as from an unset shell variable, is kept so that it cannot select another cluster.
+        """
         return self.bootstrap_controller if self.bootstrap_server is None else self.bootstrap_server
 
     def connection(self) -> Connection:

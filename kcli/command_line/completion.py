@@ -136,7 +136,7 @@ def _plain_words(line: Line, incomplete: str) -> list[CompletionItem]:
 
 
 def _next_parameter(line: Line) -> click.Parameter | None:
-    """Return the argument or main option that would receive the next positional word."""
+    """Return the click parameter that would receive the next positional word of the command line."""
     arguments = [param for param in line.ctx.command.params if isinstance(param, click.Argument)]
     for position, argument in enumerate(arguments):
         if position == len(line.words) or argument.nargs < 0:

@@ -19,7 +19,7 @@ OTHER_CLOSINGS = {
 
 
 def report(changes: Iterable[str], failures: Sequence[str] = ()) -> Report:
-    """Return a dry run's report. Each change is printed after "Would", as in "Would delete the group billing".
+    """Build the report of a dry run, with a line such as "Would delete the group billing." for each change.
 
     failures  what the real run could not do
     """

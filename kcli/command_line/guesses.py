@@ -269,7 +269,7 @@ VALUE_TYPES: Mapping[str, Callable[[str], str]] = {
 def translate_guesses(
     args: Sequence[str], commands: Container[str], parses: Callable[[Sequence[str]], bool]
 ) -> list[str]:
-    """Rewrite guessed command and action words at the start of a command line to kcli's own. Raises UsageError.
+    """Translate a command typed in another tool's style (`get topics`) into kcli's syntax. Raises UsageError.
 
     commands  the names of the existing commands
     parses    whether a command's parser knows all words of a line
@@ -304,12 +304,12 @@ def translate_guesses(
 
 
 def option_translation(command: str, spelled: str) -> str | None:
-    """Return the translation of a guessed option, with its placeholders, or None if the option is not a known guess."""
+    """Return kcli's equivalent of another tool's option, as a template with placeholders; None if unknown."""
     return OPTIONS.get(command, {}).get(spelled, OPTIONS["*"].get(spelled))
 
 
 def filled(translation: str, *values: str) -> list[str]:
-    """Split a translation into words, and fill its placeholders with `values`. Raises UsageError."""
+    """Split a command-line template into words, and fill its placeholders with `values`. Raises UsageError."""
 
     def convert(placeholder: re.Match[str]) -> str:
         value = values[int(placeholder[1] or 0)]
@@ -346,5 +346,5 @@ def _rewritten(words: Sequence[str], line: str) -> list[str] | None:
 
 
 def _has_name(words: Sequence[str]) -> bool:
-    """Whether the first word is neither an option nor a pair such as retention.ms=1h."""
+    """Return whether `words` starts with a resource name, rather than an option or a key=value pair."""
     return bool(words) and not words[0].startswith("-") and "=" not in words[0]

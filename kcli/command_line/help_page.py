@@ -30,7 +30,7 @@ OPTION_IN_EXAMPLE = re.compile(r"(?<!\S)--?[A-Za-z][\w.-]*")
 
 
 class Kind(Enum):
-    """The sections in which the help shows options."""
+    """The headings under which --help groups a command's options."""
 
     ACTION = "Actions"
     MAIN = "Options"
@@ -134,7 +134,7 @@ def actions(ctx: click.Context) -> list[str]:
 
 
 def main_option(ctx: click.Context) -> click.Option | None:
-    """Return the option of the context's command whose value may be given positionally, if any."""
+    """Return the option whose value may also be typed as a positional argument, such as --topic, or None."""
     return options_by_spelling(ctx).get(conventions.MAIN_OPTIONS.get(short_forms.command_name(ctx), ""))
 
 

@@ -320,7 +320,7 @@ class KafkaCommand(click.Command):
         return [f"--{action}"]
 
     def _suggest_list(self, ctx: click.Context) -> str | None:
-        """Advice for a call without arguments, which Kafka's tools reject."""
+        """Return a hint to try `list` or --help, for a command run without arguments; None if it has no --list."""
         if all("--list" not in param.opts for param in self.params):
             return None
         return f"Try '{ctx.command_path} list', or '{ctx.command_path} --help'."
@@ -334,7 +334,10 @@ class KafkaCommand(click.Command):
             self.check(parsed)
 
     def _explain_second_action(self, parsed: GivenOptions) -> str | None:
-        """Advice for `topics describe list`: a topic or group may be named like an action."""
+        """Return a hint to use --topic or --group if two actions were typed, as in `topics describe list`.
+
+        The second action may be meant as the name of a topic or group.
+        """
         option = conventions.MAIN_OPTIONS.get(str(self.name))
         if option is None or not parsed.action_words or parsed.has(option.lstrip("-")):
             return None
@@ -447,7 +450,7 @@ class KafkaCommand(click.Command):
             return None
 
     def _explain_second_value(self, option: click.Option, word: str, parsed: GivenOptions) -> str | None:
-        """Advice for a plain word after the value of an option that takes one value."""
+        """Return a hint for an extra argument after an option's value, such as to quote * or repeat the option."""
         name = long_name(option)
         value = (parsed.values(name) or [""])[-1]
         if option.is_flag or not value:
@@ -461,7 +464,7 @@ class KafkaCommand(click.Command):
         return None
 
     def _suggest_option(self, word: str, by_spelling: Mapping[str, click.Option], parsed: GivenOptions) -> str | None:
-        """Advice for a plain word: it may be a mistyped action, or a topic or group without its option."""
+        """Return a hint for an unexpected positional argument: a mistyped action, or a missing option name."""
         if "=" in word and "--add-config" in by_spelling:
             return f"Did you mean --add-config {properties.hide_secrets(word)}?"
         if "=" in word:

@@ -170,7 +170,7 @@ class MissingRight(NamedTuple):
 
 
 class MissingPermissions:
-    """Collects the permissions that the requests of a command lacked, each once, in `missing`."""
+    """Collects in `missing` the distinct ACL permissions whose absence caused authorization errors."""
 
     def __init__(self, command: str) -> None:
         self._purpose = PURPOSES.get(command, "DESCRIBE")

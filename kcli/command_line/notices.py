@@ -7,7 +7,7 @@ STDERR = 2
 
 
 class PendingNotices:
-    """Notices that never block: what a stopped terminal does not accept is kept for later."""
+    """Writes warnings to stderr without blocking, buffering the text that a paused terminal does not accept."""
 
     def __init__(self) -> None:
         self._out = NonblockingOutput(STDERR)

@@ -137,7 +137,7 @@ def output(body: Callable[..., Report]) -> Body:
 
 
 def report_journal_entry(entry: str | None) -> None:
-    """Add the field `journal` to the data of the running command: the id for `kcli undo`, or None without an entry."""
+    """Add the id that `kcli undo` takes to the command's JSON output, as `journal`; None if there is no id."""
     if context := click.get_current_context(silent=True):
         context.meta[JOURNAL_ENTRY] = entry or context.meta.get(JOURNAL_ENTRY)
 
@@ -185,7 +185,10 @@ def is_short_form_on_terminal() -> bool:
 
 
 def shows_terminal_view() -> bool:
-    """Whether kcli's own output replaces Kafka's: true for a short form whose text output goes to a terminal."""
+    """Return whether to print kcli's human-friendly output instead of the output of Kafka's tool.
+
+    That is the case if the command was typed in kcli's short syntax and prints text to a terminal.
+    """
     return is_short_form_on_terminal() and output_format() == "text"
 
 

@@ -40,12 +40,12 @@ class ProgressLine:
             show_progress(text)
 
     def describe(self, text: str) -> None:
-        """Set what the command waits for. The next `tick` shows it."""
+        """Set the waiting message of the progress line. The next `tick` displays it."""
         self._waiting_text = text
         self._due_s = 0.0
 
     def tick(self) -> None:
-        """Show what the command waits for, with one more dot if that is due."""
+        """Redraw the waiting message with one more trailing dot, if the progress line is due for an update."""
         if self.is_due():
             self._waiting_text += "."
             self.show(self._waiting_text)

@@ -19,7 +19,7 @@ def can_prompt() -> bool:
 
 
 def is_typed() -> bool:
-    """Whether a person has typed this command, rather than started a script that runs it on the same terminal.
+    """Return whether the user typed this command at an interactive shell, rather than ran it from a script.
 
     An interactive shell makes each command the leader of the terminal's foreground process group; a script does not.
     """
@@ -30,7 +30,7 @@ def is_typed() -> bool:
 
 
 def record_confirmation() -> None:
-    """Note that the user has agreed at a prompt: from then on, the command may do only what was shown."""
+    """Record that the user confirmed a plan at a prompt, after which the command may make only those changes."""
     if context := click.get_current_context(silent=True):
         context.meta[ANSWERED] = True
 

@@ -137,7 +137,10 @@ def current_mark() -> "Mark | None":
 
 
 def approve_cluster(cluster_id: str | None, addresses: Collection[Address] = ()) -> None:
-    """Like `guard.approve_change`, for a change without a Kafka request: over ssh, or to a local cluster's files."""
+    """Enforce a cluster's read-only or protected status for a change made without a Kafka request.
+
+    This is `guard.approve_change` for changes over ssh, or to a local cluster's files.
+    """
     if isinstance(guard.current, CommandGuard):
         guard.current.approve(find_mark(None, addresses, lambda: cluster_id))
 

@@ -225,7 +225,7 @@ def action_values(ctx: click.Context) -> list[str]:
 
 
 def explain_word(ctx: click.Context, word: str) -> str | None:
-    """Advice for a plain word that is an action in other programs."""
+    """Return a hint if `word` is a subcommand of other Kafka clients that this command lacks, or else None."""
     return hints.WORD_HINTS.get(command_name(ctx), {}).get(word)
 
 

@@ -52,13 +52,13 @@ def printable_options(options: Sequence[str]) -> tuple[str, ...]:
 
 
 def without_implied(options: Sequence[str]) -> tuple[str, ...]:
-    """Return cluster options without the address or context that a command in this shell would get anyway."""
+    """Return `options` without a leading --bootstrap-server or --context that only repeats the default."""
     is_implied = tuple(options[:2]) == _context_data().get(IMPLIED_OPTIONS)
     return tuple(options[2:] if is_implied else options)
 
 
 def suggest_command(*words: str) -> str:
-    """A command line of kcli in its short form, for the cluster of this call."""
+    """Format a kcli command for the user to paste, targeting the same cluster as the running command."""
     # Most calls suggest nothing.
     from kcli.command_line.advice_lines import advice_line
 
@@ -111,7 +111,7 @@ def store_cluster_options(options: tuple[str, ...], *, is_typed: bool) -> None:
 
 
 def use_cluster(address: str, config: str | None) -> None:
-    """Store the cluster of a command that has started the cluster itself, instead of connecting by its options."""
+    """Make suggested commands target the cluster at `address`, which the running command has started itself."""
     config_option = ("--command-config", config) if config else ()
     store_cluster_options(("--bootstrap-server", address, *config_option), is_typed=True)
 

@@ -15,7 +15,7 @@ Failed = Mapping[FailedItem, BrokerError] | Mapping[TopicPartition, BrokerError]
 
 
 def error_lines(failed: Failed) -> tuple[str, ...]:
-    """A line for each reason, such as "orders-2, orders-5 and 17 more: no leader"."""
+    """Return a line for each distinct error, such as "orders-2, orders-5 and 17 more: no leader"."""
     names_by_reason: dict[str, list[str]] = {}
     for item, error in failed.items():
         has_standard_message = error.message == error_message(error.code) or item_name(item) in error.message

@@ -44,7 +44,10 @@ CONNECTION_TIMEOUT = "call_timeout_ms"
 
 
 def with_wait(connection: Connection) -> Connection:
-    """Return the connection with the running command's wait for the first broker. Shell completion never waits."""
+    """Return a copy of `connection` with the running command's timeout for reaching the first broker.
+
+    During shell completion, which never waits, `connection` is returned unchanged.
+    """
     context = click.get_current_context(silent=True)
     if context is None or context.resilient_parsing:
         return connection

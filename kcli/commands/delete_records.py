@@ -69,7 +69,7 @@ class _LogStarts(ClusterResources[TopicPartition, int]):
         }
 
     def is_visible(self, key: TopicPartition, requested: int) -> bool:
-        """Return False: a deletion is never confirmed by polling.
+        """Return whether polling shows that the records were deleted: always False, as polling is not needed.
 
         The DeleteRecords response already has the new log start offset, and the client retries until it gets a
         response.
@@ -259,7 +259,7 @@ def _suggest_topics(admin: Admin, failed: Mapping[TopicPartition, BrokerError]) 
 def _preview(
     admin: Admin, offsets: dict[TopicPartition, int]
 ) -> tuple[tuple[RecordDeletion, ...], dict[TopicPartition, BrokerError]]:
-    """What would be deleted, and which partitions would fail."""
+    """Return the record deletions for a dry run, and the error of each partition that would fail."""
     starts = admin.list_offsets(dict.fromkeys(offsets, EARLIEST))
     ends = admin.list_offsets(dict.fromkeys(offsets, LATEST))
     failed = {

@@ -220,7 +220,7 @@ def _dump_log(path: str, request: DumpRequest, findings: IndexFindings, add_line
 
 
 def _range_of_name(path: str) -> str:
-    """Return the heading with the start offset of a log or the end offset of a snapshot, from its name.
+    """Return a dump's heading: a segment's base offset or a snapshot's end offset, from the file name.
 
     Raises ConfigurationError.
     """

@@ -101,7 +101,7 @@ def _check_numbers(request: LatencyRequest) -> None:
 
 
 def _number_option(name: str, unit: str, meaning: str) -> Callable[[Callable[..., Report]], Callable[..., Report]]:
-    """An option for a number: 0 by default, and 0 without a value."""
+    """Return a decorator that adds an integer option, which is 0 if it is omitted or has no argument."""
     return click.option(name, cls=options.OptionalValue, bare="0", type=INT, metavar=unit, default=0, help=meaning)
 
 

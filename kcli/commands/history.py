@@ -54,7 +54,7 @@ def command(connection: Connection, last: int | None, show_all: bool) -> Report:
 
 
 def _chosen_cluster(connection: Connection, *, is_brief: bool) -> object:
-    """The id of the cluster whose changes are listed, or ALL_CLUSTERS."""
+    """Return the id of the cluster whose change history should be listed, or ALL_CLUSTERS."""
     context = click.get_current_context()
     if CONTEXT in context.meta or any(context.params[name] for name in ("bootstrap_server", "command_config")):
         with options.open_admin(connection) as admin:

@@ -118,7 +118,7 @@ class ProducerPerfRequest(NamedTuple):
 
     @property
     def records(self) -> int:
-        """The number of records after which the run ends."""
+        """Return the total number of records that the benchmark sends before it ends."""
         return self.limits.record_count(self.num_records)
 
     @property
@@ -316,7 +316,7 @@ def _connection(request: ProducerPerfRequest) -> Connection:
 
 
 def _loads(request: ProducerPerfRequest, config: ProducerConfig) -> list[ProducerLoad]:
-    """The records for each producer. Raises Failure."""
+    """Split the benchmark's records and throughput evenly, and return each producer's share. Raises Failure."""
     total = request.records
     producers = request.producers
     make_payloads = _payloads(request, wide=config.codec != 0)

@@ -234,7 +234,7 @@ def _voters(node: "FormattedNode", standalone: bool, initial: str | None) -> tup
 
 
 def _inspect(path: str) -> LogDir:
-    """The state of a log directory."""
+    """Return the state of the log directory at `path`: missing, file, broken, empty or formatted."""
     from kcli.server_files import storage as files
 
     path = path.rstrip("/") or "/"

@@ -186,7 +186,7 @@ def _is_kcli(path: str) -> bool:
 
 
 def _write(path: str, text: str) -> None:
-    """Write a command, and replace an old one atomically, since it may be running."""
+    """Write an executable wrapper script, replacing an existing script atomically since it may be running."""
     new = f"{path}.new"
     with open(
         os.open(new, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o755), "w", encoding="utf-8", errors="surrogateescape"
@@ -196,9 +196,9 @@ def _write(path: str, text: str) -> None:
 
 
 def _script_name(name: str) -> str:
-    """Return the script name to pass to kcli.
+    """Return the Kafka script name that a wrapper script passes to kcli as its first argument.
 
-    Names without `kafka-` get .sh: plain connect-internal-topics is a kcli command.
+    Names without `kafka-` get the suffix .sh, since plain connect-internal-topics is a kcli command.
     """
     return name if name.startswith("kafka-") else name.removesuffix(SUFFIX) + SUFFIX
 

@@ -57,7 +57,10 @@ def _last_change(cluster_id: str | None) -> ToolChange:
 
 
 def _change_with_id(entry_id: str, cluster_id: str | None) -> ToolChange:
-    """Return the change with this id, preferably of this cluster; its tool rejects other clusters. Raises Failure."""
+    """Return the journal entry `entry_id`, preferring an entry recorded for `cluster_id`. Raises Failure.
+
+    The command that undoes the entry rejects an entry of another cluster.
+    """
     changes = [all_changes.read_change(*named) for named in all_changes.entry_ids() if named[1] == entry_id]
     changes = [change for change in changes if change.entry.cluster_id == cluster_id] or changes[:1]
     if not changes:

@@ -52,7 +52,10 @@ def group_progress(admin: Admin, snapshot: Snapshot, failed: Failed) -> tuple[Gr
 
 
 def _offsets_over_time(groups: Iterable[GroupProgress], snapshot: Snapshot) -> list[GroupOffsets]:
-    """Pair each group's committed offsets with those in the previous snapshot, skipping ended console consumers."""
+    """Return each group's committed offsets, both now and in the previous snapshot of the cluster.
+
+    Console consumer groups without members are skipped.
+    """
     previous = snapshot.earlier.previous or snapshot
     earlier = {group.group: group.committed for group in previous.groups or ()}
     watched_ms = snapshot.seen_ms - previous.seen_ms
@@ -70,7 +73,10 @@ def _unread_partitions(
     now_ms: int,
     failed: Failed,
 ) -> dict[tuple[TopicPartition, int], UnreadPartition]:
-    """Return the unread ranges by (partition, committed offset); groups at the same offset share an entry."""
+    """Describe the unread records after each committed offset, keyed by (partition, committed offset).
+
+    Consumer groups that have committed the same offset share an entry.
+    """
     positions: dict[TopicPartition, set[int]] = {}
     for offsets in committed.values():
         for partition, committed_offset in offsets.items():

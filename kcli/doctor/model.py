@@ -105,9 +105,9 @@ class DeadLetterSetup(NamedTuple):
 
 
 class TopicUse(NamedTuple):
-    """Signs that a topic is in use.
+    """Whether a topic has been written to, still has records, and has consumers.
 
-    `has_readers`: a group has committed offsets for the topic, or is assigned to it.
+    `has_readers` is true if a group has committed offsets for the topic, or is assigned to it.
     """
 
     name: str
@@ -173,7 +173,9 @@ class DiskSpace(NamedTuple):
 
 
 class EarlierSnapshots(NamedTuple):
-    """Earlier states of the cluster, for comparison. A field is None or empty if there is no such state yet.
+    """Earlier snapshots of the cluster's state, to compare with the current snapshot.
+
+    A field is None or empty if no such snapshot has been taken yet.
 
     previous    the snapshot before this one
     older       a snapshot that is old enough for any active group to have committed offsets since

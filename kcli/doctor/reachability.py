@@ -25,7 +25,7 @@ Result = TypeVar("Result")
 
 
 class BrokerResponse(NamedTuple):
-    """What a broker reports at the address that it advertises.
+    """A broker's API versions and view of the cluster, as queried at its advertised address.
 
     versions         the requests that it supports, by API key: the oldest and the newest version
     metadata_offset  the offset of its metadata; -1 if it does not report that

@@ -34,9 +34,10 @@ def working_options(cluster_options: Sequence[str], snapshot: Snapshot) -> Seque
 
 
 def has_working_address(snapshot: Snapshot) -> bool:
-    """Return whether the user's bootstrap servers can be kept in suggested commands.
+    """Return whether the user's bootstrap servers work, or no working alternative is known.
 
-    They can if one of them reaches a broker with current metadata, or if no reachable address is known.
+    A server works if it leads to a broker with current metadata. If the result is false, suggested commands use other
+    addresses.
     """
     cut_off = {
         Connection(((broker.host, broker.port),), {}).named
@@ -157,7 +158,7 @@ def listing(checks: Mapping[str, str], columns: int | None = None) -> str:
 
 
 def unknown(snapshot: Snapshot) -> tuple[str, ...]:
-    """The parts of the snapshot that could not be read, one line for each reason."""
+    """Return output lines that list which cluster information could not be read, one line for each reason."""
     parts_by_reason: dict[str, list[str]] = {}
     for part, reasons in snapshot.unknown.items():
         for reason in reasons:

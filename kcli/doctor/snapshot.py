@@ -56,7 +56,7 @@ BROKER_PARTS = frozenset(
 
 
 class _QueryResult(NamedTuple):
-    """The result of a query, and why parts of it are missing."""
+    """One query's contribution to the cluster snapshot, and the errors that left it incomplete."""
 
     update: queries.Update
     problems: tuple[str, ...]
@@ -173,9 +173,9 @@ def _run_query(
 
 
 def _reasons(failed: Mapping[FailedItem, BrokerError]) -> tuple[str, ...]:
-    """Return one error line per reason. A network error is only "no answer", since the connection checks explain it.
+    """Return one line for each distinct error in `failed`, ignoring topics that were deleted meanwhile.
 
-    Topics that were deleted in the meantime are not reported.
+    Network errors are shown without details, since the connection checks explain them.
     """
     no_response = BrokerError(ErrorCode.NETWORK_EXCEPTION, "no answer")
     errors = {item: error for item, error in failed.items() if error.code != ErrorCode.UNKNOWN_TOPIC_OR_PARTITION}

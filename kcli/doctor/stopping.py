@@ -119,9 +119,10 @@ def _open_admin(connection: Connection, snapshot: Snapshot) -> Admin:
 
 
 def _watch_quorum(connection: Connection, snapshot: Snapshot, stopped: Collection[int]) -> tuple[Snapshot, set[int]]:
-    """Return the snapshot with the latest KRaft quorum state, and the dedicated controllers that have stopped fetching.
+    """Poll the KRaft quorum until all dedicated controllers have fetched from its leader, or time is up.
 
-    A controller that is also a broker was already contacted for the snapshot, so its fetches are not awaited.
+    Return the updated snapshot, and the ids of the controllers that did not fetch. A controller that is also a broker
+    was already contacted for the snapshot, so its fetches are not awaited.
     """
     if snapshot.quorum is None:
         return snapshot, set()

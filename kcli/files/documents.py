@@ -168,7 +168,7 @@ def mistyped_fields(value: Any, schema: str, named: str) -> list[str]:
     root = _schema(schema)
 
     def search(values: list[Any], part: Mapping[str, Any], place: str) -> Iterator[str]:
-        """Yield warnings about misspelled field names in `values`, which all belong to the subschema `part`.
+        """Yield warnings about misspelled field names in JSON `values` that the JSON Schema `part` describes.
 
         The values are checked together for speed, since a list may have a million items.
         """

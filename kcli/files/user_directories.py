@@ -52,9 +52,9 @@ def _is_home(directory: str) -> bool:
 
 
 def _temporary(variable: str) -> str:
-    """Create and return a substitute home directory in the temp directory.
+    """Create and return a directory in the system's temp directory, for a user without a home directory.
 
-    Raises ConfigurationError if another user owns it.
+    Raises ConfigurationError if another user owns that directory.
     """
     import tempfile  # takes 5 ms
 

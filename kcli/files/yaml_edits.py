@@ -41,7 +41,7 @@ def apply_values(text: str, new_values: Mapping[str, Any], path: str) -> str:
 
 
 def _edits(text: str, mapping: Any, new_values: Mapping[str, Any]) -> Iterator[_Edit]:
-    """The edits that give a mapping its new values."""
+    """Yield the text edits that change the YAML node `mapping` so that it contains `new_values`."""
     import yaml
 
     from kcli.files import yaml_values

@@ -42,9 +42,9 @@ def flattened(groups: Mapping[str, Mapping[TopicPartition, Item]]) -> dict[Group
 def errors_of_group(
     group: str, partitions: Collection[TopicPartition], send: Callable[[], Errors[TopicPartition]]
 ) -> dict[GroupPartition, BrokerError | None]:
-    """Call `send` unless `partitions` is empty, and return the errors.
+    """Send a group's offset request by calling `send`, and return the error for each (group, partition).
 
-    A group-level error is reported for every partition.
+    Nothing is sent if `partitions` is empty. A group-level error is reported for every partition.
     """
     try:
         return flattened({group: send()}) if partitions else {}
@@ -112,7 +112,7 @@ class CommittedOffsets(GroupOffsets[CommittedOffset | None]):
         return flattened(render.parse_offset_rows(entry.former)), flattened(render.parse_offset_rows(entry.new or ()))
 
     def irreversible_parts(self, entry: ChangeEntry) -> list[str]:
-        """List the internal Streams topics that the journaled change deleted, which an undo cannot restore."""
+        """List what undoing the change in `entry` cannot restore: the Streams internal topics that it deleted."""
         deleted: TopicIds = entry.details.get("deleted_topics", {})
         current = self.read_topic_ids(deleted) if deleted else {}
         return [
@@ -149,9 +149,9 @@ class GroupDeletion(ClusterResources[str, Offsets]):
         return self._last_read
 
     def send(self, values: Mapping[str, Offsets]) -> Errors[str]:
-        """Delete the groups, and return the error of each.
+        """Delete the groups, and return each group's error, or None for success.
 
-        GROUP_ID_NOT_FOUND counts as success for a group that had offsets just before, since it then comes from a
+        GROUP_ID_NOT_FOUND counts as success for a group that had offsets just before, since the error then comes from a
         retried request.
         """
         errors = self._delete([*values])

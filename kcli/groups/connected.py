@@ -17,9 +17,9 @@ own_connection = options.connection(timeout_ms=TIMEOUT_MS)
 
 
 def group_connection(body: Callable[..., Result]) -> Body:
-    """Decorate a group command with its connection.
+    """Decorate a group command such as consumer-groups so that it receives a cluster connection.
 
-    As in Kafka's tools, broker errors are prefixed with the Java exception.
+    As in Kafka's tools, broker errors are prefixed with the Java exception's class name.
     """
 
     @functools.wraps(body)

@@ -156,9 +156,9 @@ def existing_partitions(admin: Admin, partitions: Collection[TopicPartition], fa
 
 
 def topics_of_scopes(admin: Admin, scopes: Iterable[plan.Scope]) -> tuple[Topic, ...]:
-    """Describe the existing topics that `scopes` specify without partitions.
+    """Describe the topics that were specified whole (`orders`) rather than with partitions (`orders:0,1`).
 
-    Raises Failure if a topic name is empty.
+    Topics that do not exist are omitted. Raises Failure if a topic name is empty.
     """
     names = sorted({topic for topic, numbers in scopes if numbers is None})
     if "" in names:

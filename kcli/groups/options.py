@@ -127,7 +127,7 @@ def check_describe(given: GivenOptions, views: Collection[str] = VIEWS) -> None:
 
 
 def check_views(given: GivenOptions) -> None:
-    """Raise UsageError for a view or filter option that the given action does not accept.
+    """Raise UsageError if an output option, such as --verbose or --type, does not fit the chosen action.
 
     Kafka's tools check this first.
     """

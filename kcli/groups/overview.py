@@ -80,7 +80,7 @@ def _describe_groups(admin: Admin, types: Mapping[str, str]) -> dict[str, Group 
 
 
 def _as_group(group: StreamsGroup) -> Group:
-    """Convert a streams group to a Group whose members are assigned the partitions of their active tasks."""
+    """Convert a streams group to a generic Group, deriving each member's partitions from its active tasks."""
     members = tuple(
         GroupMember(member.id, None, member.client_id, member.host, group.partitions(member))
         for member in group.members

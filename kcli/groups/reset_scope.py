@@ -24,7 +24,10 @@ class PinnedTopics:
         self._pin({text.partition(":")[0] for text in request.topic} - {""})
 
     def add(self, partitions: Iterable[TopicPartition]) -> None:
-        """Also pin the topics that appear only in a file or in the committed offsets."""
+        """Record the topic ids of `partitions` too, to detect topics that are recreated during the offset reset.
+
+        This is for topics that appear only in a file or in the committed offsets.
+        """
         self._pin({topic for topic, _ in partitions})
 
     def _pin(self, names: set[str]) -> None:

@@ -175,7 +175,7 @@ class _Consumption:
         )
 
     def _entries(self, partition: TopicPartition, offset: int, end: int | None) -> Iterator[LogEntry]:
-        """The batches from an offset up to `end`, or up to the high watermark. They are read as they are needed."""
+        """Lazily read a partition's record batches from `offset` to `end`, or to the high watermark if it is None."""
         while end is None or offset < end:
             data = memoryview(_unwrap(self._admin.read_records([(partition, offset)]))[partition, offset])
             if len(data) < batch.HEADER_SIZE:

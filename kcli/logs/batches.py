@@ -35,7 +35,10 @@ Read = Callable[[int, int], bytes]  # (position, size) -> bytes; fewer only at t
 
 
 class SegmentBatch(NamedTuple):
-    """A batch, or a format 0 or 1 message: `size` bytes at index `at` of `chunk`, and at `position` in the file."""
+    """A record batch (or a format 0 or 1 message) that was read from a log segment file.
+
+    Its `size` bytes start at index `at` of the buffer `chunk`, and at byte `position` of the file.
+    """
 
     chunk: bytes
     at: int

@@ -17,7 +17,7 @@ TORN = "Incorrect declared batch size, premature EOF reached"
 
 
 class DumpedRecord(NamedTuple):
-    """A record with the fields that a dump shows.
+    """A record from a log segment, with the fields that `kcli dump-log` prints.
 
     crc, is_valid  of a format 0 or 1 message; None and True for format 2 records, which have no separate CRC
     """

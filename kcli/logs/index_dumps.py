@@ -150,7 +150,7 @@ class _BatchSearch:
         self._offset = -1
 
     def reaching(self, offset: int, position: int) -> SegmentBatch | None:
-        """Return the first batch from `position` on whose last offset is at least `offset`.
+        """Scan the segment from byte `position`, and return the first batch that ends at or after `offset`.
 
         Raises CorruptFile, UnreadableBatch.
         """

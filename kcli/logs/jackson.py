@@ -16,7 +16,7 @@ def dumps(value: Any) -> str:
 
 
 def _numbers(value: Any) -> Any:
-    """Return `value` with each float replaced by a JSON fragment in Java's format."""
+    """Recursively replace the floats in `value` so that they serialize to JSON as Java would format them."""
     match value:
         case float():
             import orjson

@@ -21,7 +21,7 @@ NEAR_BYTES = 64 << 10
 
 
 class LookupStep(NamedTuple):
-    """One step of a search: a sentence, details, and the same facts as JSON values."""
+    """One step in the explanation of how a broker finds a record on disk, both as text and as JSON data."""
 
     title: str
     lines: tuple[str, ...]
@@ -107,7 +107,10 @@ def find_by_time(segments: Sequence[Segment], moment_ms: int) -> LookupResult:
 
 
 def _from_index(segment: Segment, offset: int, steps: list[LookupStep]) -> int:
-    """Return the position at which the offset index starts the scan of a segment, and append this step to `steps`."""
+    """Look up `offset` in the segment's offset index, and return the file position at which to start scanning.
+
+    An explanation of the lookup is appended to `steps`.
+    """
     path = f"{segment.stem}.index"
     name = os.path.basename(path)
     if not os.path.exists(path):
@@ -132,7 +135,10 @@ def _from_index(segment: Segment, offset: int, steps: list[LookupStep]) -> int:
 def _scan(
     segment: Segment, position: int, is_wanted: Callable[[SegmentBatch], bool], goal: str, steps: list[LookupStep]
 ) -> SegmentBatch | None:
-    """Read batches from `position` until one matches, and append this step to `steps`."""
+    """Return the segment's first batch at or after byte `position` for which `is_wanted` is true, or None.
+
+    An explanation of the scan is appended to `steps`.
+    """
     lines, passed_batches, result, description = list[str](), 0, None, ""
     with open_file(segment.log) as file:
         if position > file.size:

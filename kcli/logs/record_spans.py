@@ -122,7 +122,7 @@ def _field(data: bytes, position: int) -> tuple[int, int, int]:
 
 
 def _names(data: bytes, position: int) -> tuple[str, int]:
-    """The names of the headers, and the position of the last byte of the record."""
+    """Return a record's header keys, joined by commas, and the position of the record's last byte."""
     count, position = (
         _rest_of_varint(data, position + 1, data[position]) if data[position] > 127 else (data[position], position + 1)
     )

@@ -54,7 +54,7 @@ def _record(
 
 
 def _batch_fields(header: Header) -> dict[str, Any]:
-    """The fields of a record that come from its batch, if they are set."""
+    """Return the leader epoch and producer fields of a batch header, where set, for each record's JSON."""
     fields: dict[str, Any] = {}
     if header.partition_leader_epoch != NONE:
         fields["leader_epoch"] = header.partition_leader_epoch

@@ -28,7 +28,7 @@ class TextOptions(NamedTuple):
 
 
 class SegmentText:
-    """Formats the batches of a segment as text, and passes the text to `write` in portions.
+    """Formats a log segment's record batches as kafka-dump-log.sh does, and passes the text to `write`.
 
     gaps  pairs of offsets between which offsets are missing; the first is -1
     """
@@ -92,7 +92,7 @@ class SegmentText:
             self._write("\n")
 
     def _fast_text(self, data: bytes, head: Header) -> bytes:
-        """The lines for all records of a batch whose contents are printed as text, or not printed.
+        """Format all records of a batch as dump-log lines: the fast path for UTF-8 or unprinted keys and values.
 
         Raises NeedsCheckedRead, IndexError, UnicodeDecodeError: the records must be read one by one.
         """

@@ -97,7 +97,7 @@ def _broker_identity(admin: Admin, plan: Plan) -> Authentication:
 
 
 def validated(admin: Admin, make_plan: Callable[[], Plan]) -> Plan:
-    """Make a plan, have the cluster validate it, and return it with any rejections.
+    """Build a manifest plan with `make_plan`, and add the errors of validate-only requests to its rejections.
 
     Retries for a while if the state that was read seems stale, since a request of a killed run may still be in flight.
     """
@@ -109,7 +109,7 @@ def validated(admin: Admin, make_plan: Callable[[], Plan]) -> Plan:
 
 
 class Job(NamedTuple):
-    """A validated plan for applying a manifest, with the credentials needed to execute it.
+    """A validated plan for applying a manifest, with the SCRAM credentials that it will set.
 
     expected  the values that the cluster must have at the end, in addition to those that the plan sets
     """

@@ -19,7 +19,10 @@ NO_AUTHORIZER = "ACLs need a cluster with an authorizer, such as that of 'kcli c
 
 
 def read_state(admin: Admin, named: Collection[Resource], scope: Scope | None = None) -> State:
-    """Read the resources in `named` or within `scope`, and possibly others. Raises Failure if some cannot be read."""
+    """Read the current state of the topics, ACLs and other resources that are in `named` or match `scope`.
+
+    The result may include more resources. Raises Failure if some cannot be read.
+    """
     state, _ = read_state_and_omissions(admin, named, scope or {})
     return state
 

@@ -73,7 +73,7 @@ class _BatchValues(ClusterResources[Field, str | None]):
         return self._values(keys)
 
     def _values(self, keys: Collection[Field]) -> dict[Field, str | None]:
-        """Return the requested value of each field that the cluster state already satisfies, and OTHER for the rest."""
+        """Map each (resource, field) in `keys` to its requested value if the cluster has it, or else to OTHER."""
         values = {}
         for resource, field in keys:
             expected = self._expected[resource]
@@ -250,7 +250,7 @@ def _keys(change: Change) -> list[Field]:
 
 
 def _parts(changes: Sequence[Change], keys: Collection[Field]) -> list[Change]:
-    """Return the changes reduced to the fields in `keys`, omitting changes that have none of them."""
+    """Return the manifest `changes` restricted to the (resource, field) pairs in `keys`; drop empty changes."""
     return [
         change.part(fields)
         for change in changes

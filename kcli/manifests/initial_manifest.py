@@ -22,7 +22,7 @@ from kcli.report import Report
 
 
 class Consent(Enum):
-    """How the changes of a manifest are confirmed."""
+    """Whether applying a manifest prompts, proceeds unprompted, or proceeds only if no records are lost."""
 
     PROMPT = auto()
     AGREE = auto()

@@ -53,9 +53,9 @@ class Run(NamedTuple):
 
 
 class Task(NamedTuple):
-    """The purpose of a manifest run, for the run's journal entry.
+    """What a `kcli manifest` run sets out to do, as stored in its journal entry.
 
-    A task holds the action, the manifest's digest and files, or the entry to undo.
+    `what` is the action, `goal` the manifest's digest, and `undoes` the id of the entry to revert, if any.
     """
 
     what: str
@@ -115,9 +115,9 @@ def unfinished_run(cluster_id: str | None, task: Task) -> Run | None:
 def with_last_run(
     cluster_id: str | None, state: State, is_reverted: Callable[[Resource, str], bool]
 ) -> tuple[State, tuple[str, ...]]:
-    """Overlay the cluster state with the values of the last manifest run that a lagging broker does not report yet.
+    """Correct `state` for a lagging broker by overlaying the values that the last manifest run has set.
 
-    Return the new state, and a warning if any value was overlaid.
+    Return the corrected state, and a warning if any value was overlaid.
 
     is_reverted  whether the next plan reverts a field; only such fields are overlaid, or the plan would skip them
     """

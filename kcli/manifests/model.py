@@ -162,7 +162,7 @@ IDEMPOTENT_STEPS = frozenset({
 
 
 class Change(NamedTuple):
-    """What one step does to one resource. `old` and `new` have the same fields."""
+    """A planned change to one resource, such as a topic: the `old` and `new` values of the same fields."""
 
     step: Step
     resource: Resource

@@ -44,7 +44,7 @@ def with_effects(admin: Admin, plan: Plan, principal: str | None) -> Plan:
 
 
 def require_same_losses(admin: Admin, plan: Plan) -> None:
-    """After a prompt, check that new configs delete no more records than the plan has shown.
+    """Check after the user confirms that the planned configs delete no more records than were previewed.
 
     Raises ConfigurationError.
     """
@@ -56,9 +56,9 @@ def _config_changes(plan: Plan) -> ConfigChanges:
 
 
 def with_validation(admin: Admin, plan: Plan) -> tuple[Plan, bool]:
-    """Validate the plan on the cluster.
+    """Send the plan's changes as validate-only requests, and return the plan with any rejections added.
 
-    Return the plan with the rejections, and whether an outdated read may explain the rejections.
+    Also return whether the rejections may be due to a plan that is based on stale metadata.
     """
     if plan.rejections:
         return plan, False
@@ -137,9 +137,9 @@ class _Preview:
         return {change.key: by_topic[change.resource.name] for change in changes if change.resource.name in by_topic}
 
     def _reject_partitions_of_moving_topics(self) -> None:
-        """Reject adding partitions during a reassignment.
+        """Reject adding partitions to a topic that is being reassigned.
 
-        The new partitions would get the first partition's inflated replica count.
+        The new partitions would copy the first partition's replica count, which is temporarily too high.
         """
         growing = {change.resource for change in self._changes(Step.ADD_PARTITIONS)}
         # Topics whose replicas the plan changes wait for their moves.
@@ -153,7 +153,7 @@ class _Preview:
     def _reject_harm_to_internal_topics(self) -> None:
         """Reject adding partitions to an internal topic, or disabling its compaction.
 
-        `defaults` apply to an internal topic that the files list, and --yes would accept that unseen.
+        A manifest's `defaults` could cause such a change unnoticed, especially with --yes.
         """
         harmed = (
             change.resource.name

@@ -68,7 +68,10 @@ def move(admin: Admin, changes: Sequence[Change], options: ApplyOptions) -> Repo
 
 
 def clear_throttles(admin: Admin, topics: Collection[str]) -> None:
-    """Restore the throttles that an earlier run has left for these topics, if its moves have ended meanwhile."""
+    """Remove the replication throttles that an earlier `apply` set for these topics.
+
+    Previous throttle values are restored. Does nothing while any reassignment is in progress.
+    """
     if topics and not moves_in_progress(admin):
         steps = [entry for entry in journal.recent_entries(admin.cluster_id()) if entry.of_manifest]
         own = [entry for entry in steps if any(target.topic in topics for target in entry.plan)]

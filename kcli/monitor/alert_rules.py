@@ -141,7 +141,7 @@ def parse_rules(entries: Sequence[Mapping[str, object]]) -> tuple[AlertRule, ...
 
 
 def _silent_topics(rule: AlertRule, state: ClusterState) -> Conditions:
-    """Topics to which nothing is written."""
+    """Return an alert condition for each topic that matches the rule and receives no records."""
     rates = {name: topic.records_in for name, topic in state.topics.items() if re.fullmatch(rule.topic, name)}
     return {
         Alert(SILENT, name, rule.lasting): None if rate is None else f"Nothing is written to {name}"

@@ -17,7 +17,7 @@ SOCKET_TIMEOUT_S = 10.0
 
 
 class _NoRedirects(urllib.request.HTTPRedirectHandler):
-    """Disables HTTP redirects, which would be followed with a request that lacks the alert."""
+    """Disables HTTP redirects, because urllib would resend a webhook's POST as a GET without its body."""
 
     def redirect_request(
         self, req: urllib.request.Request, fp: IO[bytes], code: int, msg: str, headers: Message, newurl: str

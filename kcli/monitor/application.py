@@ -66,7 +66,7 @@ class Access(NamedTuple):
         return Editor(user.name if user and user.name else _local_user(), request.client.host if request.client else "")
 
     def rejection(self, request: Request) -> ChangesNotAllowed | None:
-        """Why the sender of a request may not change anything; None if an editor has sent it."""
+        """Return the error if an HTTP request's user may not change the cluster, otherwise None."""
         try:
             self.editor(request)
         except ChangesNotAllowed as error:

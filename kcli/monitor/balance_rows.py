@@ -9,7 +9,10 @@ from kcli.reassignments.plan.comparison import broker_weights
 
 
 def balance_rows(snapshot: Snapshot) -> list[Row]:
-    """A row for each live broker. `bars` has the length of each bar, from 0 to 1; what is unknown is None."""
+    """Return each live broker's disk usage, bytes in and leader count as a row for the web page.
+
+    `bars` has the same values scaled from 0 to 1 for a bar chart. Unknown values are None.
+    """
     layout = replica_layout(snapshot)
     weights = broker_weights(layout)
     capacities = {broker: disk.capacity for broker, disk in layout.disks.items() if disk.capacity}

@@ -86,7 +86,10 @@ def _partitions(before: Poll, after: Poll) -> Changes:
 
 
 def _groups(before: Poll, after: Poll) -> Changes:
-    """Groups that lost all members, or got members again; a group that is missing in a poll may only be unknown."""
+    """Return events for the consumer groups that became empty, or non-empty, between two polls.
+
+    A group that is missing from either poll is ignored, since its state may just be unknown.
+    """
     earlier = before.groups
     later = after.groups
     in_both = sorted(earlier.keys() & later.keys())

@@ -129,9 +129,9 @@ class ClusterQueries:
         return tuple(sending.check_record(outgoing, line, topic, self._cluster.connection))
 
     def group_delays(self, fields: Fields) -> Row:
-        """Return a group's partitions with the age of each one's oldest unread record.
+        """Return a consumer group's lag in time for each partition: the age of its oldest unconsumed record.
 
-        A regular poll checks only one partition.
+        The monitor's periodic poll measures this only for the most lagging partition.
         """
         poll = self._poll_loop.current_state().poll
         name = fields.get("name", "")

@@ -65,7 +65,7 @@ class CommandRequests:
         return _status(self.start(self.command(fields), editor, fields))
 
     def mark(self) -> Mark | None:
-        """Return the cluster's Mark (read-only or protected) in the user's contexts, or None if there is no mark."""
+        """Return whether the user's contexts mark this cluster as read-only or protected; None if neither."""
         connection = self._original_cluster.connection
         state = self._poll_loop.status.state
         cluster_id = state.poll.cluster.id if state else None

@@ -162,9 +162,10 @@ class Change:
 
 
 def _undo_form(receipts: IO[bytes]) -> dict[str, str] | None:
-    """Return the undo form's fields for the command's last journal entry that still exists.
+    """Return the web form fields that undo a command's last change, or None if nothing can be undone.
 
-    Rejected entries are removed from the journal.
+    `receipts` lists the journal entries that the command wrote. Entries of rejected changes no longer exist and are
+    skipped.
     """
     receipts.seek(0)
     for line in reversed(receipts.read().decode().splitlines()):

@@ -98,7 +98,7 @@ class DoctorLoop:
         memory.add(snapshot)
 
     def start_over(self) -> None:
-        """Forget the previous cluster, and run the checks soon."""
+        """Discard all snapshots and findings, because the cluster was replaced, and rerun the checks soon."""
         self._memory = SnapshotMemory()
         self.result = self.snapshot = self.error = None
         self.resets = Resets()

@@ -160,7 +160,7 @@ class Endpoints:
         return json_output.alerts(alerting.configs.rules, alerting.active, alerting.sent)
 
     def moves(self, query: QueryParams) -> Row:
-        """The reassignments in progress."""
+        """Return the partition reassignments in progress as JSON."""
         return json_output.moves(self.poll_loop.current_state().poll)
 
     def metrics(self) -> Response:

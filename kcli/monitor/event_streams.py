@@ -18,7 +18,10 @@ Events = Generator[Row, None, None]
 
 
 def limited(events: Events, slots: threading.Semaphore, rejection: Failure) -> Events:
-    """Yield `events` while holding one of the semaphore's slots. Raise the given Failure if no slot is free."""
+    """Yield `events` while holding a semaphore that limits concurrent streams.
+
+    Raises `rejection` if the limit has been reached.
+    """
     if not slots.acquire(blocking=False):
         raise rejection
     try:

@@ -53,7 +53,10 @@ def rejection(path: str, headers: Mapping[str, str], hosts: Collection[str] | No
 
 
 class Guard:
-    """Rejects requests that are not allowed, and adds security headers to all responses. Sets `user` of the scope."""
+    """ASGI middleware that checks each request's host, origin and password, and adds security headers.
+
+    It stores the authenticated user in `scope["user"]`.
+    """
 
     def __init__(self, app: ASGIApp, hosts: Collection[str] | None, passwords: Passwords | None) -> None:
         self._app, self._hosts, self._passwords = app, hosts, passwords

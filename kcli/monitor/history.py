@@ -115,7 +115,7 @@ class History:
             return [ClusterChange(*row) for row in self._database.execute(query, (since_ms, MAX_CHANGES))]
 
     def _average(self, from_span: int, to_span: int, last_ms: int) -> None:
-        """Write the average of the minute or hour that contains `last_ms`."""
+        """Downsample the metrics of the minute or hour that contains `last_ms` into one averaged sample."""
         start_ms = last_ms // to_span * to_span
         query = "select numbers from samples where span = ? and at_ms >= ? and at_ms < ?"
         rows = self._database.execute(query, (from_span, start_ms, start_ms + to_span))

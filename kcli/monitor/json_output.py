@@ -35,7 +35,10 @@ MAX_ERRORS = 20  # the maximum number that the overview lists
 
 
 def whole_state(state: ClusterState, doctor_result: DoctorResult, cluster_options: Sequence[str]) -> Row:
-    """Everything that the monitor knows, under schemas/output/monitor.schema.json."""
+    """Return the cluster's overview, brokers, topics and groups as JSON.
+
+    The format is defined in schemas/output/monitor.schema.json.
+    """
     return {
         **overview(state, doctor_result, cluster_options),
         "brokers": brokers(state),
@@ -325,7 +328,10 @@ def group_details(lag: GroupLag, state: ClusterState, earlier: Sample, cluster_o
 
 
 def stuck_by_group(snapshot: Snapshot | None) -> dict[str, Sequence[StuckPartition]]:
-    """Return each group's stuck partitions from the doctor's snapshot, except where the group merely has no members."""
+    """Return, by consumer group, the partitions whose committed offsets are stuck despite lag.
+
+    Partitions that are stuck only because the group has no members are omitted.
+    """
     groups = snapshot.groups or () if snapshot else ()
     return {group.group: [stuck for stuck in group.stuck if not stuck.is_only_stopped] for group in groups}
 

@@ -26,7 +26,7 @@ class MonitoredCluster(NamedTuple):
 
     @property
     def title(self) -> str:
-        """The name of the cluster's context if it has one, else its addresses."""
+        """Return the cluster's display name: its kcli context name, or else its addresses."""
         return dict(zip(self.cluster_options[::2], self.cluster_options[1::2], strict=True)).get("--context", self.name)
 
     @property
@@ -39,9 +39,9 @@ class MonitoredCluster(NamedTuple):
         return self.client(self.connection._replace(bootstrap=tuple(addresses) or self.connection.bootstrap))
 
     def pin_again(self) -> bool:
-        """Accept the cluster id that the bootstrap servers now report as the expected id; return whether it changed.
+        """Update the expected cluster id to the id that the bootstrap servers now report.
 
-        Raises Failure.
+        Returns whether the id changed. Raises Failure.
         """
         with self.client(self.connection._replace(pin=None)) as admin:
             cluster_id = admin.cluster_id()

@@ -97,7 +97,7 @@ class PollLoop:
 
     @property
     def error(self) -> Failure | None:
-        """Why the state that is shown is old; None if it is current."""
+        """Return the error if the last poll failed or the current poll is overdue, otherwise None."""
         overdue_s = time.monotonic() - self._last_poll_ended_s - self.interval_s
         if self.status.error is None and overdue_s > OVERDUE_S:
             return Failure(f"The current poll has been running for {format_duration(overdue_s)}")
@@ -120,7 +120,7 @@ class PollLoop:
         self.doctor_loop.run_soon()
 
     def announce_reset(self, group: str) -> None:
-        """Treat the next change of a group's committed offsets as a reset."""
+        """Treat the next change of a group's committed offsets as an offset reset, not as consumption."""
         self._announced_resets.add(group)
 
     def start(self, on_end: Callable[[], object]) -> None:
@@ -229,7 +229,7 @@ class PollLoop:
         self.status = PollStatus(state, history_error=history_error)
 
     def _notice_resets(self, poll: Poll) -> None:
-        """Detect offset resets, and keep them out of the rates and of the checks for progress."""
+        """Detect consumer group offset resets, so that they are not counted as consumed records."""
         if self._previous is None:
             return
         self.resets = self.doctor_loop.resets = self.resets.after(self._previous, poll, self._announced_resets)

@@ -53,7 +53,7 @@ class Poller:
             return self._poll(self._admin, {})
 
     def forget_slow_values(self) -> None:
-        """Make the next poll request configs and log start offsets, too."""
+        """Make the next poll also request topic configs and log start offsets, which most polls skip."""
         self._slow_poll_at = None
 
     def _poll(self, admin: Admin, failed: Failed) -> Poll:

@@ -19,7 +19,7 @@ MIN_TREND_RECORDS = 100  # and the change in records
 
 
 class ReplicaSpread(NamedTuple):
-    """How evenly a topic is spread over the live brokers; each value is a share of the brokers, from 0 to 1.
+    """How evenly a topic's replicas and leaders are distributed, in fractions of the live brokers.
 
     spread       brokers that have replicas of the topic
     skew         brokers that have more replicas than the average, rounded up
@@ -104,7 +104,10 @@ def bytes_in(state: ClusterState) -> float | None:
 
 
 def records_out(state: ClusterState) -> float | None:
-    """Records that groups commit per second, without groups that have never committed."""
+    """Return the records per second that all groups consume, judging by their committed offsets.
+
+    Groups that have never committed are ignored.
+    """
     return total(group.rate_out for group in state.groups if group.partitions != ())
 
 

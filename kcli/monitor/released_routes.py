@@ -128,7 +128,10 @@ class ReleasedRoutes:
 
 
 def _order_command(fields: Fields) -> FormCommand:
-    """Return the command that the request's `order` field selects. Raises UsageError."""
+    """Return the kcli command for a change request of the 0.2 HTTP API. Raises UsageError.
+
+    The request's `order` field is the action, such as drain, balance or reset.
+    """
     order = fields.get("order", "")
     if order in ("drain", "balance"):
         return form_command({**fields, "form": order})

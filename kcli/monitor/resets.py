@@ -49,5 +49,8 @@ class Resets(NamedTuple):
 
 
 def with_offsets_of(earlier: Poll, poll: Poll, groups: Collection[str]) -> Poll:
-    """Return `earlier` with the committed offsets of `groups` taken from `poll`, so that rates exclude the reset."""
+    """Return the `earlier` poll with the committed offsets of `groups` replaced by those in `poll`.
+
+    This keeps an offset reset of these groups out of their consumption rates.
+    """
     return earlier._replace(committed={**earlier.committed, **{group: poll.committed[group] for group in groups}})

@@ -107,7 +107,7 @@ def average(samples: Sequence[Mapping[int, float]]) -> dict[int, float]:
 
 
 def thin_out(times: Iterable[int], max_count: int) -> list[int]:
-    """Return at most `max_count` of the times, evenly spaced, including the newest."""
+    """Downsample ascending timestamps to at most `max_count`, evenly spaced and including the newest."""
     newest_first = [*times][::-1]
     stride = max(1, -(-len(newest_first) // max_count))
     return newest_first[::stride][::-1]

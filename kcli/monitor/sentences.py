@@ -6,7 +6,7 @@ MARK = "\0"  # a name cannot contain it once it is printable
 
 
 def marked(name: str) -> str:
-    """Enclose a name in marks, so that `parts` can split it from the rest of its sentence."""
+    """Wrap a resource name in delimiter characters, so that the web page can highlight it in a sentence."""
     return f"{MARK}{printable(name)}{MARK}"
 
 
@@ -16,5 +16,8 @@ def count(number: int) -> str:
 
 
 def parts(sentence: str) -> list[str]:
-    """Split a sentence into plain text and names, alternating. The first item is plain text, which may be empty."""
+    """Split a sentence at the delimiters that `marked` put around resource names.
+
+    The items alternate between plain text and names. The first is plain text, which may be empty.
+    """
     return sentence.split(MARK)

@@ -78,7 +78,7 @@ def wrapped(lines: Sequence[str], window: Window) -> list[str]:
 
 
 def groups_table(groups: Iterable[GroupLag], window: Window | None = None) -> str:
-    """The table of kcli lag."""
+    """Format the lag of consumer groups as the table that `kcli lag` prints."""
     return lag.groups([group._replace(group=printable(group.group)) for group in groups], window)
 
 

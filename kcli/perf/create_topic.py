@@ -12,7 +12,7 @@ from kcli_protocol.errors import ErrorCode
 
 
 def create_default_topic(connection: Connection) -> None:
-    """Create the default topic for a run without --topic, and print how to delete it. Raises Failure."""
+    """Create the topic that a benchmark uses without --topic, and print how to delete it. Raises Failure."""
     deletion = suggestions.suggest_command("topics", "--delete", "--topic", OWN_TOPIC)
     message = f"Creating topic {OWN_TOPIC}. Delete it with: {deletion}"
     create_if_missing(connection, NewTopic(OWN_TOPIC), lambda: print_message(message))

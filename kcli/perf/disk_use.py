@@ -86,17 +86,17 @@ class TopicStorage(NamedTuple):
 
 
 class Room(NamedTuple):
-    """The notices to print before a run, and the number of records after which it must end to avoid a full disk."""
+    """The result of a benchmark's disk space check: notices to print, and how many records fit on disk."""
 
     notices: tuple[str, ...] = ()
     records: int | None = None
 
     def limit(self, records: int, runs: int = 1) -> int:
-        """Cap `records` at this run's share of the disk space, which `runs` runs or processes share equally."""
+        """Cap a benchmark's record count at what fits on disk, split equally among `runs` runs or processes."""
         return records if self.records is None else min(records, max(self.records // runs, 1))
 
     def failures(self, sent: int, runs: int = 1) -> tuple[str, ...]:
-        """Return a failure message if a run has used up its share of the disk space."""
+        """Return a failure message if a benchmark's `sent` records have used up its share of the disk space."""
         if self.records is None or sent < self.records // runs:
             return ()
         return ("The run ended early: the disk of the local cluster is nearly full.",)

@@ -33,7 +33,7 @@ _HEADER = struct.Struct(">IIIIQQd")
 
 
 def encoded(counts: Iterable[tuple[int, int]]) -> str:
-    """Encode pairs of a value and how often it occurred."""
+    """Encode (value, count) pairs as a compressed HdrHistogram (encoding V2), in base64."""
     slot_bits = _slot_bits(DIGITS)
     highest = HIGHEST_VALUE
     slots: Counter[int] = Counter()

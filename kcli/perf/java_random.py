@@ -62,7 +62,7 @@ class SplittableRandom:
         self._position = BLOCK
 
     def letters(self, count: int) -> bytes:
-        """Letters from A to Z: each is `(char) ('A' + nextInt(26))`."""
+        """Return `count` random letters, each generated like Java's `(char) ('A' + nextInt(26))`."""
         pieces: list[bytes] = []
         while count:
             if self._position == BLOCK:

@@ -66,7 +66,7 @@ def histogram(latencies: Latencies) -> dict[str, Any]:
 
 
 def configs(texts: Mapping[str, str]) -> dict[str, str]:
-    """The client's configs without secrets."""
+    """Return the client configs sorted by name, with passwords and other secrets masked."""
     return {name: HIDDEN if SECRET.search(name) else hide_url_passwords(text) for name, text in sorted(texts.items())}
 
 

@@ -26,9 +26,9 @@ NODE, TOPIC, PARTITION = "node-id=", "topic=", ", partition="  # these distingui
 
 
 class _Metric(NamedTuple):
-    """How to compute the Kafka client metric `name`.
+    """Defines how a Kafka client metric, `name`, is computed from a series of samples that kcli collects.
 
-    Its value is the statistic `of` (such as "average") of the measurement named `word`, multiplied by `factor`.
+    `word` is the name of the series, `of` is the statistic to take (such as "average"), and `factor` scales it.
     """
 
     name: str

@@ -16,7 +16,7 @@ BYTES_PER_S = "bytes/s"
 
 
 class Rate(NamedTuple):
-    """A rate as it was typed: in records or in bytes per second."""
+    """A throughput from the command line, such as --min-rate, in either records or bytes per second."""
 
     amount: float
     unit: str = RECORDS_PER_S
@@ -56,7 +56,7 @@ class Limits(NamedTuple):
 
     @property
     def run_data(self) -> dict[str, float]:
-        """The fields that these limits add to the options in a JSON result."""
+        """Return --duration as a `duration_ms` field for a benchmark's JSON result, or {} if it is not set."""
         return {} if self.duration is None else {"duration_ms": self.duration}
 
     def record_count(self, typed: int | None, default: int = 0) -> int:
@@ -100,7 +100,10 @@ def with_complaints(report: Report, complaints: Sequence[str]) -> Report:
 
 
 def with_checks(report: Report, checks: Sequence[CheckedLimit]) -> Report:
-    """The report of a run with the results of its limits: in its data, its messages and its exit code."""
+    """Add the results of the --max-p99 and --min-rate checks to a benchmark's report.
+
+    They affect its JSON data, its messages and its exit code.
+    """
     assert isinstance(report.data, dict), "the result of a run is an object"
     report = report._replace(data=report.data | limits_data(checks))
     return with_complaints(report, [check.complaint for check in checks if not check.met])

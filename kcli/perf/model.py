@@ -24,7 +24,7 @@ class SentRecords(NamedTuple):
     sizes: int | Sequence[int]  # of the values: one size for all, or a list
 
     def bytes(self, indexes: Sequence[int]) -> int:
-        """The total size of the values with these indexes."""
+        """Return the total size in bytes of the record values at these ascending indexes."""
         if isinstance(self.sizes, int):
             return self.sizes * len(indexes)
         if indexes[-1] - indexes[0] < len(indexes):  # there are no gaps
@@ -112,7 +112,7 @@ class StatsWindow(NamedTuple):
         return self.total_ms / self.records if self.records else float("nan")
 
     def plus(self, other: Self) -> "StatsWindow":
-        """The sum of two processes' windows of the same interval."""
+        """Combine the statistics that two benchmark processes collected for the same reporting interval."""
         return StatsWindow(
             start_ms=min(self.start_ms, other.start_ms),
             elapsed_ms=max(self.elapsed_ms, other.elapsed_ms),

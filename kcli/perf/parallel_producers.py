@@ -28,7 +28,7 @@ class Run(Protocol):
 
 
 class RunFactory(Protocol):
-    """Creates the producer benchmark run for one load, with a particular client library."""
+    """A callable that creates a runnable producer benchmark for a workload, using one client library."""
 
     def __call__(
         self, load: ProducerLoad, *, on_window: OnWindow, notice: Callable[[str], None], on_progress: OnProgress
@@ -193,7 +193,7 @@ def _merge_windows(windows: Sequence[StatsWindow]) -> StatsWindow:
 
 
 def merge_results(runs: Sequence[ProducerResult]) -> ProducerResult:
-    """One result for several parallel runs."""
+    """Merge the results of producers that ran in parallel into one benchmark result."""
     measurements: dict[tuple[str, str], Series] = {}
     for run in runs:
         for name, series in run.measurements.items():

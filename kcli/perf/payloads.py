@@ -38,7 +38,7 @@ Values = Callable[[int, int], list[bytes]]  # (index of the first record, count)
 
 
 class Payloads(NamedTuple):
-    """The values of a run's records, the size of each if all are equal, and the largest size.
+    """The generator of a benchmark's record values, with their `size` (None if it varies) and `largest` size.
 
     keys  generates the keys of the same records, called after `values`; None if records have no keys
     mean  the mean size if sizes vary and it is known
@@ -169,7 +169,7 @@ def drawn_pieces(pieces: Sequence[bytes], seed: int, key_range: int = 0) -> Payl
 
 
 def rising_numbers(total: int, start: int = 0) -> Payloads:
-    """The index of each record as decimal text, starting at `start`."""
+    """Return payloads in which each record's value is its sequence number in decimal, counting from `start`."""
     return Payloads(
         lambda first, count: [b"%d" % index for index in range(start + first, start + first + count)],
         None,

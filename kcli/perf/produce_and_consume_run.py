@@ -34,7 +34,7 @@ QUIET_MS = 10_000.0  # how long to wait for missing records
 
 
 class ProduceAndConsumeResult(NamedTuple):
-    """The result of a run.
+    """The result of a benchmark that produces records and consumes them at the same time.
 
     written  the acknowledged records
     read     the end-to-end latencies

@@ -54,7 +54,7 @@ class ProducerLoad(NamedTuple):
 
 
 class ProducerResult(NamedTuple):
-    """The result of a run.
+    """The throughput and latency measured by a producer benchmark.
 
     steady           the records after the warm-up
     steady_from_due  their latencies from the time at which they were due
@@ -79,9 +79,9 @@ class ProducerResult(NamedTuple):
 
 
 class ProducerStats:
-    """The counts and latencies of a run that began at `start_ms`, whichever client sends its records.
+    """Collects the record counts and latencies of a producer benchmark, for any client library.
 
-    `on_window` gets each interval, and whether it is the first of the steady state.
+    `on_window` is called with each reporting interval's statistics, and whether it is the first after the warm-up.
     """
 
     def __init__(
@@ -175,7 +175,7 @@ class ProducerStats:
 
 
 class ProducerRun:
-    """One run with kcli's producer. `ProducerStats` describes the callbacks."""
+    """A producer benchmark that uses kcli's built-in producer. See `ProducerStats` for the callbacks."""
 
     def __init__(
         self,
@@ -206,7 +206,10 @@ class ProducerRun:
         self._acknowledged_ms = self._moment_end_ms = 0.0
 
     def run(self) -> ProducerResult:
-        """Send the load. Raises Failure if the run cannot start; later errors are in the result."""
+        """Run the producer benchmark and return its measurements.
+
+        Raises Failure if the benchmark cannot start; later errors are in the result.
+        """
         stopped: BaseException | None = None
         network_configs = NetworkConfig.of(self._connection.configs)
         with Network(self._connection, network_configs, notice=self._notice, metered=self._metered) as self._network:

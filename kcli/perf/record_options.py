@@ -106,9 +106,9 @@ def read_payload_file(path: str, delimiter: str) -> list[bytes]:
 
 
 def with_keys(values: Payloads, request: KeysAndHeaders, *, start: int = 0, seed: int = 0) -> Payloads:
-    """Return the payloads with the key generator that the options select, keeping random keys that they already have.
+    """Add record keys to a benchmark's payloads, as selected by --keys or --key-distribution.
 
-    `start` is the index of the first record.
+    Payloads that already have random keys keep them. `start` is the index of the first record.
     """
     key_count = request.record_key_range or 0
     if request.keys:

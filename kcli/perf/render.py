@@ -91,7 +91,7 @@ SHARED = "start.time, end.time, data.consumed.in.MB, MB.sec, nMsg.sec, data.cons
 
 
 def shared(size: int, records: int, elapsed_ms: float, since: tuple[int, int] = (0, 0)) -> str:
-    """Format the columns that follow the times in a row of share-consumer-perf-test.
+    """Format a share-consumer-perf-test row without its timestamps: MB, MB/s, records/s, records, elapsed ms.
 
     since  bytes and records before the interval, which do not count for the rates
     """

@@ -19,7 +19,7 @@ def event(timestamp_ms: int, name: str, **fields: Any) -> bytes:
 
 
 def text(field: bytes | None) -> str | None:
-    """A key or a value as Java's StringDeserializer reads it."""
+    """Decode a record's key or value as UTF-8, as Java's StringDeserializer does. None stays None."""
     return None if field is None else utf8.text(field)
 
 

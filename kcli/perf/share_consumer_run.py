@@ -45,7 +45,7 @@ class ShareConsumerResult(NamedTuple):
 
 
 class ShareConsumersResult(NamedTuple):
-    """The result of a run.
+    """The result of a share consumer benchmark, covering all of its consumers.
 
     timed_out  whether the wait for records exceeded the timeout
     stopped    what ended the run early
@@ -150,7 +150,11 @@ class ShareConsumerRun:
         self._results[index] = ShareConsumerResult(client_id, self._records[index], bytes_read, measurements)
 
     def _read(self, index: int, reader: ShareReader, network: Network) -> int:
-        """Read until all consumers have enough, the time is over, or no records come; returns the bytes read."""
+        """Poll and acknowledge records with one share consumer, and return the number of bytes read.
+
+        Stops when the consumers together have read the requested number of records, the duration is over, or the wait
+        for records times out.
+        """
         task = self._task
         bytes_read = 0
         last_window = (0, 0)

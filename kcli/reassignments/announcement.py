@@ -40,7 +40,7 @@ def planned_changes(admin: Admin, run: PreparedRun) -> list[str]:
 
 
 def confirm_run(admin: Admin, run: PreparedRun) -> None:
-    """Show the moves, unless a planner already has, and prompt for confirmation.
+    """Show a reassignment's replica moves, unless they were already shown, and prompt for confirmation.
 
     Raises ConfigurationError if the user declines.
     """

@@ -73,7 +73,7 @@ class ApplyOptions(NamedTuple):
         return self.effective_throttle if isinstance(self.effective_throttle, int) else None
 
     def inheriting(self, entry: RecordedReassignment | None) -> "ApplyOptions":
-        """Return these options, with the limits of an earlier run filling in any that are not specified."""
+        """Return these options, with unspecified limits taken from the journal entry of an earlier reassignment."""
         if entry is None:
             return self
         return self._replace(
@@ -84,7 +84,7 @@ class ApplyOptions(NamedTuple):
 
 
 class Task(NamedTuple):
-    """The purpose of a reassignment run, such as a rollback or a step of a manifest.
+    """Why and how a reassignment plan is being applied: for example as a rollback, or for a manifest.
 
     resume          the words of a command that resumes it, e.g. apply FILE; if empty, `apply` with the journal's entry
     undone          the entry that is rolled back

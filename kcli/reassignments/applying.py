@@ -66,9 +66,9 @@ def _with_write_rates(admin: Admin, prepared: PreparedRun) -> PreparedRun:
 
 
 class Job:
-    """A reassignment run with its journal entry and cordons. Creating a Job writes the entry and changes the cordons.
+    """The execution of one reassignment plan.
 
-    Raises Failure.
+    Creating a Job writes its journal entry, and cordons or uncordons log directories as planned. Raises Failure.
     """
 
     def __init__(self, admin: Admin, prepared: PreparedRun) -> None:

@@ -16,7 +16,7 @@ from kcli.reassignments.plan.run_state import Decision, RunState
 
 
 class CopyWatch:
-    """Tracks the progress of replica copies from the sizes that each round of a run reads."""
+    """Tracks how much data a reassignment has copied to new replicas, from their polled sizes."""
 
     def __init__(self, admin: Admin, meter: ProgressMeter, bar: ProgressBar) -> None:
         self._admin = admin

@@ -38,7 +38,7 @@ class CordonChange(NamedTuple):
 
 
 def place_arguments(places: Cordons) -> list[str]:
-    """The arguments with which `drain` empties these brokers and log directories."""
+    """Format brokers and log directories as the BROKER[:DIRECTORY] arguments of `kcli reassign drain`."""
     return [
         str(broker) if path == ALL_LOG_DIRS else f"{broker}:{path}"
         for broker in sorted(places)
@@ -78,7 +78,7 @@ def additions(admin: Admin, requested: Cordons) -> list[CordonChange]:
 
 
 def restorations(admin: Admin, previous: Cordons) -> list[CordonChange]:
-    """The changes that give the live brokers their previous cordons."""
+    """Return the changes that reset each live broker's cordoned log directories to those in `previous`."""
     brokers = _live_brokers(admin, previous) if previous else []
     current = cordoned_log_dirs(admin, brokers) if brokers else {}
     return [
@@ -89,7 +89,7 @@ def restorations(admin: Admin, previous: Cordons) -> list[CordonChange]:
 
 
 def removals(admin: Admin, places: Cordons, previous: Cordons) -> list[CordonChange]:
-    """Return the changes that remove the cordons of these places. Raises Failure if a cordoned broker is not alive.
+    """Return the changes that uncordon these brokers or log directories. Raises Failure if a broker is down.
 
     previous  the cordons that each broker had before a drain cordoned it, which are kept
     """

@@ -46,9 +46,9 @@ class GoalCheck:
         rejected_elections: Mapping[TopicPartition, BrokerError],
         now_ms: int,
     ) -> list[TopicPartition]:
-        """Check the cluster once, and return the partitions that need an election before the next step.
+        """Check once whether a finished reassignment has emptied the drained brokers and moved the leaders.
 
-        Raises Failure.
+        Return the partitions that need a leader election before the next check. Raises Failure.
         """
         # The run reports these partitions already.
         reported = decision.state.failed.keys() | decision.skipped.keys()

@@ -82,7 +82,7 @@ def record_claims(entry: str, claims: Claims) -> None:
 
 
 def record_end(entry: str, broker: int) -> None:
-    """Record that the demotion or the drain of a broker is over. Raises ChangeNotAllowed."""
+    """Record in a journal entry that a broker is no longer drained or demoted. Raises ChangeNotAllowed."""
     guard.approve_change()
     JOURNAL.complete(entry, ended=sorted({*JOURNAL.read(entry).ended, broker}))
 

@@ -64,7 +64,10 @@ def unregistered_brokers(admin: Admin, release: Release, dead_brokers: Set[int])
 def build_layout(
     live_brokers: Iterable[Broker], partitions: Mapping[TopicPartition, Partition], log_dirs: LogDirs
 ) -> ReplicaLayout:
-    """The layout that these responses of a cluster describe, without write rates."""
+    """Build the cluster's ReplicaLayout from its brokers, partition metadata and log directories.
+
+    Produce rates are left unknown.
+    """
     layout = ReplicaLayout(
         {broker.id: broker for broker in live_brokers},
         {tp: partition.replicas for tp, partition in partitions.items()},

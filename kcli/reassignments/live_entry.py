@@ -24,7 +24,10 @@ STOP_POLL_S = 0.05
 
 
 class LiveEntry:
-    """The journal entry of a run in this process, locked from when it is saved until `close`."""
+    """The journal entry of a reassignment that this process is running.
+
+    It holds a file lock until `close`, so that other kcli processes can see that the reassignment is running.
+    """
 
     def __init__(self, entry: RecordedReassignment) -> None:
         self.id = entry.id
@@ -62,7 +65,7 @@ class LiveEntry:
             self._claims = claims
 
     def later_demotions(self) -> frozenset[int]:
-        """The brokers that were demoted after the run had begun, and still are."""
+        """Return the brokers that were demoted from leadership after this reassignment began, and still are."""
         return policy.demoted_after(self._first_id, self._cluster_id)
 
     def close(self) -> None:
@@ -91,7 +94,10 @@ def running_entries(cluster_id: str | None) -> list[RecordedReassignment]:
 
 
 def request_stop(entry_ids: Collection[str]) -> None:
-    """Request that the runs of these entries end. Their moves in progress continue. Raises ChangeNotAllowed."""
+    """Signal the kcli processes that run these reassignments to stop, by flagging their journal entries.
+
+    Replica moves that are already in progress continue. Raises ChangeNotAllowed.
+    """
     for entry_id in entry_ids:
         guard.approve_change()
         JOURNAL.complete(entry_id, stop_requested=True)

@@ -48,7 +48,7 @@ class Disk(NamedTuple):
 
 
 class TopicRule(NamedTuple):
-    """What a placement rule allows for one topic: the brokers that may hold it, and its leaders, the best first."""
+    """The brokers that may host a topic's replicas, and its preferred leaders in order of preference."""
 
     brokers: frozenset[int]
     leaders: tuple[int, ...] = ()
@@ -134,7 +134,7 @@ class ReplicaLayout(NamedTuple):
         return self._replace(policy=self.policy._replace(**changes))
 
     def after(self, moves: Mapping[TopicPartition, Replicas]) -> "ReplicaLayout":
-        """The layout after `moves`."""
+        """Return a copy of this layout in which the partitions in `moves` have their new replica lists."""
         return self._replace(partitions={**self.partitions, **moves})
 
 
@@ -195,7 +195,7 @@ class ReplicaMove(NamedTuple):
 
     @property
     def copies(self) -> int:
-        """How many times the partition has to be copied."""
+        """Return how many replicas this move creates by copying data, to a new broker or a new log directory."""
         return len(({*self.after} - {*self.before}) | self.log_dirs.keys())
 
 

@@ -218,7 +218,7 @@ def _replicas_to_measure(targets: Iterable[TargetReplicas], cluster: Observation
 
 
 def _receivers(targets: Iterable[TargetReplicas], cluster: Observation) -> set[int]:
-    """The brokers on whose disks the plan may create a replica."""
+    """Return the brokers to which the reassignment may copy a replica, even between their log directories."""
     return {
         broker
         for target in targets

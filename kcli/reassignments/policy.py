@@ -20,7 +20,10 @@ from kcli.reassignments.plan.replica_placement import with_rules
 
 
 class RulesFile(NamedTuple):
-    """A file of placement rules, and the context that specifies it; None if the command line does."""
+    """A parsed file of replica placement rules.
+
+    `context` is the kcli context that configures the file, or None if it was given on the command line.
+    """
 
     path: str
     context: str | None
@@ -94,7 +97,7 @@ def standing_policy(connection: Connection | None, cluster_id: str | None, layou
 
 
 def with_maintenance(layout: ReplicaLayout, cluster_id: str | None) -> ReplicaLayout:
-    """The layout with the brokers that were demoted or drained from this machine, and still are."""
+    """Return `layout` with the brokers marked that the local journal records as still demoted or drained."""
     return layout.with_policy(
         demoted=maintenance.demoted_brokers(maintenance.demotion_entries(demotions(cluster_id)), layout),
         drained=maintenance.drained_brokers(drain_entries(cluster_id), layout),
@@ -102,7 +105,7 @@ def with_maintenance(layout: ReplicaLayout, cluster_id: str | None) -> ReplicaLa
 
 
 def demoted_after(entry_id: str, cluster_id: str | None) -> frozenset[int]:
-    """The brokers whose demotion is newer than a journal entry, and is still in effect."""
+    """Return the brokers that were demoted from leadership after journal entry `entry_id`, and still are."""
     return frozenset(maintenance.demotion_entries(_entries_in_effect('"demoted"', cluster_id, after=entry_id)))
 
 
@@ -116,7 +119,10 @@ def drain_entries(cluster_id: str | None) -> EntriesByBroker:
 
 
 def _entries_in_effect(word: str, cluster_id: str | None, *, after: str | None = None) -> list[RecordedReassignment]:
-    """Return a cluster's entries whose file contains `word` and that were not rolled back, the newest last."""
+    """Return the cluster's reassignment journal entries that contain `word` and were not rolled back.
+
+    The oldest entry comes first.
+    """
     entry_ids = [entry for entry in JOURNAL.ids() if after is None or entry_order(entry) > entry_order(after)]
     entries = [entry for entry in _entries_with(word, entry_ids) if entry.cluster_id == cluster_id]
     undone = {rollback.undoes for rollback in _entries_with('"rollback"', entry_ids)} if entries else set()
@@ -136,6 +142,9 @@ def _entries_with(word: str, entry_ids: Iterable[str]) -> Iterator[RecordedReass
 
 @cache
 def _contains(path: str, word: str) -> bool:
-    """Whether a file contains `word`. Cached, because an entry has the searched words from its creation on."""
+    """Return whether the journal file at `path` contains `word`.
+
+    Caching is safe, because the searched words are written when an entry is created.
+    """
     with open(path, "rb") as file:
         return word.encode() in file.read()

@@ -23,7 +23,7 @@ from kcli.reassignments.run import monotonic_ms
 
 
 class PreparedRun(NamedTuple):
-    """A reassignment plan that has been checked against its cluster, with the initial state of its run.
+    """A reassignment plan that was validated against the cluster, with the state needed to start executing it.
 
     options     with the limits that the run inherits
     history     the recent entries of the cluster, the newest first
@@ -55,7 +55,7 @@ class PreparedRun(NamedTuple):
 
     @property
     def purpose(self) -> EndState:
-        """Return the conditions to verify after the run: drained directories, demoted brokers and preferred leaders.
+        """Return the end state to verify after a reassignment: drained log directories, demoted brokers, leaders.
 
         New preferred leaders are required for a rollback, or for a plan that only reorders replicas.
         """

@@ -33,7 +33,7 @@ def is_transient(failure: Failure) -> bool:
 
 
 def describe_topics(admin: Admin, names: Iterable[str]) -> tuple[Topic, ...]:
-    """Describe these topics. Raises BrokerError if one does not exist."""
+    """Return the metadata of the topics in `names`. Raises BrokerError if a topic does not exist."""
     names = sorted({*names})
     topics = admin.describe_topics(names) if names else ()
     missing = sorted({*names} - {topic.name for topic in topics})
@@ -84,7 +84,7 @@ def log_dirs_of_replicas(admin: Admin, cluster: Cluster, replicas: Iterable[Repl
 def change_configs(
     admin: Admin, changes: Mapping[ConfigResource, list[ConfigChange]], *, ignored: ErrorCode | None = None
 ) -> None:
-    """Make these changes, and raise the first rejection whose code is not `ignored`."""
+    """Send `changes` with IncrementalAlterConfigs, and raise the first error whose code is not `ignored`."""
     if changes:
         for rejected in admin.incremental_alter_configs(changes).values():
             if rejected is not None and rejected.code != ignored:
@@ -107,7 +107,7 @@ def min_in_sync_replicas(admin: Admin, topics: Collection[str]) -> dict[str, int
 def measure_copies(
     admin: Admin, moves: Collection[Reassignment], leaders: Mapping[TopicPartition, int | None]
 ) -> CopyProgress:
-    """How much these reassignments have copied, from the log directories of the leaders and of the new replicas."""
+    """Measure the bytes that `moves` have copied, by comparing the log sizes of leaders and new replicas."""
     brokers = {broker for move in moves for broker in move.adding}
     brokers |= {leader for move in moves if (leader := leaders.get(move.topic_partition)) is not None}
     return copy_progress(moves, leaders, describe_log_dirs(admin, brokers))

@@ -234,7 +234,7 @@ def throttle_in_use(places: LeftoverThrottles, unthrottle_command: str) -> str:
 
 
 def planned_releases(places: LeftoverThrottles) -> list[str]:
-    """The throttles that a dry run would clear."""
+    """Return a dry run's line for each broker and topic whose replication throttle would be cleared."""
     return [
         f"clear the throttle of {kind} {name}"
         for kind, names in zip(("broker", "topic"), places, strict=True)

@@ -33,7 +33,7 @@ MEASURES = {
 
 
 class _Group(NamedTuple):
-    """Brokers that share one before/after pair of lines in the bar chart, with a label for each line."""
+    """A set of brokers drawn as two bars in the load chart: before and after the reassignment."""
 
     labels: tuple[str, str]
     brokers: Sequence[int]

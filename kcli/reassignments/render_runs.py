@@ -18,7 +18,7 @@ MAX_ROWS = 20  # of a table or message with a line for each partition
 
 
 def names(partitions: Sequence[TopicPartition]) -> str:
-    """List the first MAX_NAMED partitions, followed by the number of remaining partitions."""
+    """Format `partitions` as a short list for a message, counting those beyond the first MAX_NAMED."""
     return few_of([str(partition) for partition in partitions], most=MAX_NAMED)
 
 

@@ -36,7 +36,7 @@ FAILING_MS = 60_000
 
 
 class Run:
-    """The reconciliation loop of one kcli process, which drives a reassignment to its goal in rounds.
+    """Executes a reassignment plan in a loop that observes the cluster and sends the next requests needed.
 
     entry         the run's journal entry, if any
     check         the final verification, which runs when the plan is done

@@ -20,7 +20,7 @@ INTERVAL_MS = 100
 
 
 class Stop(NamedTuple):
-    """A run that cancels reassignments, with the journal entries that existed before it began."""
+    """A `reassign stop` operation: the loop that cancels reassignments, and the journal entries before it."""
 
     run: Run
     history: Sequence[RecordedReassignment]

@@ -56,7 +56,9 @@ def _describe(
 
 
 def check_readable(admin: Admin, keys: Collection[ConfigKey], alive: Collection[int]) -> None:
-    """Raise the error that kept these throttle configs from being read: kcli sets only throttles it can restore.
+    """Raise an error if the current values of the throttle configs in `keys` cannot be read.
+
+    kcli sets a throttle only if it can restore the previous value.
 
     Dead brokers are ignored: they copy nothing, and need no throttle.
     """
@@ -113,7 +115,7 @@ def set_throttles(admin: Admin, values: Mapping[ConfigKey, str], alive: Collecti
 
 
 def warn_of_write_rates(admin: Admin, routes: Routes, bytes_per_s: int) -> None:
-    """Print a warning if the partitions on these routes are written too fast to move together at this rate."""
+    """Warn if the moving partitions' produce rates are too high for a throttle of `bytes_per_s`."""
     routes = {partition: route for partition, route in routes.items() if route.destinations}
     if not routes:
         return
@@ -204,9 +206,11 @@ def clear_throttles(
 def release(
     admin: Admin, claims: Claims, partitions: Collection[TopicPartition], *, is_late: bool = False
 ) -> ClearedThrottles:
-    """Restore the previous values of the throttles claimed for `partitions`, unless a move needs them. Raises Failure.
+    """Restore the throttle configs that a reassignment of `partitions` changed to their previous values.
 
-    is_late  whether the claiming run ended earlier; values that another client has set since then are kept
+    Throttles that an ongoing move still needs are kept. Raises Failure.
+
+    is_late  whether that reassignment ended earlier; values that another client has set since then are kept
     """
     moves = admin.list_partition_reassignments()
     alive = {broker.id for broker in admin.describe_cluster().brokers}
@@ -256,9 +260,11 @@ def release_entries(admin: Admin, entries: Iterable[RecordedReassignment]) -> Cl
 
 
 def drop_claims(cluster_id: str | None, places: LeftoverThrottles) -> None:
-    """Drop the journal's claims on these brokers and topics, so that explicitly cleared throttles are not restored.
+    """Remove the saved throttle values of `places` (brokers and topics) from the reassignment journal.
 
-    A run in progress keeps its claims, since it sets its throttle again.
+    This keeps throttles that the user has cleared from being restored later.
+
+    A running reassignment keeps its saved values, since it sets its throttle again.
     """
     cleared = {*(("broker", str(broker)) for broker in places.brokers), *(("topic", name) for name in places.topics)}
     for entry in journal.recent_entries(cluster_id):

@@ -153,7 +153,10 @@ def group_configs() -> Collection[str]:
 
 
 def config_manuals(kind: str) -> dict[str, ConfigManual]:
-    """What the configs of a topic or of a broker mean, by name; empty for other kinds."""
+    """Return the documentation, default and allowed values of each topic or broker config, by name.
+
+    The result is empty unless `kind` is "topic" or "broker".
+    """
     from kcli_server.model.configs.broker import BROKER
     from kcli_server.model.configs.definition import REQUIRED, Type, text_of
     from kcli_server.model.configs.topic import TOPIC

@@ -101,9 +101,9 @@ def _metadata_level(release: str | None, requested: Mapping[str, int], *, unstab
 
 
 def _level_of(release: str, *, with_unstable: bool) -> int:
-    """Return the metadata.version level of a release: 4.3.1 counts as 4.3.
+    """Return the metadata.version level of a Kafka release; 4.3.1 counts as 4.3.
 
-    An unstable one needs its full name: 4.5-IV0.
+    An unstable release must be specified by its full name, such as 4.5-IV0.
     """
     releases = [name for name, level in LEVELS.items() if with_unstable or level <= LATEST_METADATA_VERSION]
     short_name = ".".join(release.split(".")[:2])

@@ -152,7 +152,7 @@ class _Replayer:
         return LoadedImage(image, tuple(self.troubles), frozenset(self._unsaid))
 
     def snapshot(self, path: str, id_: SnapshotId) -> bool:
-        """Replay a snapshot, and set the offset at which the log continues.
+        """Replay a metadata snapshot file, and set `next_offset` to the snapshot's end offset.
 
         Returns False if the snapshot is corrupt.
         """

@@ -119,7 +119,7 @@ def _host(text: str) -> tuple[str, str]:
 
 
 def check_quorum(*, is_controller: bool, static: bool, standalone: bool, voters: bool, no_voters: bool) -> None:
-    """Check that the options for the quorum match the configuration. Raises Failure."""
+    """Raise Failure if `storage format` options such as --standalone conflict with the node's configs."""
     if standalone and not is_controller:
         raise Failure("You can only use --standalone on a controller.")
     if static and (standalone or voters):

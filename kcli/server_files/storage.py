@@ -165,7 +165,7 @@ def write_meta(directory: str, meta: DirectoryMeta, now_ms: int) -> None:
 
 
 def _first_checkpoint(first: FirstMetadata, now_ms: int) -> bytes:
-    """The snapshot with which a new metadata log begins."""
+    """Return the bytes of the initial snapshot file of a new KRaft metadata log."""
     controls: list[control.Control] = [control.KRaftVersion(first.kraft_version)] if first.kraft_version else []
     if first.voters:
         controls.append(_voters(first.listener, first.voters))

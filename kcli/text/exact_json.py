@@ -13,7 +13,7 @@ _EXACT_TYPES = frozenset({str, int, bool, type(None)})  # orjson returns a float
 
 
 class LongFraction(float):
-    """A number that keeps its text, which may have more digits than a double."""
+    """A float that keeps its original JSON text, so that digits beyond a double's precision are not lost."""
 
     text: str
 

@@ -71,7 +71,10 @@ def parse_duration_ms(text: str) -> int:
 
 
 def parse_rate(text: str) -> int:
-    """The bytes of a size, or the bytes per second of a rate, rounded down. Raises ValueError if it is neither."""
+    """Parse a size such as 50MB into bytes, or a rate into bytes per second, rounding down.
+
+    Raises ValueError if the string is invalid.
+    """
     match = re.fullmatch(SIZE, text.strip())
     if not match:
         raise ValueError(text)

@@ -5,7 +5,7 @@ DURATION_UNITS = ((86_400, "d"), (3_600, "h"), (60, "m"), (1, "s"))
 
 
 def format_size(count: int) -> str:
-    """A number of bytes in powers of 1000, as for disks and networks."""
+    """Format a byte count with a decimal (not binary) unit, such as "1.5 GB"."""
     unit = 0
     value = float(count)
     while abs(value) >= 999.95 and unit + 1 < len(UNITS):

@@ -43,7 +43,10 @@ class _Topics(ClusterResources[str, Value]):
 
 
 class TopicCreation(_Topics[bool]):
-    """Creates topics. A resource's value is whether the topic exists; `created` has the topics created so far."""
+    """A journaled change that creates topics. `created` has the topics created so far.
+
+    The state that it tracks for each topic is whether the topic exists.
+    """
 
     def __init__(self, admin: Admin, topics: Iterable[NewTopic]) -> None:
         super().__init__(admin)
@@ -67,9 +70,9 @@ class TopicCreation(_Topics[bool]):
         return {name: name in topics for name in keys}
 
     def is_unchanged(self, previous: bool, actual: bool) -> bool:
-        """Always return True, since CreateTopics never overwrites a topic.
+        """Return whether the topic is still as it was at planning time, for the concurrent change check.
 
-        No check for concurrent changes is needed.
+        This is always True: CreateTopics never overwrites a topic, so no check is needed.
         """
         return True
 
@@ -106,7 +109,7 @@ class TopicCreation(_Topics[bool]):
 
 
 class TopicRestoration(TopicCreation):
-    """Creates deleted topics again. `taken` has the names that the controller has rejected because they are in use."""
+    """Recreates deleted topics for an undo. `taken` has the names that failed with TOPIC_ALREADY_EXISTS."""
 
     def __init__(self, admin: Admin, topics: Iterable[NewTopic]) -> None:
         super().__init__(admin, topics)
@@ -151,7 +154,7 @@ class TopicDeletion(_Topics[RecordedTopic | None]):
         return previous == actual
 
     def is_visible(self, key: str, requested: RecordedTopic | None) -> bool:
-        """Return whether metadata can confirm that the topic `key` was deleted.
+        """Return whether the deletion of topic `key` can be observed by polling the metadata.
 
         This needs a topic id: without it, a recreated topic looks like the deleted topic.
         """

@@ -45,7 +45,7 @@ def read_request(api_key: int, version: int, buffer: Buffer, at: int) -> Generat
 
 
 def write_response(api_key: int, version: int, portions: Portions) -> Iterator[bytearray]:
-    """Encode a long response like `encode_response`, but yield it in pieces."""
+    """Encode a response with a long array incrementally, yielding chunks of bytes; the header is omitted."""
     return write_in_pieces(response_struct(api_key, version), portions)
 
 

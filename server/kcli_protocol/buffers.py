@@ -13,7 +13,7 @@ class Socket(Protocol):
 
 
 class Stored(Protocol):
-    """Bytes in a file that are read when they are sent, as one piece of a message."""
+    """A byte range of a file that is part of an outgoing message, and is read only when it is sent."""
 
     def __len__(self) -> int: ...
 

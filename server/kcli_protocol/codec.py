@@ -89,7 +89,7 @@ def scatterer(struct: Struct) -> Scatterer:
 
 @cache
 def decoder(struct: Struct) -> Decoder:
-    """The function that decodes this struct from an offset. It raises Malformed."""
+    """Return the generated function that decodes this struct from a buffer; it raises Malformed on bad input."""
     return _decoder(decoder_source(struct), struct.name)
 
 

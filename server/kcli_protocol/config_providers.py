@@ -101,7 +101,7 @@ def _read_property(sources: ValueSources, path: str, key: str, parameters: Mappi
 
 
 def _read_file(sources: ValueSources, path: str, key: str, parameters: Mapping[str, str]) -> str | None:
-    """The whole text of the file `key` in the directory `path`."""
+    """Return the contents of the file named `key` in directory `path`, or None if the path is not allowed."""
     if not path or not key or "/" in key or not _allowed(path, parameters):
         return None
     return sources.read(posixpath.join(path, key)).decode(errors="replace")

@@ -33,7 +33,7 @@ class Source:
         return f"{stem}{self.counter}"
 
     def bind(self, stem: str, value: Any) -> str:
-        """Give a constant a name in the function's globals."""
+        """Add `value` to the generated function's globals under a unique name based on `stem`; return the name."""
         name = self.fresh(stem)
         self.names[name] = value
         return name
@@ -63,7 +63,10 @@ class Run:
 
 
 def decoder_source(struct: Struct) -> Source:
-    """The source of `decode(buf, at, end)`, which returns (message, next offset). `codec` binds its constants."""
+    """Generate the Python source of a struct's `decode(buf, at, end)`, which returns (message, next position).
+
+    The `codec` module supplies the constants that the source refers to.
+    """
     source = Source()
     return _function(source, _struct(source, struct, 1))
 

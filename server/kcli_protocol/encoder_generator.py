@@ -10,7 +10,10 @@ from kcli_protocol.schema import FORMATS, Field, Struct, zero
 
 
 class Run:
-    """Consecutive fixed-size values, as (format, expression). The zero byte `x` has no expression."""
+    """Collects consecutive fixed-size fields, for the generated encoder to write with one `struct` pack call.
+
+    Each item is (format character, Python expression). The padding byte `x` has no expression.
+    """
 
     def __init__(self, source: Source, out: str) -> None:
         self.source = source
@@ -30,7 +33,9 @@ class Run:
 
 
 def encoder_source(struct: Struct, *, scatter: bool = False) -> Source:
-    """The source of `encode(m, out)`. `codec` binds its constants.
+    """Generate the Python source of `encode(m, out)`, which appends the struct `m` to the buffer `out`.
+
+    The `codec` module supplies the constants that the source refers to.
 
     scatter  generate `encode(m, out, parts)`, which appends pieces to `parts`, and does not copy records
     """

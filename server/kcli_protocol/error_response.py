@@ -65,7 +65,9 @@ def has_per_entry_errors(key: int, version: int) -> bool:
 def error_entries(
     key: int, version: int, request: Any, code: ErrorCode, message: str | None = None, *, innermost: bool = False
 ) -> tuple[str, list[Any]]:
-    """Return the name of the response's array field, and an entry with this error for each entry of `request`.
+    """Build a response entry with error `code` for each topic, partition or other item in `request`.
+
+    Return the name of the response's array field, and the entries.
 
     innermost  if both an entry and its children have an error code, set the children's: partitions, not their group
     """
@@ -117,7 +119,10 @@ def _set_error(response: Any, field: str, code: ErrorCode, message: str | None) 
 
 
 def _request_entries(schema: Rows, struct: str, version: int, message: Any) -> list[dict[str, Any]]:
-    """Return the array entries of a request, or of one of its entries, as dicts. Nested entries are under "entries"."""
+    """Return the items of a request's arrays, such as its topics, as dicts of their fields.
+
+    Nested items, such as a topic's partitions, are under the key "entries".
+    """
     entries: list[dict[str, Any]] = []
     for field, type_, first, last, *_ in schema[struct]:
         if not first <= version <= last or not type_.startswith("[]") or field == FORGOTTEN:
@@ -153,6 +158,6 @@ def _array_with_error_codes(schema: Rows, struct: str, version: int) -> tuple[st
 
 
 def response_of(key: int) -> Any:
-    """A new response with default values."""
+    """Return a new response message for the API key `key`, with default values in all fields."""
     module = import_module(f"kcli_protocol.messages.{ALL[key][0]}")
     return getattr(module, f"{ALL[key][1]}Response")()

@@ -82,7 +82,7 @@ def _read_count(struct: Struct, buffer: Buffer, at: int) -> tuple[int, int]:
 
 
 def write_in_pieces(struct: Struct, long: Portions) -> Iterator[bytearray]:
-    """Encode a message, in pieces to be sent one after another."""
+    """Encode a message with a long array incrementally, yielding chunks of bytes to be sent in order."""
     at, list_field = _field(struct, long.field)
     assert isinstance(list_field.type, Struct)
     out, write = bytearray(), encoder(list_field.type)
@@ -112,6 +112,9 @@ def _field(struct: Struct, name: str) -> tuple[int, Field]:
 
 @cache
 def _part(struct: Struct, start: int, stop: int | None) -> Struct:
-    """Return a struct with the fields `start` to `stop`. The tagged fields are included if `stop` is None."""
+    """Return a struct definition with only the fields at indexes `start` up to `stop`.
+
+    The tagged fields are included if `stop` is None.
+    """
     tagged = struct.tagged if stop is None else ()
     return Struct(struct.name, (*struct.plain[start:stop], *tagged), struct.flexible, struct.make)

@@ -14,7 +14,7 @@ __all__ = ["Message", "message"]
 
 
 class _Fields:
-    """`__dataclass_fields__` of a class, created when `dataclasses` first needs it."""
+    """A descriptor that lazily creates `__dataclass_fields__`, so that `dataclasses` accepts message classes."""
 
     def __get__(self, message: object, cls: Any) -> dict[str, Any]:
         from dataclasses import make_dataclass  # here, as most processes never need it

@@ -41,7 +41,7 @@ Rows = dict[str, tuple[tuple[str, str, int, int, int | None, int | None], ...]]
 
 
 class Field:
-    """One field.
+    """The definition of one field in a Kafka protocol struct.
 
     type           a name of FORMATS or VARIABLE, or a Struct; for an array, that of its elements
     nullable       whether the field can be null; for an array, the array itself
@@ -107,7 +107,7 @@ def _min_field_bytes(struct: Struct, field: Field) -> int:
 
 
 def zero(kind: "str | Struct", array: bool) -> object:
-    """The value of a field that is not set and has no default."""
+    """Return the implicit default for a field of type `kind`, such as 0, an empty string or an empty array."""
     if array:
         return ()
     return kind.make() if isinstance(kind, Struct) else ZEROS.get(kind, 0)

@@ -97,7 +97,10 @@ class _Parser:
         return fields
 
     def field(self, path: str, tag: int | None, defaults: dict[str, object] | None, compact: dict[str, bool]) -> Field:
-        """Parse `name [compact] [nullable] [[]] [compact] type`. Record in `compact` whether the length is compact."""
+        """Parse one field definition of a schema: `name [compact] [nullable] [[]] [compact] type`.
+
+        Records in `compact` whether the field's length is encoded as a varint.
+        """
         name = self.take()
         path = f"{path}.{name}" if path else name
         is_compact, nullable = self.words()

@@ -109,7 +109,7 @@ def changed_meanings(old: AvroTypes, new: AvroTypes) -> Iterator[str]:
 
 
 def _pairs(old_branches: list[Type], new_branches: list[Type]) -> Iterator[tuple[Type, Type]]:
-    """Pair each branch of the old schema with the branch of the new schema that reads it."""
+    """Yield (old, new) pairs of Avro union branches, where the new branch reads data written with the old."""
     new_by_name: dict[str, Type] = {}
     for branch in new_branches:
         for name in (branch.get("name", branch["type"]), *branch.get("aliases", ())):

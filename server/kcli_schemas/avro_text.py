@@ -54,7 +54,7 @@ def rewritten(text: str, imports: Iterable[str], layout: Layout) -> object:
 
 
 def to_text(schema: object) -> str:
-    """The JSON text of a rewritten schema. Raises InvalidSchema."""
+    """Serialize an Avro schema as compact JSON, with numbers formatted as in Java. Raises InvalidSchema."""
     try:
         text = json.dumps(schema, separators=(",", ":"), ensure_ascii=False, allow_nan=False).encode().decode()
     except ValueError as error:  # a number beyond a double, or half a surrogate pair
@@ -232,7 +232,7 @@ def _declared_name(schema: Attributes, name: str, outer_namespace: str) -> str:
 
 
 def _branch_name(written: object) -> str:
-    """Return the name that distinguishes a branch from the other branches of its union."""
+    """Return the full name, or else the type, that identifies a branch within an Avro union."""
     if not isinstance(written, dict):
         return str(written)
     if "name" not in written:

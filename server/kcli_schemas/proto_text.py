@@ -89,9 +89,9 @@ class _Writer:
         groups_before: Iterable[FieldDescriptorProto],
         groups_after: Iterable[FieldDescriptorProto],
     ) -> bool:
-        """Return whether printing proto2 groups before and after a scope's other messages would reorder messages.
+        """Return whether writing proto2 groups inline with their fields would change the order of messages.
 
-        Always false unless the text has to be exact.
+        A group also defines a nested message, so its position matters. Always false unless the text has to be exact.
         """
         names = [f"{scope}.{message.name}" for message in messages]
         others = [name for name in names if name not in self._written_in_fields]

@@ -39,9 +39,9 @@ def _character(escape: re.Match[str]) -> str:
 
 
 def entry_in_file(environment: Mapping[str, str], mechanism: str, *sections: str) -> str | None:
-    """Return the mechanism's entry from the JAAS file in KAFKA_OPTS, or None if there is no such entry.
+    """Return the JAAS module entry for a SASL mechanism from the file that KAFKA_OPTS specifies, or None.
 
-    The first of `sections` that exists is used. Raises SecurityError if the file cannot be read.
+    The first of `sections` that exists in the file is searched. Raises SecurityError if the file cannot be read.
     """
     match = FILE.search(environment.get("KAFKA_OPTS", ""))
     if match is None:
@@ -58,7 +58,10 @@ def entry_in_file(environment: Mapping[str, str], mechanism: str, *sections: str
 
 
 def entry(text: str, mechanism: str, *sections: str) -> str | None:
-    """Return the mechanism's entry from the first of `sections` that exists in JAAS text, or None."""
+    """Return the module entry for a SASL mechanism from the text of a JAAS file, or None if there is none.
+
+    Only the first of `sections` that exists, such as KafkaClient, is searched.
+    """
     bodies = dict(_SECTION.findall(_COMMENT.sub(lambda part: part[1] or " ", text)))
     body = next((bodies[name] for name in sections if name in bodies), "")
     module = MODULES.get(mechanism, SCRAM_MODULE)

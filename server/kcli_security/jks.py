@@ -41,7 +41,7 @@ class Key(NamedTuple):
 
 
 class Store(NamedTuple):
-    """The content of a store, with the trusted certificates in DER."""
+    """The contents of a Java keystore: trusted certificates (DER-encoded) and private keys."""
 
     trusted: tuple[bytes, ...]
     keys: tuple[Key, ...]

@@ -129,6 +129,6 @@ class Server:
 
 
 def _message(error: Any) -> str:
-    """The mechanism's part of the library's error message: `Server not found in Kerberos database`."""
+    """Extract the Kerberos reason from a GSSAPI error, such as "Server not found in Kerberos database"."""
     texts = error.get_all_statuses(error.min_code, False) if error.min_code else []
     return "; ".join(text.decode() if isinstance(text, bytes) else str(text) for text in texts) or str(error)

@@ -13,7 +13,9 @@ MECHANISMS = ("PLAIN", *scram.MECHANISMS, oauthbearer.MECHANISM, kerberos.MECHAN
 
 
 def conversation(mechanism: str, options: Mapping[str, str], configs: Mapping[str, str], host: str) -> Conversation:
-    """Return a generator that yields the client's SASL messages and is sent the server's responses until done.
+    """Return the client side of a SASL exchange, as a generator.
+
+    The generator yields each message to send, and receives each server response through `send`.
 
     options   the options of the JAAS entry
     configs   for the source of bearer tokens, and for the Kerberos service name. Tokens and tickets are requested while

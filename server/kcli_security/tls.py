@@ -29,7 +29,7 @@ alerts: ContextVar[list[bytes]] = ContextVar("alerts")
 
 
 class _Handshake(ssl.SSLObject):
-    """Keeps the TLS alert of a failed handshake, as event loops close the connection without sending it.
+    """An SSLObject that saves a failed handshake's TLS alert, which event loops would drop without sending.
 
     client_certificate  in DER; the exception of a failed handshake has it as its `certificate`
     """

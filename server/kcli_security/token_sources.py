@@ -106,7 +106,7 @@ def token_source(configs: Texts, options: Texts) -> Source:
 
 
 def _unsecured(options: Texts) -> Token:
-    """An unsigned token, for tests."""
+    """Create an unsigned JWT from the `unsecuredLogin*` JAAS options, for OAUTHBEARER in test setups."""
     now_s = time.time_ns() // 1_000_000 / 1000  # brokers compare it with a clock of whole milliseconds
     ends_s = now_s + number(options, "unsecuredLoginLifetimeSeconds", UNSECURED_S)
     claims: dict[str, object] = {"exp": ends_s, "iat": now_s}

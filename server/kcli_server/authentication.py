@@ -191,7 +191,7 @@ class SaslAuthenticator:
         return self._current
 
     def _receive(self, message: bytes, encode: EncodeResponse) -> ServiceResult:
-        """Pass a message of the client to its mechanism."""
+        """Pass a client's SASL message to the negotiated mechanism, and respond or fail the authentication."""
         name, mechanism = self._mechanism
         if self._authenticated_as is not None and self._authenticated_as[0] != name:
             return self._fail(f"{self.client.principal} re-authenticates with a different mechanism, {name}", [])

@@ -98,7 +98,7 @@ class NodeConfig:
 
     @property
     def configs(self) -> BrokerConfig:
-        """The static layer of the broker configs; the dynamic layers are in the metadata."""
+        """Return the static broker configs from server.properties, without the dynamic overrides."""
         return BrokerConfig(self.static)
 
     def listener(self, name: str) -> Listener | None:
@@ -172,7 +172,7 @@ class _UserValue:
 
     @property
     def is_quoted(self) -> bool:
-        """Whether the value is in quotes, as in files of environment variables. Here they are part of the value."""
+        """Return whether the config value is enclosed in quotes, which a properties file does not strip."""
         return len(self.value) > 1 and self.value[0] == self.value[-1] and self.value[0] in "\"'"
 
 

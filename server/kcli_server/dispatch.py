@@ -190,7 +190,7 @@ class ClientSession:
         return MeteredCall(self._broker, api_route, context, correlation_id, request, context.meter, size).run()
 
     def _is_authorized(self, api_route: Route, request: Any) -> bool:
-        """Whether the client is authorized for the whole request."""
+        """Return whether the client is authorized for every resource in the request; True without an authorizer."""
         return True
 
     def _context_of(self, version: int, client_id: str | None) -> RequestContext:
@@ -215,7 +215,10 @@ class ClientSession:
 
 
 class AuthorizedClientSession(ClientSession):
-    """A session with an authorizer. Fully authorized requests may take a fast path, until an ACL changes."""
+    """A client connection's request handler on a broker that enforces ACLs.
+
+    Repeats of a fully authorized request may skip decoding and authorization, until an ACL changes.
+    """
 
     def __init__(self, broker: Broker, client: ClientConnection, plane: int) -> None:
         super().__init__(broker, client, plane)
@@ -342,7 +345,7 @@ class Call(AfterWrite[Settled]):
 
     @property
     def served(self) -> ApiMetrics:
-        """The metrics for this request."""
+        """Return the ApiMetrics in which this request is counted, selected by its API and version."""
         name = self.route.api.handler
         if self.route.api.key == ApiKey.FETCH:
             name = FETCH_FOLLOWER if _is_from_node(self.route.api, self.request) else FETCH_CONSUMER

@@ -16,7 +16,7 @@ MANY_BLOCKS = 10_000_000  # memory blocks, about 700 MB; below that, unused cycl
 
 
 class GarbageCollection:
-    """The garbage collector's tuning for this process, applied by `settle`."""
+    """Tunes Python's garbage collector for short pauses. Takes effect when `settle` is called."""
 
     def __init__(self) -> None:
         self._next_full_blocks, self._is_full = MANY_BLOCKS, False

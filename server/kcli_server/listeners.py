@@ -37,7 +37,10 @@ class Listeners:
     def __init__(
         self, config: NodeConfig, network: Network, security: ListenerSecurity, broker: Broker, max_connections: int
     ) -> None:
-        """`max_connections` is the hard limit that follows from the open file limit, regardless of the configs."""
+        """Set up the node's listeners, without binding their ports yet.
+
+        `max_connections` is the hard limit that follows from the open file limit, regardless of the configs.
+        """
         self._config = config
         self._network = network
         self._entrances = security

@@ -152,7 +152,7 @@ class Node:
             cleanup.pop_all()
 
     def intercept_clients(self, intercept: Callable[[Service], Service]) -> None:
-        """Let a function replace the service of each new connection to the broker's listeners."""
+        """Wrap the request handler of each new client connection by passing it through `intercept`."""
         self._listeners.intercept = intercept
 
     def intercept_registry(self, intercept: "Callable[[HttpHandler], HttpHandler]") -> None:
@@ -254,7 +254,7 @@ class Node:
 
     @property
     def needs_others(self) -> bool:
-        """Whether this node has not registered yet, and needs other nodes to form a quorum first."""
+        """Whether this node is still starting, and depends on other nodes to form the controller quorum."""
         alone = self.config.is_controller and len(self.controller.voters) == 1
         return self.state == 1 and not alone
 
@@ -303,7 +303,10 @@ class Node:
         self._activation = asyncio.get_running_loop().create_task(self._lead())
 
     async def _lead(self) -> None:
-        """Activate the controller. The first records of a new cluster are committed before any request is handled."""
+        """Become the active controller, after this node was elected leader of the metadata quorum.
+
+        In a new cluster, the bootstrap records are committed before any request is handled.
+        """
         image = self.quorum.image
         try:
             await self.controller.lead(image, self._bootstrap_records(image))
@@ -385,7 +388,7 @@ class Node:
     # Stopping
 
     async def stop(self) -> None:
-        """Stop serving, hand over leaderships, and leave everything complete on disk."""
+        """Shut down the node gracefully: hand over partition and quorum leadership, then flush and close the logs."""
         if self._stopping:
             return
         self._stopping = True

@@ -191,9 +191,9 @@ class ProcessJob(Protocol):
     """Heavy Python code for a worker process: the job is pickled, and so are its results."""
 
     def steps(self, disk: Disk) -> Iterator[object]:
-        """Run the job and yield its results.
+        """Run the job in a worker process, and yield its results.
 
-        A yielded integer instead reports the bytes of I/O since the last report.
+        A yielded integer is not a result: it reports the bytes of I/O since the previous report.
         """
         ...
 

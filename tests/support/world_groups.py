@@ -174,7 +174,7 @@ class GroupsWorld:
         return results
 
     def read_replicas(
-        self, broker: int, offsets: Mapping[TopicPartition, int], *, most_bytes: int, wait_ms: int
+        self, broker: int, offsets: Mapping[TopicPartition, int], *, max_bytes: int, wait_ms: int
     ) -> Mapping[TopicPartition, ReplicaData | BrokerError]:
         """Return no data: readers are always at the end of the log."""
         self._called("read_replicas")

@@ -77,7 +77,7 @@ def check_access(
 
 
 def _hosts_with_other_verdict(acls: Collection[Acl], question: AccessQuestion) -> dict[str, bool]:
-    """Return whether access is allowed, for each ACL host or CIDR range that is treated differently from other clients.
+    """Map each ACL host or CIDR range that gets a different decision than other hosts to whether it is allowed.
 
     Hosts that are exceptions within such a range are included.
     """

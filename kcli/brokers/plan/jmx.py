@@ -17,7 +17,7 @@ ALTERNATIVES = (
 
 
 class JmxAddress(NamedTuple):
-    """The address of a metrics listener."""
+    """The host and port of the HTTP listener on which a broker serves its metrics."""
 
     host: str
     port: int
@@ -27,7 +27,10 @@ class JmxAddress(NamedTuple):
 
 
 def parse_jmx_url(url: str) -> JmxAddress:
-    """The address in a JMX URL; kcli sends an HTTP request there. Raises UsageError."""
+    """Extract the host and port from a JMX service URL. Raises UsageError if the URL is malformed.
+
+    kcli reads the metrics from that address over HTTP.
+    """
     match = _URL.fullmatch(url)
     if match is None:
         is_jmx = url.startswith("service:jmx:")

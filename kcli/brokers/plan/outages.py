@@ -100,7 +100,10 @@ class Outage(NamedTuple):
         )
 
     def awaits_any_of(self, nodes: Set[int]) -> bool:
-        """Return whether the outage would do less harm once these nodes have caught up, or a controller is elected."""
+        """Return whether it is worth waiting for any of `nodes` to catch up before the planned outage begins.
+
+        Always true while the cluster has no active controller, since an election also makes the outage less harmful.
+        """
         awaited = {broker for partition in self.partitions for broker in partition.awaited}
         if self.quorum and not self.quorum.survives:
             awaited.update(self.quorum.awaited)

@@ -13,9 +13,9 @@ from kcli_protocol.special_timestamps import LATEST
 
 
 class DeletionPreview(NamedTuple):
-    """The lines about lost records and their consumers, and the empty topics.
+    """What the user is shown before topics are deleted: the records that would be lost, and their consumers.
 
-    No lines means that all topics are empty.
+    `lines` is empty if no topic has records. `empty_topics` lists the topics without records.
     """
 
     lines: Sequence[str] = ()

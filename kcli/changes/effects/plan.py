@@ -28,7 +28,10 @@ Configs = Mapping[str, object]
 
 
 class Effect(Enum):
-    """Whether a change affects any records. Only NONE needs no prompt."""
+    """Whether a change to the cluster affects no records, some records, or an unknown number.
+
+    The user must confirm the change unless the effect is NONE.
+    """
 
     NONE = auto()
     SOME = auto()
@@ -92,7 +95,10 @@ class TopicLoss(NamedTuple):
 
     @property
     def lost_records(self) -> int | None:
-        """How many records are lost immediately; None if unknown. It is known only if just retention.ms is reduced."""
+        """Return how many records the topic loses as soon as its retention is reduced, or None if unknown.
+
+        A loss can be counted only if retention.ms is the only config that causes it.
+        """
         if self.effect is Effect.NONE:
             return 0
         return self.expired if self.change == RetentionChange(RetentionLimits(self.change.limits.ms)) else None
@@ -225,7 +231,10 @@ def change_of_topic(configs: Iterable[ConfigEntry], new: Configs, defaults: Defa
 
 
 def change_of_unread_topic(new: Configs) -> RetentionChange:
-    """Return how `new` reduces the retention of a topic with unreadable configs, assuming it has kept all records."""
+    """Return how the configs in `new` reduce the retention of a topic whose current configs are unreadable.
+
+    The topic is assumed to have had unlimited retention.
+    """
     is_unknown = None in new.values() or (POLICY in new and _deletes_segments(new))
     return RetentionChange(shorter_limits({}, new), starts_compaction({}, new), is_unknown)
 

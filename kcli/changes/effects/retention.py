@@ -44,9 +44,9 @@ def require_same_losses(admin: Admin, changes: ConfigChanges, shown: Mapping[Con
 
 
 def _read_defaults(admin: Admin, entities: set[str], changes: ConfigChanges) -> dict[str, Defaults]:
-    """Return each broker's retention defaults.
+    """Return the default retention configs of each broker in `entities`, before and after `changes`.
 
-    The cluster's first broker stands in for "", the cluster-wide default.
+    The entity "" means the cluster-wide default, for which the cluster's first broker is read.
     """
     cluster = if_available(admin, admin.describe_cluster)
     if isinstance(cluster, Unknown) or not cluster.brokers:

@@ -58,7 +58,7 @@ class Admin(Protocol):
         """Wait between two calls, by the clock of this client."""
 
     def fail_over_quota(self) -> None:
-        """From now on, fail changes that exceed the client's controller_mutation_rate at once, instead of waiting."""
+        """Make later requests fail instead of waiting when they exceed the controller_mutation_rate quota."""
 
     def list_topics(self) -> tuple[TopicListing, ...]:
         """List all topics that this user may see, sorted by name."""
@@ -266,7 +266,7 @@ class Admin(Protocol):
         pattern: str | None = None,
         producers: Collection[int] = (),
     ) -> tuple[TransactionListing, ...]:
-        """The transactional ids of all coordinators, by id.
+        """List the transactions known to all transaction coordinators, sorted by transactional id.
 
         missing         as for `list_groups`
         longer_than_ms  only ids whose transaction has been open for longer; negative: all
@@ -275,7 +275,7 @@ class Admin(Protocol):
         """
 
     def describe_transactions(self, ids: Collection[str]) -> Mapping[str, Transaction | BrokerError]:
-        """The details of transactional ids."""
+        """Return the transaction state of each transactional id (DescribeTransactions), or its error."""
 
     def describe_producers(
         self, partitions: Collection[TopicPartition], broker: int | None = None
@@ -343,19 +343,25 @@ class Admin(Protocol):
         """Create a token. owner None: this client. lifetime_ms -1: as long as the brokers allow. Raises BrokerError."""
 
     def renew_delegation_token(self, hmac: bytes, period_ms: int) -> int:
-        """Extend a token by this time from now (-1: the brokers' default); returns when it expires.
+        """Renew a delegation token for `period_ms` from now, and return its new expiry time.
+
+        A period of -1 means the brokers' default. Raises BrokerError.
+        """
+
+    def expire_delegation_token(self, hmac: bytes, period_ms: int) -> int:
+        """Make a delegation token expire after `period_ms` (-1: now), and return its new expiry time.
 
         Raises BrokerError.
         """
 
-    def expire_delegation_token(self, hmac: bytes, period_ms: int) -> int:
-        """Let a token expire after this time (-1: now); returns when it expires. Raises BrokerError."""
-
     def describe_delegation_tokens(self, owners: Collection[str] | None = None) -> tuple[DelegationToken, ...]:
-        """The tokens that this user may see, of these owners or of all for None. Raises BrokerError."""
+        """Return the delegation tokens of `owners` (None: all owners) that this user may describe.
+
+        Raises BrokerError.
+        """
 
     def read_replicas(
-        self, broker: int, offsets: Mapping[TopicPartition, int], *, most_bytes: int, wait_ms: int
+        self, broker: int, offsets: Mapping[TopicPartition, int], *, max_bytes: int, wait_ms: int
     ) -> Mapping[TopicPartition, ReplicaData | BrokerError]:
         """Fetch from one broker's replicas at these offsets. Each partition's last batch may be incomplete.
 

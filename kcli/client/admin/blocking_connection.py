@@ -78,7 +78,10 @@ class BlockingConnection:
             raise
 
     def check_broker(self, expected: cluster_check.ExpectedBroker, timeout_s: float) -> None:
-        """Close a new connection if it does not lead to this broker. Raises WrongBroker, Unreachable."""
+        """Verify that this new connection has reached the `expected` broker, and close it if not.
+
+        Raises WrongBroker, Unreachable.
+        """
         deadline = Deadline(timeout_s, self._clock)
         try:
             self.is_identified = cluster_check.check_broker(

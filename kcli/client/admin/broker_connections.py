@@ -177,7 +177,10 @@ class BrokerConnections:
                     raise
 
     def change_at(self, broker: int, request: Any) -> Any:
-        """Send a change to a broker; repeat it only if the request was not sent completely."""
+        """Send a request that modifies the cluster to a broker, and return the response.
+
+        The request is retried only if it was not sent completely.
+        """
         self._approve([request])
         deadline = self._deadline_after(self.request_ms)
         for is_last in (False, True):
@@ -251,7 +254,10 @@ class BrokerConnections:
     # -- connections
 
     def _wait_for_cluster(self) -> None:
-        """Wait for the first connection if the command is set to wait for the cluster. Raises Unreachable."""
+        """Block until a broker accepts a connection, if the user chose to wait for the cluster to come up.
+
+        Raises Unreachable.
+        """
         wait = self._connection.wait
         if wait and not wait.is_over:
             with Wait(f"a connection to {self._connection.named}"):
@@ -368,7 +374,10 @@ class BrokerConnections:
 
 
 def advise_on_controller(failure: Failure) -> None:
-    """Add the likely cause to the error of a change without a response: brokers wait for the controller."""
+    """Add advice to check for an active controller to the error of an admin request that got no response.
+
+    That is the likely cause, since brokers wait for the controller to apply a change.
+    """
     if not failure.advice:
         failure.advice = "Changes require an active controller. To check for one:"
         failure.command = ("doctor", "quorum")

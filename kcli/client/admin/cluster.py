@@ -60,9 +60,9 @@ def unregister_broker(kafka: Routing, broker: int) -> None:
         response_values.raise_error(kafka.change_at(node, UnregisterBrokerRequest(broker)))
 
     def find_results(keys: list[int]) -> dict[int, None]:
-        """Report success for `keys` if the broker is no longer registered.
+        """Check if an UnregisterBroker request took effect: return {key: None} for `keys` if so, or else {}.
 
-        Older clusters, which hide fenced brokers, cannot confirm that.
+        Older clusters, which hide fenced brokers, cannot confirm it.
         """
         fenced_are_listed = kafka.version_at(ANY, "DescribeCluster") >= FENCED_SINCE
         is_registered = not fenced_are_listed or any(
@@ -87,9 +87,9 @@ def unregister_controller(kafka: Routing, controller: int) -> None:
             raise rejected
 
     def find_results(keys: list[int]) -> dict[int, None]:
-        """Report success for `keys` if the controller is no longer registered.
+        """Check if the controller was unregistered: return {key: None} for `keys` if so, or else {}.
 
-        Only a connection to controllers can confirm that.
+        Only a connection to controllers can confirm it.
         """
         is_registered = kafka.supports("Metadata") or controller in kafka.find_controllers()
         return {} if is_registered else dict.fromkeys(keys)

@@ -124,9 +124,10 @@ def _at_owners(
     own_kinds: Collection[str],
     size: Callable[[ConfigResource], float] = lambda _: 1,
 ) -> dict[ConfigResource, Result | BrokerError]:
-    """Send requests about resources of `own_kinds` to the node that owns them, and other requests to any node.
+    """Send each config request to the node that the resource names, if its type is in `own_kinds`.
 
-    A client that is connected to controllers cannot reach brokers: it sends requests about brokers to any controller.
+    Other requests go to any node. A client that is connected to controllers cannot reach brokers: it sends requests
+    about brokers to any controller.
     """
     owners = {
         resource: int(resource.name) for resource in resources if resource.kind in own_kinds and resource.name.isdigit()

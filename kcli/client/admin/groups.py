@@ -169,7 +169,10 @@ def delete_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, Broke
 def delete_groups_of_kind(
     kafka: Routing, groups: Collection[str], describe: Callable[[Routing, list[str]], Mapping[str, Any]]
 ) -> dict[str, BrokerError | None]:
-    """Delete groups. `describe` is the describe call for their type, used to check deletions without a response."""
+    """Delete groups of one type with DeleteGroups, and return each group's error or None.
+
+    If a response is lost, `describe` is called to check whether the groups still exist.
+    """
     from kcli_protocol.messages.delete_groups import DeleteGroupsRequest, DeleteGroupsResponse
 
     def send(broker: int, group_ids: list[str]) -> dict[str, BrokerError | None]:

@@ -60,7 +60,7 @@ else:
 
 
 class _Method(Generic[Parameters, Result]):
-    """A descriptor that loads a method's implementation on use, but shows its signature to the type checker."""
+    """A descriptor that imports an admin method's implementation lazily, yet keeps its type signature."""
 
     def __init__(self, load_function: Callable[[], Callable[Concatenate[Routing, Parameters], Result]]) -> None:
         self.load_function = load_function

@@ -117,7 +117,7 @@ def alter_partition_reassignments(
         }
 
     def find_results(partitions: list[TopicPartition]) -> dict[TopicPartition, None]:
-        """Return the partitions whose reassignment is already canceled.
+        """Return the partitions whose reassignment was canceled although the broker's response was lost.
 
         This keeps the cancellation from being retried and rejected.
         """

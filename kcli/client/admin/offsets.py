@@ -165,9 +165,9 @@ def read_records(
 
 
 def read_replicas(
-    kafka: Routing, broker: int, offsets: Mapping[TopicPartition, int], *, most_bytes: int, wait_ms: int
+    kafka: Routing, broker: int, offsets: Mapping[TopicPartition, int], *, max_bytes: int, wait_ms: int
 ) -> Mapping[TopicPartition, ReplicaData | BrokerError]:
-    (data,) = _fetch(kafka, broker, [offsets], most_bytes, reader=DEBUGGING, wait_ms=wait_ms)
+    (data,) = _fetch(kafka, broker, [offsets], max_bytes, reader=DEBUGGING, wait_ms=wait_ms)
     return data
 
 
@@ -186,14 +186,14 @@ def _fetch(
     kafka: Routing,
     broker: int,
     positions: Sequence[Mapping[TopicPartition, int]],
-    most_bytes: int,
+    max_bytes: int,
     *,
     reader: int = CONSUMER,
     wait_ms: int = 0,
 ) -> list[dict[TopicPartition, ReplicaData | BrokerError]]:
-    """Fetch records from one broker: a request for each mapping of offsets, all sent together.
+    """Send one broker a Fetch request for each partition-to-offset mapping in `positions`, pipelined.
 
-    most_bytes  the limit for each partition
+    max_bytes   the maximum bytes to fetch from each partition
     wait_ms     how long the broker may wait for records if there are none
     """
     from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchResponse, FetchTopic
@@ -209,7 +209,7 @@ def _fetch(
                     topic=name,
                     partitions=[
                         FetchPartition(
-                            index, fetch_offset=offsets[TopicPartition(name, index)], partition_max_bytes=most_bytes
+                            index, fetch_offset=offsets[TopicPartition(name, index)], partition_max_bytes=max_bytes
                         )
                         for index in indexes
                     ],

@@ -61,7 +61,7 @@ class RetryingRequests(BrokerConnections):
         find_results: FindResults[Key, Result] | None = None,
         unreachable_s: float = FAILOVER_S,
     ) -> dict[Key, Result | BrokerError]:
-        """Send requests about keys to the brokers that `find_brokers` returns, and retry what may succeed later.
+        """Send a request for each key (topic, partition or group) to its broker, and retry retriable errors.
 
         retry_times    error codes that are retried, and for how long
         split          distributes the keys of one broker over several requests
@@ -111,7 +111,7 @@ class RetryingRequests(BrokerConnections):
         retry_times: RetryTimes,
         split: Split[Key],
     ) -> Iterator[tuple[Mapping[Key, Result | BrokerError | Unreachable], list[Key]]]:
-        """Send one round of requests to the brokers in parallel, without retries.
+        """Send the requests for `keys` (topics, partitions or groups) to their brokers in parallel, once.
 
         Yields pairs: the results by key, and the keys that got no response but whose change may have been applied.
         """
@@ -169,7 +169,10 @@ class RetryingRequests(BrokerConnections):
     def _final_results(
         self, results: Mapping[Key, Result | BrokerError | Unreachable], retry_times: RetryTimes
     ) -> dict[Key, Result | BrokerError]:
-        """Turn missing responses into NETWORK_EXCEPTION errors. Raises Unreachable if no key got a response."""
+        """Return `results` with NETWORK_EXCEPTION for each request that got no response.
+
+        Raises Unreachable if no request got a response.
+        """
         unreachable = {key: result for key, result in results.items() if isinstance(result, Unreachable)}
         if unreachable and len(unreachable) == len(results):
             raise next(iter(unreachable.values()))
@@ -209,7 +212,10 @@ def chunks(items: Iterable[Key], limit: float, size: Callable[[Key], float] = la
 def _request_from_broker(
     send: RequestKeys[Key, Result], broker: int, requests: Iterable[list[Key]], retry_times: RetryTimes
 ) -> tuple[dict[Key, Result | BrokerError | Unreachable], list[Key]]:
-    """Send one broker its requests. Return the results, and the keys whose change may or may not have been made."""
+    """Send requests to one broker in sequence, one for each list of keys (topics, partitions or groups).
+
+    Return the result for each key, and the keys whose outcome is unknown after a timeout or a lost response.
+    """
     results: dict[Key, Result | BrokerError | Unreachable] = {}
     without_response: list[Key] = []
     lost_connection: Unreachable | None = None

@@ -256,7 +256,7 @@ class Routing(RetryingRequests):
     # -- where things are
 
     def described_cluster(self, endpoints: int, *, fenced: bool = False) -> Cluster:
-        """The brokers or the controllers with their addresses; with `fenced`, also brokers that are not alive."""
+        """Return the cluster's brokers or controllers from DescribeCluster; `fenced` includes fenced brokers."""
         from kcli_protocol.messages.describe_cluster import DescribeClusterRequest, DescribeClusterResponse
 
         request = DescribeClusterRequest(endpoint_type=endpoints, include_fenced_brokers=fenced)
@@ -311,7 +311,10 @@ class Routing(RetryingRequests):
         return {tp: topic_errors.get(tp.topic) or leaders.get(tp, unknown) for tp in requested}
 
     def _leaderless_partitions(self, kind: int) -> list[int]:
-        """The partitions of the coordinators' topic that have no leader, if this user may see them."""
+        """Return the leaderless partitions of __consumer_offsets or __transaction_state, as `kind` selects.
+
+        The list is empty if the user may not describe that topic.
+        """
         metadata = self.metadata([MetadataRequestTopic(name=COORDINATOR_TOPICS[kind])])
         partitions = [partition for topic in metadata.topics for partition in topic.partitions]
         return [
@@ -336,9 +339,9 @@ class Routing(RetryingRequests):
         return False
 
     def _coordinates_nothing(self, kind: int) -> bool:
-        """Return whether no broker lists any group or transaction.
+        """Return whether ListGroups (or ListTransactions, depending on `kind`) is empty on every live broker.
 
-        Other Kafka implementations may hide the internal topic.
+        Metadata alone cannot show this, as other Kafka implementations may hide the coordinators' internal topic.
         """
         from kcli_protocol.messages.list_groups import ListGroupsRequest
         from kcli_protocol.messages.list_transactions import ListTransactionsRequest

@@ -133,7 +133,7 @@ def _starts(group: Any) -> Starts:
 
 
 def _start(partition: Any) -> ShareStart | BrokerError | None:
-    """Return a share partition's start offset and lag, its error, or None if nothing has been read yet."""
+    """Return a share partition's start offset and lag, or its error; None if it has no start offset yet."""
     if partition.error_code or partition.start_offset < 0:
         return error_of(partition)
     return ShareStart(partition.start_offset, partition.leader_epoch, partition.lag if partition.lag >= 0 else None)

@@ -35,7 +35,10 @@ def create_delegation_token(
         return _token(response, tuple(renewers), times)
 
     def never_repeat(_: list[int]) -> NoReturn:
-        """Fail instead of retrying, as a retry would create a second token and leave the first valid unnoticed."""
+        """Raise REQUEST_TIMED_OUT instead of retrying a CreateDelegationToken request that got no response.
+
+        A retry could create a second token, while the first stays valid without the user's knowledge.
+        """
         raise BrokerError(
             ErrorCode.REQUEST_TIMED_OUT,
             "It is unknown whether the token was created: the request timed out, or its response was lost.",
@@ -83,7 +86,7 @@ def describe_delegation_tokens(kafka: Routing, owners: Collection[str] | None = 
 
 
 def _expiry(kafka: Routing, request: Any) -> int:
-    """Send a request that changes when a token expires; returns the new expiry time in ms."""
+    """Send a request to renew or expire a delegation token, and return the new expiry time in ms."""
 
     def send(broker: int) -> int:
         response = kafka.change_at(broker, request)

@@ -93,7 +93,7 @@ def create_topics(
         }
 
     def find_results(names: list[str]) -> dict[str, CreatedTopic]:
-        """Check which topics were created although the CreateTopics response was lost: they exist as requested."""
+        """Return the topics that exist as requested, and so were created although the response was lost."""
         return {
             topic.name: CreatedTopic(topic.name, topic.id, len(topic.partitions), len(topic.partitions[0].replicas))
             for topic in _topics_named(kafka, names)

@@ -17,7 +17,7 @@ Address = tuple[str, int]
 
 
 class Connection(NamedTuple):
-    """A client's bootstrap servers, its configs (Kafka's names, string values), and the context that they came from.
+    """How a client connects: bootstrap servers, client configs, and the saved context that they came from.
 
     pin   the expected cluster id, shared by all clients that use this connection; None: each client keeps its own
     wait  the shared timeout for reaching a first broker; None: a client fails at once if no broker responds

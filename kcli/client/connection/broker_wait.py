@@ -17,7 +17,7 @@ SHORTEST_ATTEMPT_S = 3.0
 
 
 class BrokerWait:
-    """A timeout for reaching the first broker, shared by all clients of a command so that the command waits only once.
+    """The time that a command waits for any broker to become reachable, shared by all of its clients.
 
     timeout_ms  counted from the first attempt; may be infinite
     for_names   whether to also wait for a host name that does not resolve. Kafka's clients fail at once

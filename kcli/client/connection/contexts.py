@@ -45,7 +45,10 @@ class Contexts(NamedTuple):
 
 
 class ClusterSource(NamedTuple):
-    """The source of a cluster's address and credentials, described for messages. The address may be in `config`."""
+    """A cluster's address and config file, with a `description` of where they were specified.
+
+    The description is for messages to the user. `bootstrap` may be None if the file `config` has the address.
+    """
 
     description: str
     bootstrap: str | None

@@ -21,9 +21,10 @@ HELD = {"ssl.certificate.location": "ssl.keystore.certificate.chain", "ssl.key.l
 
 
 def to_kafka_configs(configs: Mapping[str, str]) -> dict[str, str]:
-    """Translate librdkafka's configs to Kafka's names. If both are set, librdkafka's remain, to be rejected as unknown.
+    """Translate librdkafka's config names to those of Kafka's Java client.
 
-    Raises ConfigurationError: a name or a password is missing, or a file cannot be read.
+    If a config is set under both names, the librdkafka name is kept, to be rejected later as unknown. Raises
+    ConfigurationError if the username or password is missing, or a file cannot be read.
     """
     translated = dict(configs)
     for their_name, our_name in SAME.items():

@@ -82,7 +82,7 @@ def resolve_configs(texts: Mapping[str, str]) -> dict[str, str]:
 
 
 def provider_sources() -> "ValueSources":
-    """The environment and files that config providers read."""
+    """Return the environment variables and the file reader that `config.providers` take their values from."""
     from kcli_protocol.config_providers import ValueSources
 
     return ValueSources(os.environ, read)
@@ -112,7 +112,7 @@ def read_secret(value: str) -> str:
 
 
 def advice_on_value(value: str) -> str | None:
-    """Return advice for an invalid value with quotes, a comment or a trailing separator, as in other formats.
+    """Return a hint for an invalid config value that has quotes, a `#` comment, or a trailing `;` or `,`.
 
     Return None for any other value.
     """

@@ -43,7 +43,10 @@ def jaas_options(configs: Mapping[str, str], mechanism: str) -> dict[str, str]:
 
 
 def msk_configs(configs: Mapping[str, str], host: str) -> dict[str, str] | None:
-    """The configs for OAUTHBEARER if `configs` choose Amazon's IAM authentication; None otherwise."""
+    """Return `configs` adapted to perform Amazon MSK IAM authentication over SASL/OAUTHBEARER.
+
+    Return None if `configs` do not select IAM authentication.
+    """
     if configs.get("sasl.mechanism") != MSK and not configs.get(HANDLER, "").startswith("software.amazon.msk."):
         return None
     # Amazon's brokers take the same proof by OAUTHBEARER, which is what its own library for Python makes.

@@ -50,9 +50,10 @@ class BatchRules(NamedTuple):
 
 
 class FetchedChunk:
-    """Batches of a partition that have the same attributes, from offset `start` up to `end` (exclusive).
+    """Consecutive fetched record batches of one partition that share the same batch attributes.
 
-    A reader may narrow the range by raising `start` or lowering `end`.
+    The chunk covers the offsets from `start` up to `end` (exclusive). A reader may narrow the range by raising `start`
+    or lowering `end`.
     """
 
     def __init__(self, topic: str, partition: int, start: int, attributes: int) -> None:
@@ -73,7 +74,7 @@ class FetchedChunk:
         return bool(self.attributes & APPEND_TIME)
 
     def batches(self) -> Iterator[FetchedBatch]:
-        """The batches, cut to `start` and `end`."""
+        """Yield this chunk's record batches, each limited to the chunk's offset range."""
         start = self.start
         for data in self.batch_data:
             batch = FetchedBatch(self.topic, self.partition, header(data), data, start)
@@ -82,7 +83,7 @@ class FetchedChunk:
             yield batch
 
     def records(self) -> Sequence[FastRecord] | None:
-        """Return the records from `start` up to `end`, decoded by the compiled reader.
+        """Decode and return this chunk's records in one pass, from offset `start` up to offset `end`.
 
         Return None if the batches must be read individually: they are too large together, or a batch cannot be decoded.
         """
@@ -150,7 +151,11 @@ class ChunkSplitter:
         return chunks
 
     def _is_visible(self, data: memoryview) -> bool:
-        """Return whether the isolation level and `markers` rule let this transactional or control batch through."""
+        """Return whether the application may see this transactional or control batch.
+
+        Aborted batches depend on the isolation level, and control batches on whether transaction markers were
+        requested.
+        """
         head = header(data)
         return self._visibility.is_visible(head) or (self._rules.markers and head.is_control)
 

@@ -84,7 +84,10 @@ def _total(counts: Sequence[FetchedCount]) -> FetchedCount:
 
 
 def _count_chunk(chunk: FetchedChunk, receive: Receive | None) -> FetchedCount | None:
-    """Read or count all records of a chunk. Returns None if it is compressed, begins inside a batch, or is corrupt."""
+    """Count the records and bytes in a chunk of batches, passing each record to `receive` if it is set.
+
+    Return None if the chunk is compressed, begins inside a batch, or is corrupt.
+    """
     batches = chunk.batch_data
     if chunk.attributes & CODEC_MASK or chunk.start > header(batches[0]).base_offset:
         return None

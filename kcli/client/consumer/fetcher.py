@@ -50,7 +50,10 @@ class OffsetOutOfRange(Failure):
 
 
 class _PartitionState:
-    """The fetch state of one partition. A negative offset is a value of RESETS, and must be looked up."""
+    """The fetch state of one partition.
+
+    A negative offset stands for an auto.offset.reset strategy (see RESETS), and must be resolved with ListOffsets.
+    """
 
     __slots__ = (
         "end_before_lookup",
@@ -89,7 +92,10 @@ class _PartitionState:
         self.end_before_lookup: int | None = None
 
     def is_valid_for(self, topic: Topic, leader_epoch: int) -> bool:
-        """Return whether `next_fetch` can be fetched without validation: same topic id, and no newer leader epoch."""
+        """Return whether fetching can continue without checking the fetch offset for log truncation.
+
+        That is the case if the topic id is unchanged and the leader epoch has not increased.
+        """
         if topic is not self.topic:
             if self.topic and self.topic.id != topic.id and ZERO_UUID not in (self.topic.id, topic.id):
                 return False
@@ -157,7 +163,7 @@ class Fetcher:
 
     @property
     def has_positions(self) -> bool:
-        """Whether the start offset of any partition is known."""
+        """Whether the offset to fetch from is known for at least one assigned partition."""
         return any(state.next_fetch >= 0 for state in self._partitions.values())
 
     def leaderless(self) -> list[TopicPartition]:
@@ -212,9 +218,9 @@ class Fetcher:
             self._partitions[partition].wait_until_ms = now_ms + self._network.configs.request_timeout_ms
 
     def _duration_lookup(self, partition: TopicPartition) -> int:
-        """Return the next ListOffsets timestamp for auto.offset.reset=by_duration.
+        """Return the timestamp for a partition's next ListOffsets request with auto.offset.reset=by_duration.
 
-        LATEST comes first, then the current time minus the duration.
+        The first request uses LATEST to get the end offset; the second uses the current time minus the duration.
         """
         if self._partitions[partition].end_before_lookup is None:
             return LATEST
@@ -223,9 +229,10 @@ class Fetcher:
     # --- reading
 
     def poll(self, timeout_ms: float) -> tuple[list[FetchedBatch], set[int]]:
-        """Wait for data, at most for this time. Returns batches in order, and the watched files that are ready.
+        """Wait up to `timeout_ms` for fetched record batches, and return them in order.
 
-        The batches hold the records that the isolation level allows. Raises Failure: a partition cannot be read.
+        Also returns the watched file descriptors that are ready. The batches hold the records that the isolation level
+        allows. Raises Failure if a partition cannot be read.
         """
         chunks, ready = self.poll_chunks(timeout_ms)
         return [batch for chunk in chunks for batch in chunk.batches()], ready
@@ -450,7 +457,7 @@ class Fetcher:
                 state.end_before_lookup = None
 
     def _back_off(self, state: _PartitionState) -> None:
-        """Wait before the next attempt for this partition."""
+        """Delay the partition's next request with exponential backoff."""
         configs = self._network.configs
         wait_ms = min(configs.retry_backoff_ms << min(state.misses, 20), configs.retry_backoff_max_ms)
         state.misses += 1

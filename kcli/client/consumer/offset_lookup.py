@@ -139,7 +139,10 @@ class OffsetLookup:
         self._retry_at_ms: dict[TopicPartition, float] = {}
 
     def request_missing(self) -> float:
-        """Send requests where possible; returns the time until the next call. Raises Failure."""
+        """Send ListOffsets for the partitions whose offset is still unknown; return the ms until the next retry.
+
+        Raises Failure.
+        """
         if self._failure:
             raise self._failure
         now_ms = self._network.now_ms()

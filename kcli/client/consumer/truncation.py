@@ -83,10 +83,10 @@ def is_truncated(position: LogPosition, end: EpochEnd) -> bool:
 
 
 def first_lost_offset(position: LogPosition, end: EpochEnd) -> int | None:
-    """Return the first offset that a truncated log has lost.
+    """Return the first offset lost to log truncation: the end offset that OffsetForLeaderEpoch reported.
 
-    Returns None if the leader lacks the position's epoch, and an older epoch extends to the position or beyond.
-    Returns None if the OffsetForLeaderEpoch result `end` is not before `position`, so that the offset is unknown.
+    Return None if that end offset is not before `position`, so that the first lost offset is unknown. This happens if
+    the leader lacks the position's epoch, and an older epoch extends to the position or beyond.
     """
     return end.offset if end.offset < position.offset else None
 

@@ -11,7 +11,10 @@ from kcli_protocol.records.batch import CONTROL, TRANSACTIONAL, Header
 
 
 class VisibleBatches:
-    """Filters the batches of one partition in one response, which must be passed in order."""
+    """Hides transaction markers and aborted batches in one partition's data from a Fetch response.
+
+    The batches must be passed to `is_visible` in offset order.
+    """
 
     def __init__(self, aborted: Iterable[tuple[int, int]]) -> None:
         """`aborted` has the producer id and the first offset of each aborted transaction."""

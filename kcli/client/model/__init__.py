@@ -168,9 +168,9 @@ class TopicDescription(NamedTuple):
 
 
 class ConfigManual(NamedTuple):
-    """The documentation of a config. `choices` lists its valid values, if there are only a few.
+    """The documentation of a Kafka config: description, default, and valid `choices` if there are few.
 
-    factors  the broker configs that supply its default, each with the factor that converts to this config's unit
+    factors  maps each broker config that supplies the default to its unit multiplier, such as hours to ms
     """
 
     about: str | None

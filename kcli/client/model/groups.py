@@ -199,7 +199,7 @@ class GroupLag(NamedTuple):
 
     @property
     def is_stuck(self) -> bool:
-        """Whether the group has a lag that it will never clear at the current rates."""
+        """Return whether the consumer group has lag and consumes too slowly ever to catch up."""
         return self.is_losing and bool(self.lag)
 
 

@@ -127,7 +127,10 @@ class ReassignmentPlan(NamedTuple):
     demoted: tuple[int, ...] = ()
 
     def for_topics(self, topic_ids: Mapping[str, str]) -> "ReassignmentPlan":
-        """Return the plan with the ids of its topics recorded, so that it does not apply to recreated topics."""
+        """Return a copy of the reassignment plan that records the id of each of its topics.
+
+        The ids keep the plan from being applied to a topic that was deleted and recreated.
+        """
         names = {target.topic for target in self.targets}
         return self._replace(topic_ids={name: topic_ids[name] for name in sorted(names & topic_ids.keys())})
 
@@ -197,12 +200,12 @@ class DirectoryMoveStatus(NamedTuple):
 
     @property
     def settled(self) -> bool:
-        """Whether the move has ended."""
+        """Return whether the replica's move between log directories was completed or cancelled."""
         return self.state in ("completed", "cancelled")
 
 
 class CopyProgress(NamedTuple):
-    """How many bytes have been copied to new replicas, out of how many."""
+    """The progress of a reassignment: the bytes copied to new replicas so far, and the total to copy."""
 
     copied: int
     total: int
@@ -259,7 +262,10 @@ class ThrottleClaim(NamedTuple):
     borrowed: str | None = None
 
     def knows(self, value: str | None) -> bool:
-        """Return whether the throttle config's `value` is unset or was recorded here, rather than set later."""
+        """Return whether a throttle config's `value` is unset or is a value recorded for this reassignment.
+
+        Any other value was set later.
+        """
         return value in (None, self.value, self.previous, self.borrowed)
 
 

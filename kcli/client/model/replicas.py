@@ -21,7 +21,7 @@ class BatchSummary(NamedTuple):
 
 
 class ReplicaBatches(NamedTuple):
-    """The decoded batches of ReplicaData. `replica` is the broker's id."""
+    """The batch summaries and high watermark fetched from one replica. `replica` is its broker id."""
 
     replica: int
     high_watermark: int

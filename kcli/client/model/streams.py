@@ -126,7 +126,10 @@ class StreamsGroup(NamedTuple):
 
 
 class StreamsProgress(NamedTuple):
-    """A group's position in a partition. Without a committed offset, the lag counts all records."""
+    """A streams group's committed offset, end offset and lag in one partition.
+
+    Without a committed offset, the lag counts all records.
+    """
 
     topic: str
     partition: int

@@ -260,9 +260,9 @@ class BrokerConnection:
                     self._sent_requests.append((api, self.meter.now_ms()))
 
     def _header_format(self, api: int, version: int) -> HeaderFormat:
-        """Build and cache the header format for the first request of an API version.
+        """Build and cache the constant part of the request header for one version of an API.
 
-        Pre-encoded requests are approved here, once, so that later requests skip the check.
+        Requests with pre-encoded bodies pass `approve_request` here, once, so that later requests skip it.
         """
         self.approve_request(api_name(api), None)
         frame = frames.request_frame(RequestHeader(api, version, 0, self._client_id), b"")
@@ -363,7 +363,7 @@ class BrokerConnection:
         self._outgoing = deque()
 
     def can_switch(self, *, lost: bool = False) -> bool:
-        """Return whether a new socket is ready and no response is expected on the old socket.
+        """Return whether the connection can move to its replacement socket: no response is due on the old one.
 
         lost   whether the old socket is closed, in which case the final request needs no response
         """

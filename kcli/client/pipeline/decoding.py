@@ -125,7 +125,7 @@ class FetchedBatch:
 
     @property
     def is_whole(self) -> bool:
-        """Whether the range from `start` to `end` covers all offsets of the batch."""
+        """Return whether the selected offsets, `self.start` to `self.end`, cover the entire record batch."""
         return self.start <= self.head.base_offset and self.end >= self.head.next_offset
 
     @property
@@ -149,7 +149,7 @@ class FetchedBatch:
             raise Corrupt(f"{self.description} is corrupt: its CRC does not match its bytes")
 
     def values(self) -> list[bytes | None]:
-        """The values from `start` up to `end`."""
+        """Return the values of the batch's records from offset `self.start` up to offset `self.end`."""
         header = self.head
         if header.count != header.last_offset_delta + 1:  # compaction has removed records: their offsets are needed
             return [record.value for record in self.records()]
@@ -166,7 +166,7 @@ class FetchedBatch:
             raise Corrupt(f"{self.description}: {failure.message}") from failure
 
     def records(self) -> list[Record]:
-        """The records from `start` up to `end`."""
+        """Return the batch's records from offset `self.start` up to offset `self.end`."""
         start = self.start
         end = self.end
         records = self._read(_records)

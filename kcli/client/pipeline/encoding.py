@@ -140,7 +140,10 @@ class OpenBatch:
 
 
 class BatchList:
-    """The batches of one partition, in order. Closed batches are kept as is; single records go into new batches."""
+    """Collects one partition's record batches in order.
+
+    Already encoded batches are kept unchanged; individual records are packed into new batches.
+    """
 
     def __init__(self) -> None:
         self._batches: list[Batch] = []
@@ -151,7 +154,7 @@ class BatchList:
         self.close().append(batch)
 
     def add_record(self, record: Record, codec: int) -> None:
-        """Add a record with its timestamp, to a batch with this compression."""
+        """Append a record to the open batch, starting a new batch if it is full or uses another `codec`."""
         if self._open is None or codec != self._codec or self._open.size >= LISTED_BATCH_BYTES:
             self.close()
             self._open = OpenBatch(record.timestamp)

@@ -179,7 +179,7 @@ class Network:
         return failure
 
     def connection_to(self, node: int) -> BrokerConnection | None:
-        """The connection to a node; None if it is being opened, or waits for its next attempt."""
+        """Return the connection to broker `node`, or None while connecting or in a reconnect backoff."""
         if self.now_ms() - self.polled_ms >= QUIET_MS:
             self._drop_closed()
         connection = self._connections.get(node)
@@ -247,7 +247,7 @@ class Network:
         return ready
 
     def receive(self) -> bool:
-        """Handle the responses that have arrived, and nothing else. Returns whether there were any."""
+        """Process the broker responses that have already arrived, and return whether there were any."""
         has_responses = False
         for connection in list(self._connections.values()):
             if in_flight := connection.in_flight:
@@ -396,7 +396,10 @@ class Network:
     # --- opening and closing connections
 
     def _start_opening(self, node: int, address: Address) -> bool:
-        """Start to open a connection, unless that is in progress or has to wait; returns whether it has started."""
+        """Start connecting to a broker in a background thread, and return whether an attempt was started.
+
+        No attempt is started while another is in progress, or during the reconnect backoff.
+        """
         if node in self._opening or self.now_ms() < self._retry_at.get((node, address), 0):
             return False
         self._opening[node] = address
@@ -455,7 +458,7 @@ class Network:
                 raise result
 
     def _backoff_ms(self, failures: int) -> float:
-        """How long to wait after this number of failures in a row."""
+        """Return the reconnect backoff, with jitter, after `failures` consecutive connection failures."""
         wait_ms = min(self.configs.reconnect_max_ms, self.configs.reconnect_ms << min(failures - 1, 30))
         return wait_ms * self._rng.uniform(0.8, 1.2)
 
@@ -604,7 +607,7 @@ class Network:
         connection.drop()
 
     def _select_timeout(self, timeout_ms: float) -> float:
-        """How long the selector may wait: until the next time at which something has to be done."""
+        """Return how many ms the selector may block before the next deadline, reconnect or metadata refresh."""
         now_ms = self.now_ms()
         times_ms = [now_ms + timeout_ms, self._idle_connections.next_ms]
         times_ms += [

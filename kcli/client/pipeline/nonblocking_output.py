@@ -60,7 +60,7 @@ class NonblockingOutput:
 
 
 def pipe_portion(data: memoryview) -> memoryview:
-    """Return the prefix that a pipe accepts at once, cut after a whole line so that no reader gets half a line."""
+    """Return the prefix of `data` that a pipe writes atomically (PIPE_BUF), ending at a newline if possible."""
     if len(data) <= select.PIPE_BUF:
         return data
     return data[: bytes(data[: select.PIPE_BUF]).rfind(b"\n") + 1 or select.PIPE_BUF]

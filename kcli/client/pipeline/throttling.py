@@ -11,7 +11,7 @@ NAMES = "producer_byte_rate, consumer_byte_rate or request_percentage"
 
 
 class ThrottleTime:
-    """The time in which at least one broker throttled this client."""
+    """Tracks the total time during which at least one broker throttled this client because of a quota."""
 
     def __init__(self, now_ms: float) -> None:
         self._began_ms = self._until_ms = now_ms

@@ -39,9 +39,9 @@ class RejectedRecords(NamedTuple):
 
 
 class BatchProducer(Sender):
-    """Produces closed batches idempotently, and is unusable after a failure.
+    """An idempotent producer of already encoded record batches. It is unusable after a failure.
 
-    `network` must be started and track the topics.
+    `network` must be started, and must keep the metadata of the target topics.
     """
 
     def __init__(self, network: Network, config: ProducerConfig) -> None:

@@ -57,7 +57,7 @@ ABANDONED = "Failing batch since transaction was aborted"
 
 
 class QueuedBatch:
-    """A batch in the queue."""
+    """A record batch that awaits delivery, with its sequence number and retry state."""
 
     __slots__ = (
         "attempts",
@@ -81,7 +81,7 @@ class QueuedBatch:
         self.size = batch.size  # kept, since it is read several times for each batch
 
     def pieces(self, attributes: int) -> tuple[bytes, bytes]:
-        """The header and the records of a batch that is in flight."""
+        """Return the encoded batch header and the encoded records, as two buffers for a Produce request."""
         assert self.number, "a batch is numbered when it is taken"
         return self.encoded.pieces(self.number, attributes)
 
@@ -132,7 +132,7 @@ class PartitionQueue:
         return self.current
 
     def close(self) -> None:
-        """Close the open batch, and queue it."""
+        """Close the record batch that is being filled, and queue it for sending."""
         if self.current and self.current.count:
             self.append(self.current.close(self._config.codec, self._config.level), self._opened_ms)
         self.current = None
@@ -153,7 +153,7 @@ class PartitionQueue:
     # --- sending batches
 
     def has_nothing_to_send(self, now_ms: float, linger_ms: float) -> bool:
-        """Whether all batches are in flight, or wait for more records."""
+        """Return whether every queued batch is in flight and the open batch, if any, is within `linger_ms`."""
         if len(self._queue) > self._in_flight_count:
             return False
         return self.current is None or now_ms - self._opened_ms < linger_ms
@@ -195,7 +195,7 @@ class PartitionQueue:
         return self.producer_id, self._epoch, self._sequence
 
     def set_producer(self, producer_id: int, epoch: int, sequence: int = 0) -> None:
-        """Continue with another producer id or epoch."""
+        """Set the producer id, epoch and starting sequence number for the partition's next batches."""
         self.producer_id = producer_id
         self._epoch = epoch
         self._sequence = sequence
@@ -231,7 +231,7 @@ class PartitionQueue:
         return self._mark_in_flight(batches)
 
     def on_delivered(self, batches: Sequence[QueuedBatch]) -> None:
-        """Remove batches in flight that are in the log now."""
+        """Remove successfully delivered record batches from the partition's queue."""
         size = 0
         for batch in batches:
             self._queue.remove(batch)
@@ -244,7 +244,7 @@ class PartitionQueue:
             self._epoch_is_known = number is not None and number[:2] == (self.producer_id, self._epoch)
 
     def on_error(self, batch: QueuedBatch, error: int, now_ms: float) -> Outcome:
-        """Handle a failed Produce attempt for `batch`, and return whether to retry it. Only RETRY keeps it queued.
+        """Handle a failed Produce attempt for `batch`, and return the outcome. Only RETRY keeps the batch queued.
 
         error: NETWORK_EXCEPTION if there will be no response
         """

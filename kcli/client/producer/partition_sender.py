@@ -70,7 +70,7 @@ class PartitionSender:
         return max(self.options.in_flight - connection.in_flight, 0)
 
     def send(self, batches: Sequence[QueuedBatch], now_ms: float) -> None:
-        """Send batches that the queue has returned, each in a separate request."""
+        """Send record batches to the partition leader, each in a separate Produce request."""
         options = self.options
         encode = self._request.encode
         requests = [encode(batch.pieces(options.attributes)) for batch in batches]

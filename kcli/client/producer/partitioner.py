@@ -139,7 +139,7 @@ class StickyPartitioner:
         self._bytes += size
 
     def change_partition(self) -> None:
-        """Choose another partition next time, since the batch is full."""
+        """Make the sticky partitioner pick another partition for the next record, as the batch is full."""
         self._bytes = self._batch_size
 
 

@@ -112,7 +112,7 @@ class SingleBatchRequest:
 
 
 def _success(version: int, topic: Topic, partition: int) -> bytes:
-    """The beginning of a successful response to one batch, in a flexible version."""
+    """Return the bytes that start a successful Produce response (flexible version) for one partition."""
     encoded_name = topic.name.encode()
     encoded_topic = topic.id.bytes if version >= TOPIC_IDS else uvarint(len(encoded_name) + 1) + encoded_name
     array_of_one = uvarint(2)  # the length of an array with one element

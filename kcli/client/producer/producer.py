@@ -76,7 +76,7 @@ class Producer(Sender):
         partition: int | None = None,
         timestamp_ms: int | None = None,
     ) -> None:
-        """Send a chunk of one record."""
+        """Queue one record for sending to `topic`."""
         self.send_chunk(topic, RecordChunk([value], [key], [headers], [timestamp_ms], [partition]))
 
     def send_chunk(self, topic: str, chunk: RecordChunk, *, mark: object = None) -> None:
@@ -143,7 +143,10 @@ class Producer(Sender):
         return [now_ms if timestamp_ms is None else timestamp_ms for timestamp_ms in chunk.timestamps_ms]
 
     def _add_values(self, topic: str, values: Sequence[bytes], mark: object) -> bool:
-        """Add records that consist only of values, a batch at a time. Returns False if they must go one by one."""
+        """Append value-only records to the topic's batches in bulk.
+
+        Return False, adding nothing, if the caller must add the records one at a time instead.
+        """
         sizes = list(map(len, values))
         has_one_size = sizes.count(sizes[0]) == len(sizes)
         largest = sizes[0] if has_one_size else max(sizes)

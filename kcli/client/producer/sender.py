@@ -107,7 +107,7 @@ class Sender:
 
     @property
     def held_bytes(self) -> int:
-        """Bytes of the closed batches that are not in a log yet."""
+        """Return the total size of the closed record batches that the producer has not delivered yet."""
         return self._buffer_use.held_bytes
 
     @property
@@ -159,7 +159,7 @@ class Sender:
         return ready
 
     def flush(self, timeout_ms: float = math.inf) -> bool:
-        """Send everything, and wait for the responses, at most for this time. Returns whether all have arrived."""
+        """Send all buffered records, and return whether all Produce responses arrived within `timeout_ms`."""
         self._flushing = True
         deadline_ms = self._network.now_ms() + timeout_ms
         self._linger_ms = 0.0
@@ -207,7 +207,10 @@ class Sender:
                 os.sched_yield()  # the broker may be waiting for this CPU
 
     def _exchange(self, *, has_new_batches: bool) -> None:
-        """Receive and send without waiting. Cheaper than `poll`, which it calls only every few milliseconds."""
+        """Process Produce responses and send ready batches, without blocking.
+
+        This is cheaper than `poll`, which it calls only every few milliseconds.
+        """
         if self._is_poll_due:
             self.poll(0)
         elif self._network.receive() or has_new_batches or self._network.has_unsent_data:
@@ -259,7 +262,10 @@ class Sender:
         return any_sent
 
     def _send_one_each(self, now_ms: float) -> bool:
-        """Send a request on each ready connection, with a batch of each partition. Returns whether any was sent."""
+        """Send one Produce request to each ready broker, with at most one batch per partition.
+
+        Return whether any request was sent.
+        """
         requests: dict[BrokerConnection, list[tuple[PartitionSender, QueuedBatch]]] = {}
         sizes: dict[BrokerConnection, int] = {}
         for queue in list(self._active):

@@ -35,7 +35,9 @@ class WrongBroker(Unreachable):
 
 
 def is_enabled(configs: Mapping[str, str]) -> bool:
-    """Return whether to verify brokers; never with metadata.recovery.strategy=none.
+    """Return whether new connections verify the broker's cluster id and node id.
+
+    The check is off with metadata.recovery.strategy=none.
 
     Raises ConfigurationError for an invalid value.
     """

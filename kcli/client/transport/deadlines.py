@@ -30,7 +30,7 @@ class Deadline:
 
 
 def in_seconds(seconds: float) -> str:
-    """A duration as text, e.g. "30 s" or "2.5 s", rounded for readers."""
+    """Format a duration for a message, rounded, e.g. "30 s" or "2.5 s"."""
     return f"{seconds:.0f} s" if seconds >= 9.95 else f"{seconds:.2g} s"
 
 
@@ -61,7 +61,7 @@ class LimitedSocket(socket.socket):
     """A socket whose reads fail after a deadline, for libraries that read from the socket themselves."""
 
     def __init__(self, opened: socket.socket, deadline: Deadline) -> None:
-        """Take over the connection of `opened`, which cannot be used afterwards."""
+        """Take over the file descriptor of the socket `opened`, which cannot be used afterwards."""
         super().__init__(opened.family, opened.type, opened.proto, opened.detach())
         self.settimeout(deadline.left_s())
         self._deadline = deadline

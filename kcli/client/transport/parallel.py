@@ -30,7 +30,9 @@ Result = TypeVar("Result")
 
 
 def first_success(attempts: Sequence[Callable[[], Made]], on_silence: Callable[[], None]) -> Made | list[Unreachable]:
-    """The result of the first attempt that succeeds, or all errors. Results of later attempts are closed.
+    """Race connection attempts, and return the first successful result, or all errors if none succeeds.
+
+    The results of attempts that succeed later are closed.
 
     on_silence  called once if there is no result after SILENCE_S
     raises      exceptions of attempts other than Unreachable

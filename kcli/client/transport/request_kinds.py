@@ -24,6 +24,6 @@ def only_reads(api_name: str, request: object = None) -> bool:
 
 
 def approve_request(connection: Connection, api_name: str, request: object = None) -> None:
-    """Get the guard's approval for a request, unless it is read-only. Raises ChangeNotAllowed."""
+    """Check that a request may change the cluster, unless it is read-only. Raises ChangeNotAllowed."""
     if not only_reads(api_name, request):
         guard.approve_change(connection)

@@ -34,7 +34,7 @@ class RequestTracer(Protocol):
         """
 
     def on_response(self, api: int, version: int, request: Sequence[Buffer], response: Buffer) -> None:
-        """Inspect the body of a request, given in pieces, and the body of its response."""
+        """Check a request and its response for missing permissions. `request` is the body's list of buffers."""
 
 
 tracer: RequestTracer | None = None  # of this process

@@ -25,7 +25,7 @@ FIRST_BROKER_EPOCH = BrokerEpoch(0)
 
 
 def first_image(formatted: Sequence[Record], min_insync_replicas: int) -> Image:
-    """The metadata that the first controller of a new cluster would write."""
+    """Return a new cluster's initial metadata image, as its first active controller would write it."""
     return apply_records(Image(), bootstrap.first_records(formatted, str(min_insync_replicas)))
 
 
@@ -56,7 +56,10 @@ def create_topics(
     *,
     ignores_case: bool,
 ) -> Image:
-    """Create topics with these ids, by the rules of the controller. Raises Rejected."""
+    """Return the metadata image with new topics, validated and placed as the controller would.
+
+    Raises Rejected.
+    """
     result = topics.create_topics(
         image=_with_active_brokers(image),
         static=static,
@@ -90,7 +93,9 @@ def add_partitions(image: Image, name: str, count: int, random_below: Callable[[
 
 
 def choose_leaders(image: Image, leaders: Mapping[TopicPartition, tuple[NodeId, int]]) -> Image:
-    """Return the image with one chosen replica as each partition's only eligible leader, and a higher leader epoch.
+    """Return the metadata image with one replica as each partition's only candidate for leader.
+
+    The leader epochs are increased.
 
     leaders  for each partition, the chosen broker and the minimum new leader epoch
     """

@@ -15,7 +15,7 @@ METADATA_DIRECTORY, SUFFIX = "__cluster_metadata-0", ".checkpoint"
 
 
 def publish(cluster: LocalCluster, file_name: str, data: bytes) -> None:
-    """Give all nodes this snapshot. Raises Failure."""
+    """Write a metadata snapshot to all nodes of a stopped cluster. Raises Failure."""
     _write(os.path.join(cluster.path, PENDING_SNAPSHOT), file_name, data)
     install(cluster)
 

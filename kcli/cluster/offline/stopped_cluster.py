@@ -209,7 +209,10 @@ class StoppedCluster:
         return TopicPartition(OFFSETS_TOPIC, partition_for(group, len(self._image.topics[OFFSETS_TOPIC].partitions)))
 
     def choose_leaders(self, min_epochs: Mapping[TopicPartition, int]) -> None:
-        """Make each partition's longest replica its next leader, with a new epoch of at least the given minimum."""
+        """Make the replica with the most up-to-date log each partition's next leader.
+
+        The new leader epoch is at least the partition's value in `min_epochs`.
+        """
         leaders = {tp: (self._longest_replica(tp).id, epoch) for tp, epoch in min_epochs.items()}
         self._image = metadata_changes.choose_leaders(self._image, leaders)
 
@@ -255,9 +258,9 @@ class StoppedCluster:
         self.skip_to(tp, start)
 
     def skip_to(self, tp: TopicPartition, offset: int) -> None:
-        """Move an empty log's start offset forward to `offset`.
+        """Advance a partition's log start offset to `offset`, if its log is empty.
 
-        A log with records gets a gap at the next append instead.
+        A non-empty log is unchanged: the next append leaves a gap in its offsets.
         """
         log = self._writable[tp]
         if log.log_start_offset == log.leo < offset:

@@ -21,7 +21,7 @@ from kcli_protocol.errors import ErrorCode
 
 
 def add(admin: Admin, requested: Sequence[Acl], *, dry_run: bool) -> Report:
-    """Create the requested ACLs. Those that seem to exist already are sent to the broker too. Raises BrokerError."""
+    """Create the requested ACLs, sending even ACLs that appear to exist already. Raises BrokerError."""
     acls = Acls(admin)
     exists = acls.read(requested)
     old = [acl for acl in requested if exists[acl]]

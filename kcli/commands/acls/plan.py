@@ -120,7 +120,10 @@ def _add_entries(
 
 
 def operation(word: str) -> str:
-    """Kafka's name of an operation that was typed like DescribeConfigs, in any case; other words are unchanged."""
+    """Convert an ACL operation such as DescribeConfigs, in upper or lower case, to DESCRIBE_CONFIGS.
+
+    An unknown word is returned unchanged.
+    """
     names = {name.replace("_", ""): name for operations in OPERATIONS.values() for name in ("ALL", *operations)}
     return names.get(word.strip().upper(), word)
 

@@ -74,7 +74,7 @@ def removing(entries: Entries) -> str:
 
 
 def undo_lines(added: Iterable[Acl], removed: Iterable[Acl]) -> list[str]:
-    """What an undo would do, a line for each ACL."""
+    """Return a preview line for each ACL that an undo would add or remove."""
     return [*(f"  add     {_short(acl)}" for acl in added), *(f"  remove  {_short(acl)}" for acl in removed)]
 
 

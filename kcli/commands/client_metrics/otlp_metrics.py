@@ -65,7 +65,7 @@ def _fields_numbered(data: bytes, field_number: int) -> list[bytes]:
 
 
 def _fields(data: bytes) -> Iterator[Field]:
-    """The fields of a message: integers, or the bytes of other values."""
+    """Yield the number and value of each field of a Protobuf message: an int for a varint, otherwise bytes."""
     position = 0
     while position < len(data):
         key, position = read_unsigned_varint(data, position)

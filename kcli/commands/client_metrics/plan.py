@@ -11,7 +11,7 @@ CONFIGS = ("interval.ms", "match", "metrics")
 
 
 def check(name: str | None, *, alter: bool, delete: bool, generated: bool, interval: str | None) -> None:
-    """Check that a change has exactly one name, and that the interval is a number. Raises ConfigurationError."""
+    """Validate the --name, --generate-name and --interval options of client-metrics. Raises ConfigurationError."""
     if alter and (name is None) != generated:
         raise ConfigurationError("One of --name or --generate-name must be specified with --alter.")
     if delete and name is None:

@@ -45,7 +45,7 @@ def _tags(metric: ClientMetric) -> str:
 
 
 def unreadable(push: ClientTelemetry, message: str) -> dict[str, Any]:
-    """For --output json: a client whose metrics cannot be decoded."""
+    """Return the JSON output entry for a client whose pushed metrics cannot be decoded."""
     return {"clientInstanceId": push.instance, "clientId": push.client_id, "message": message}
 
 

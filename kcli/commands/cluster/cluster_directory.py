@@ -58,12 +58,12 @@ def nodes_argument(function: Function) -> Function:
 
 
 def local_topics(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
-    """Complete the name of a topic in the cluster of --dir."""
+    """Return shell completions for a topic name in the local cluster that --dir selects."""
     return _local_names(ctx, incomplete, completed_names.topics)
 
 
 def local_partitions(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
-    """Complete a partition, such as orders-0, in the cluster of --dir."""
+    """Return shell completions for a partition, such as orders-0, in the local cluster that --dir selects."""
     return _local_names(ctx, incomplete, completed_names.partitions)
 
 
@@ -77,14 +77,17 @@ def _local_names(ctx: click.Context, incomplete: str, list_names: completed_name
 
 
 def cluster_at(path: str | None) -> LocalCluster:
-    """The cluster of --dir; it need not exist yet. Raises Failure: the directory cannot be used."""
+    """Return the local cluster in directory `path` (None: the default), which need not exist yet.
+
+    Raises Failure if the directory cannot be used.
+    """
     if path == "":  # from a variable that is not set: it must not mean the default cluster
         raise Failure("--dir is empty.", "Is a shell variable unset?")
     return LocalCluster(default_path() if path is None else path)
 
 
 def existing_cluster(path: str | None) -> LocalCluster:
-    """The cluster of --dir. Raises Failure: it does not exist."""
+    """Return the local cluster in directory `path` (None: the default). Raises Failure if there is none."""
     cluster = cluster_at(path)
     if not cluster.directories():
         raise Failure(
@@ -95,9 +98,10 @@ def existing_cluster(path: str | None) -> LocalCluster:
 
 
 def cluster_under_test(path: str | None) -> LocalCluster:
-    """Return the local cluster that --dir selects or, in the container image, the container's own server.
+    """Return the local cluster in directory `path`, for commands that neither start nor stop nodes.
 
-    For commands that neither start nor stop nodes.
+    Inside kcli's container image, fall back to the container's server if `path` is None and there is no default
+    cluster.
     """
     is_default_missing = path is None and not cluster_at(None).directories()
     return (is_default_missing and container_node.container_cluster()) or existing_cluster(path)
@@ -114,7 +118,7 @@ def cluster_to_change(path: str | None) -> LocalCluster:
 
 
 def approve_change(cluster: LocalCluster) -> None:
-    """Raise ChangeNotAllowed unless the data and nodes of an existing cluster may be changed."""
+    """Raise ChangeNotAllowed if a read-only or protected context forbids changing this local cluster."""
     protection.approve_cluster(next(filter(None, (directory.cluster_id for directory in cluster.directories())), None))
 
 
@@ -135,7 +139,7 @@ def other_target_note(bootstrap: str) -> str:
 
 
 def chosen_nodes(cluster: LocalCluster, ids: Sequence[int]) -> list[NodeDirectory]:
-    """The nodes of these ids, without duplicates. Raises Failure: there is no such node."""
+    """Return the directory of each node in `ids`, without duplicates. Raises Failure for an unknown id."""
     directories = {directory.node: directory for directory in cluster.directories()}
     for node in ids:
         if node not in directories:

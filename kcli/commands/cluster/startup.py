@@ -49,7 +49,10 @@ class Startup(NamedTuple):
 
 
 class _OptionalPort(options.OptionalValue):
-    """An option with an optional port. Only a number counts, as the command of `kcli cluster run` may follow it."""
+    """An option that may be followed by a port number.
+
+    Any other word is not taken as its value, since it may be the command that `kcli cluster run` executes.
+    """
 
     def is_value(self, word: str) -> bool:
         return word.removeprefix("-").isdigit()

@@ -116,9 +116,10 @@ def change_configs(
     unlisted: Collection[str] = (),
     undo: Undo[str, ConfigValue] | None = None,
 ) -> Report:
-    """Preview and apply a config change. The current values of `resources` must just have been read.
+    """Preview a config change and, unless this is a dry run, apply it.
 
-    The `unlisted` configs are sent to the broker but left out of the preview.
+    The caller must have just read the current values of `resources`. The `unlisted` configs are sent to the broker but
+    left out of the preview.
     """
     previous, new = (
         {name: side[name] for name in side if name not in unlisted} for side in (change.former, change.new)

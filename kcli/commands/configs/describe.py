@@ -75,7 +75,10 @@ def _only(configs: Sequence[ConfigEntry], names: Sequence[str], *, must_exist: b
 
 
 def _exists(admin: Admin, kind: str, name: str, *, controllers: bool) -> bool:
-    """Whether this topic, broker, group or subscription exists, or has configs."""
+    """Return whether the topic, broker, group or client metrics subscription called `name` exists.
+
+    A group also counts as existing if it has only configs.
+    """
     if not name:
         return True
     if kind == "topics":

@@ -23,10 +23,10 @@ class ConfigEntities(NamedTuple):
 
 
 class ConfigsEdit(NamedTuple):
-    """A change of configs, or of quotas.
+    """The old and new values of an entity's changed configs or quotas.
 
-    former    the values before it, None where nothing was set; secrets are left out
-    new       the values after it, None where one was deleted; secrets are hidden
+    former    the values before the change, None where nothing was set; secrets are left out
+    new       the values after the change, None for a deleted config; secrets are hidden
     defaults  the values in effect where nothing is set, as far as they are known
     """
 

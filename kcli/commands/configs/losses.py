@@ -9,9 +9,11 @@ from kcli.topics.plan import internal_topics
 
 
 class LossPreview:
-    """The records that a config change would lose. They are read only if the command prints them or may prompt.
+    """A preview of the records that brokers would delete after a config change.
 
-    harms_internal_topic  whether even a script has to confirm the change
+    The cluster is queried only if the command prints the preview or may prompt.
+
+    harms_internal_topic  whether the change endangers an internal topic, which even a script must confirm
     """
 
     def __init__(self, resources: EntityConfigs, new: Values, *, is_printed: bool) -> None:

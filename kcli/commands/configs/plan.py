@@ -301,7 +301,7 @@ def former(configs: Iterable[ConfigEntry], source: str | None, names: Iterable[s
 
 
 def defaults(configs: Iterable[ConfigEntry], previous: Mapping[str, str | None]) -> dict[str, str | None]:
-    """The values in effect for configs that are not set at this level."""
+    """Return the inherited or default value of each config that `previous` shows as not set (None)."""
     return {
         config.name: config.value for config in configs if config.name in previous and previous[config.name] is None
     }
@@ -337,7 +337,7 @@ def source(kind: str, name: str) -> str | None:
 
 
 def differences(left: Iterable[ConfigEntry], right: Iterable[ConfigEntry]) -> tuple[ConfigDifference, ...]:
-    """The configs that differ, by name."""
+    """Return the configs whose values differ between `left` and `right`, sorted by name."""
     left_values, right_values = ({config.name: config.value for config in side} for side in (left, right))
     return tuple(
         ConfigDifference(name, left_values.get(name), right_values.get(name))

@@ -85,10 +85,10 @@ class EntityConfigs(ClusterResources[str, ConfigValue]):
 
 
 class Configs(EntityConfigs):
-    """The configs of a topic, a broker, a group or a subscription, or the loggers of a broker.
+    """Reads and changes the configs of a topic, broker, group or metrics subscription, or broker loggers.
 
     configs   the configs returned by the last read
-    defaults  the values in effect where nothing is set, as an earlier entry has recorded them
+    defaults  the values in effect for unset configs, as recorded in an earlier undo journal entry
     """
 
     def __init__(self, admin: Admin, entities: ConfigEntities, defaults: Values | None = None) -> None:

@@ -35,7 +35,7 @@ class Backlog:
             chunk.end = min(chunk.end, max(end, self._member.position(chunk.topic_partition)))
 
     def unread(self) -> set[TopicPartition]:
-        """Return the member's partitions whose backlog is not yet completely written to the output."""
+        """Return the assigned partitions that have not yet been printed up to their end offset."""
         ends = {partition: self._end(partition) for partition in self._member.assignment}
         return {partition for partition, end in ends.items() if end is None or self._member.position(partition) < end}
 

@@ -21,7 +21,10 @@ from kcli.records.render.console import Formatter, Record
 
 
 class GroupPrinter(Printer, GroupListener):
-    """A printer that marks records as consumed only once they are written. Set `member` before printing."""
+    """Prints records for a consumer group member, allowing an offset commit only after the output is written.
+
+    The attribute `member` must be set before printing.
+    """
 
     member: GroupReader
 
@@ -54,7 +57,10 @@ class GroupPrinter(Printer, GroupListener):
             super().print_batch(batch)
 
     def write(self) -> None:
-        """Write what has been printed, as fast as the output accepts it. Raises Stopped, Failure, OSError."""
+        """Flush the queued formatted records, as fast as the output accepts them.
+
+        Raises Stopped, Failure, OSError.
+        """
         while self._queue:
             self._write_some()
             if self._queue:
@@ -101,7 +107,7 @@ class GroupPrinter(Printer, GroupListener):
             self.write()
 
     def _split(self, source: Source, records: Sequence[Record], next_offset: int) -> list[PrintedRecords]:
-        """Split the printed text of some records into one PrintedRecords per record."""
+        """Format `records` individually, and return a separate output queue entry for each record."""
         printed = list[PrintedRecords]()
         for record in records:
             text = b""

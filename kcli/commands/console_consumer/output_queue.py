@@ -8,7 +8,7 @@ from kcli.client.model import TopicPartition
 
 
 class PrintedRecords(NamedTuple):
-    """The text of some records of a partition.
+    """The formatted output of one or more records from the same partition.
 
     next_offset  the offset after these records
     split        returns one PrintedRecords per record, if there are several
@@ -48,7 +48,7 @@ class OutputQueue:
 
     @property
     def partial_keys(self) -> frozenset[TopicPartition]:
-        """The partition of the partly written record, if there is one."""
+        """Return a set with the partition whose record is only partly written to the output, or an empty set."""
         return frozenset({self._entries[0].topic_partition} if self._written else ())
 
     def mark_written(self, size: int) -> dict[TopicPartition, int]:

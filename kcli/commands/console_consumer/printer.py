@@ -85,7 +85,7 @@ class Printer:
             print_message(_skipped(failure, topic, partition, record))
 
     def matching_records(self, batch: FetchedBatch) -> Sequence[BatchRecord]:
-        """The records of a batch that the filter selects; the batch counts as searched."""
+        """Return the batch's records that match the filter, and add the batch to the search statistics."""
         if self._filter.selects_all:
             return batch.records()
         self.searched.add(batch)
@@ -124,7 +124,7 @@ class Printer:
         write_all(STDOUT, text)
 
     def close_output(self) -> None:
-        """Discard the rest: the output was closed by its reader."""
+        """Discard all buffered and future output, after the process reading standard output has closed it."""
         self._texts.clear()
         os.dup2(os.open(os.devnull, os.O_WRONLY), STDOUT)
 

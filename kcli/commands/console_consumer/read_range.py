@@ -78,7 +78,7 @@ class ReadRange:
 
     @property
     def new_partition_start(self) -> int:
-        """The start of partitions that are added later."""
+        """Return the offset at which to start reading partitions that are created while the consumer runs."""
         return EARLIEST if self._start.offset is None else self._start.offset
 
     @property
@@ -88,7 +88,7 @@ class ReadRange:
 
     @property
     def starts_at_beginning(self) -> bool:
-        """Whether the user has chosen the beginning. With only an end, the beginning is merely the default."""
+        """Whether the user explicitly chose to read from the earliest offset, rather than by default."""
         return self._start.word == plan.EARLIEST
 
     def bounds(self) -> Bounds:

@@ -13,7 +13,7 @@ from kcli.text.units import count_of
 
 
 class Coverage(NamedTuple):
-    """How far the partitions were read.
+    """Which parts of a topic a record search covered or missed, for the summary printed at its end.
 
     partitions   all partitions that were to be read; empty: only partitions with records are known
     unfinished   the partitions that were not read to the end that --until has set

@@ -75,9 +75,9 @@ class EncodingParser:
         return data
 
     def _check_tombstone(self, key: bytes, printed: PrintedPart, number: int) -> None:
-        """Warn if a tombstone may miss older records.
+        """Warn if a tombstone may fail to delete records whose keys were encoded with an older schema version.
 
-        Keys include their schema id, so a tombstone matches only one schema version.
+        The encoded key includes its schema id, so a tombstone matches only one schema version.
         """
         version = self._encoders[KEY].version or 1
         if version > 1 and key != printed.data:

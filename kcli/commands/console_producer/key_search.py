@@ -34,9 +34,9 @@ class KeySearch(NamedTuple):
 
 
 def tombstone_partitions(connection: Connection, topic: str, key: bytes) -> Sequence[int]:
-    """Return the partitions that need a tombstone for `key`, or none if the partitioner should choose.
+    """Return the partitions that contain `key`, and so need a tombstone; empty if the key was not found.
 
-    Prints any warnings.
+    With an empty result, the partitioner should choose. Prints a warning if the search was incomplete.
     """
     search = _search(connection, topic, key)
     java_partition = partition_for_key(key, search.partition_count)

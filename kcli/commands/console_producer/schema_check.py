@@ -20,7 +20,7 @@ MAX_SHOWN = 100  # characters of a decoded key or value
 
 
 class SchemaCheck:
-    """Detects input lines whose schema ids would decode to different data for a consumer of `topic`.
+    """Detects input records whose schema id means another schema, or none, in the target's schema registry.
 
     encoded  which of KEY and VALUE are re-encoded, and so get an id from the target's registry
     """

@@ -51,7 +51,10 @@ class SharePrinter:
         return bool(self._queue)
 
     def print_records(self, delivered: DeliveredRecords, *, rejects: bool) -> Iterator[str]:
-        """Queue records for printing, up to the limit. Yield a message for each unprintable record that is rejected."""
+        """Queue delivered records for printing, until the maximum number of records is reached.
+
+        With `rejects`, a record that cannot be formatted is acknowledged as REJECT, and a message about it is yielded.
+        """
         for record in delivered.records:
             if self.remaining <= 0 or self._unprintable:
                 return

@@ -40,7 +40,10 @@ OFFSETS = ("from_offset", "until_offset")
 
 
 class SelectionOptions(NamedTuple):
-    """The options that choose records. Their names and values identify the journal of a copy."""
+    """The `kcli copy` options that select which records to copy.
+
+    Their names and values also identify the progress file (journal) from which an interrupted copy resumes.
+    """
 
     since: str | None
     until: str | None

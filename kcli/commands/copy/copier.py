@@ -98,7 +98,10 @@ class Copier:
         self.deleted_copies: list[OffsetRange] | None = None
 
     def run(self) -> None:
-        """Finish an interrupted round, and copy all remaining records. Raises Failure, Stopped."""
+        """Copy all remaining records, first completing any write that an earlier run left unfinished.
+
+        Raises Failure, Stopped.
+        """
         try:
             if self.state.round:
                 self._finish_interrupted(self.state.round)
@@ -146,7 +149,10 @@ class Copier:
         ranges: Sequence[OffsetRange],
         corrupt: list[tuple[FetchedBatch, Corrupt]],
     ) -> Packed:
-        """Pack batches for the target. `corrupt` is the reader's list of batches with a wrong CRC, and is emptied."""
+        """Convert source batches into batches for the target partitions, and list corrupt ones as unreadable.
+
+        `corrupt` is the reader's list of batches with a wrong CRC, and is emptied.
+        """
         packed = packing.pack(batches, routes, self._task.filter, self._task.translate)
         ends = {offset_range.topic_partition: offset_range.end for offset_range in ranges}
         for batch, corruption in corrupt:

@@ -32,7 +32,9 @@ class Round(NamedTuple):
 
 
 class CopyState(NamedTuple):
-    """The progress of a copy. `remaining` includes the ranges of `round`, which is None between rounds.
+    """The saved progress of `kcli copy`, from which an interrupted run resumes.
+
+    `round` is the read-write-verify step in progress, or None; its offset ranges are still included in `remaining`.
 
     read          how far each source partition was read, with the leader epoch there
     written       how far each target partition was written, with the leader epoch there

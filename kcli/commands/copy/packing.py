@@ -32,14 +32,14 @@ Translate = Callable[[FetchedBatch, list[Record] | None], list[Record] | None]
 
 
 class _Origin(NamedTuple):
-    """The offsets of records from one source batch, in ascending order."""
+    """The source partition and ascending offsets of records that were copied from one source batch."""
 
     source: TopicPartition
     offsets: Sequence[int]
 
 
 class Packed:
-    """The `batches` for each target partition, and where their records come from.
+    """The record batches to produce to each target partition, with the source offset of every record.
 
     unreadable  the source batches whose records were needed and could not be decoded
     """
@@ -173,7 +173,7 @@ def _without_records(batches: Sequence[Batch], indexes: Sequence[int]) -> list[B
 
 
 def without_first(batches: Sequence[Batch], count: int) -> list[Batch]:
-    """The batches without their first `count` records."""
+    """Return `batches` with the first `count` records removed, counting across batch boundaries."""
     for index, batch in enumerate(batches):
         if count == 0:
             return list(batches[index:])

@@ -65,7 +65,7 @@ class Totals(NamedTuple):
 
 
 class LeftRecords(NamedTuple):
-    """Records of a source that are not copied, since they cannot be read or the target rejects them."""
+    """A range of source offsets that was not copied, because it is unreadable or the target rejected it."""
 
     offsets: OffsetRange
     reason: str
@@ -125,9 +125,9 @@ def new_topic(name: str, source: Topic, config_values: Sequence[ConfigEntry], br
 
 
 def needed_overrides(source: Sequence[ConfigEntry], target: Mapping[str, str | None]) -> dict[str, str]:
-    """Return the config overrides that protect copied records from the target cluster's defaults.
+    """Return the configs that a target topic needs so that copied records are accepted and kept unchanged.
 
-    Those defaults could delete, reject or alter the records.
+    Without them, the target cluster's defaults could delete, reject or alter the records.
     """
     needed = {config.name: config.value for config in source if config.name in KEPT_DEFAULTS and config.value}
     # Copies are older than their originals were when the source accepted them.

@@ -137,7 +137,7 @@ class SchemaTransfer:
         self._references: dict[tuple[str, int], int] = {}
 
     def subject(self, use: SchemaUse) -> str:
-        """The subject of a schema at the target."""
+        """Return the subject under which a source schema is registered in the target schema registry."""
         subject = self._source.schemas[use].subject
         if subject in (None, subjects.of_topic(use.topic, use.part)):
             return subjects.of_topic(self._names[use.topic], use.part)

@@ -82,9 +82,10 @@ class CopyResult(NamedTuple):
 
     @property
     def has_checksums(self) -> bool:
-        """Whether the checksums are meaningful for the target's current state.
+        """Return whether the source and target checksums of the copied records are fit to be reported.
 
-        Missing records are in neither checksum.
+        They are not if the target was not checked at the end, or if they are equal although records differ (missing
+        records are in neither checksum).
         """
         comparison = self.totals.comparison
         hides_differences = comparison.different and comparison.source_sum == comparison.target_sum

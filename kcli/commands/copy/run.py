@@ -157,10 +157,7 @@ class CopyRun:
     def _check_unchanged(
         self, read: Mapping[TopicPartition, LogPosition], written: Mapping[TopicPartition, LogPosition]
     ) -> None:
-        """Check that no cluster or topic was replaced, and no log has lost records before these positions.
-
-        Raises Failure.
-        """
+        """Raise Failure if the source or target was replaced or truncated since the copy's saved positions."""
         try:
             self._source.check_unchanged(read)
         except LogTruncated as truncation:

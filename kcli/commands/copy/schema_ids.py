@@ -8,7 +8,10 @@ from kcli_protocol.records.batch import Record
 
 
 class SchemaUse(NamedTuple):
-    """A schema that a source topic's keys or values refer to. The topic determines the registry context of the id."""
+    """A schema id or GUID, with the source topic and the record part (key or value) that refers to it.
+
+    The topic determines the schema registry context of the id.
+    """
 
     topic: str
     part: str
@@ -32,9 +35,9 @@ def frame_of(record: Record, part: str) -> Frame | None:
 
 
 def with_schema(record: Record, part: str, frame: Frame, registered: Registered) -> Record:
-    """Return the record with `frame`'s schema replaced by `registered`.
+    """Return the record with the schema id or GUID of its key or value replaced by that of `registered`.
 
-    Payload and message indexes keep their bytes.
+    The payload and the Protobuf message indexes are unchanged.
     """
     if frame.header_indexes is None:
         data = framing.prefix(registered.id) + frame.body

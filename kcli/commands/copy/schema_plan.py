@@ -74,11 +74,14 @@ class SchemaPlan:
 
     @property
     def registered_count(self) -> int | None:
-        """The number of target schemas that the copies refer to; None if schema ids are not rewritten."""
+        """Return how many target registry schemas the copied records use; None if ids are not rewritten."""
         return len({schema.id for schema in self._transfer.registered.values()}) if self._transfer else None
 
     def register(self) -> None:
-        """Register the schemas of the first records. Other schemas are registered when the copy reaches them."""
+        """Register in the target registry the schemas used by the first records to be copied.
+
+        Other schemas are registered when the copy reaches a record that uses them.
+        """
         if self._transfer:
             self._transfer.register(self._first_uses)
 

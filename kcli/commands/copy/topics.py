@@ -103,7 +103,10 @@ def at_target(cluster: NamedCluster) -> Iterator[None]:
 
 
 def check_copies(target: RangeSource, state: CopyState) -> list[OffsetRange]:
-    """Return the ranges of copies that the target has deleted. Raises Failure if it was replaced or has lost copies."""
+    """Return the offset ranges of copied records that the target topics have since deleted.
+
+    Raises Failure if the target cluster or a topic was replaced, or a log was truncated.
+    """
     target.check_identity({topic for topic, _ in state.written})
     target.check_positions(state.written)
     starts = target.offsets(dict.fromkeys(state.first_copies, EARLIEST))
@@ -147,9 +150,9 @@ def count_older(source: RangeSource, ranges: Sequence[OffsetRange], time_ms: int
 
 
 def _first_offsets_since(source: RangeSource, ranges: Sequence[OffsetRange], time_ms: int) -> dict[TopicPartition, int]:
-    """Return each partition's first offset at or after `time_ms`.
+    """Return the offset of each partition's first record with a timestamp at or after `time_ms`.
 
-    The result is empty if a broker cannot search a corrupt batch; the copy itself forwards or reports that batch.
+    The result is empty if the lookup fails with CORRUPT_MESSAGE. The corrupt batch is dealt with when it is copied.
     """
     try:
         return source.offsets({part.topic_partition: time_ms for part in ranges})

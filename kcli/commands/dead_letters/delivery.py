@@ -64,7 +64,7 @@ class Delivery:
         return self._open_writer
 
     def read_back(self, starts: Mapping[TopicPartition, WriteStart]) -> dict[TopicPartition, Arrived]:
-        """Read back which records of an interrupted write arrived in each partition."""
+        """Read the target partitions to find out which records of an interrupted produce request were written."""
         return self._writer.read_back(starts)
 
     def send(self, records: Iterable[Outgoing], result: ReplayResult) -> None:
@@ -118,7 +118,10 @@ class Delivery:
 
 
 def _after_rejection(queue: Sequence[Outgoing], rejection: RejectedRecords, result: ReplayResult) -> Iterator[Outgoing]:
-    """Yield a partition's records to resend after a rejection. A record that is too large gets the next codec."""
+    """Yield the records to resend after a broker rejected some records of a partition's batch.
+
+    A record that was too large is retried with the next compression codec.
+    """
     for index, outgoing in enumerate(queue[rejection.delivered :], start=rejection.delivered):
         further_codecs = plan.CODECS_TO_TRY[plan.CODECS_TO_TRY.index(outgoing.codec) + 1 :]
         if index not in rejection.reasons:

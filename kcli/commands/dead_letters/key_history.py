@@ -11,7 +11,7 @@ DIGEST_BYTES = 16
 
 
 class LatestRecord(NamedTuple):
-    """The last record of a key. `value_digest` is None for a tombstone."""
+    """The latest record with a certain key in a compacted partition. A tombstone has no `value_digest`."""
 
     offset: int
     timestamp: int

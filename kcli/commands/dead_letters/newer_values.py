@@ -44,7 +44,10 @@ class NewerValues:
         self._up_to_date.clear()
 
     def is_superseded(self, dead_letter: DeadLetter, record: Record) -> bool | None:
-        """Whether sending the record would replace a newer value or a deletion; None if the origin cannot be read."""
+        """Return whether the record's key was updated or deleted in its origin topic after the failure.
+
+        Returns None if the origin topic cannot be read.
+        """
         if self._histories is None:
             self._histories = self._empty_histories()
         # The key may be in any partition: producers differ in how they choose one, and topics get more of them.

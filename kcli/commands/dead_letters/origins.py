@@ -53,7 +53,10 @@ class Origins:
         self.unreadable: set[str] = set()
 
     def partitions(self, topic: str) -> int:
-        """The number of partitions, or 0 for a reason that is in `problems`. No topic is created. Raises Failure."""
+        """Return a topic's partition count, without auto-creating the topic. Raises Failure.
+
+        If the topic cannot be produced to, return 0 and record the reason in `problems`.
+        """
         if topic not in self._partitions:
             self._partitions[topic] = 0
             if len(topic) > MAX_NAME_LENGTH or is_internal(topic):
@@ -66,7 +69,10 @@ class Origins:
         return self._partitions[topic]
 
     def configs(self, topic: str) -> OriginConfig:
-        """Return an origin's configs, or the defaults if the user may not describe them. Raises Failure."""
+        """Return a topic's compaction flag and max.message.bytes. Raises Failure.
+
+        Returns defaults if DescribeConfigs is denied.
+        """
         if topic not in self._configs:
             resource = ConfigResource("topic", topic)
             with request_trace.optional_requests():
@@ -94,7 +100,10 @@ class Origins:
             yield dead_letter, originals.get(place) if plan.needs_original(dead_letter) else None
 
     def _originals(self, dead_letters: Sequence[DeadLetter]) -> dict[Place, Record] | None:
-        """Read the originals of dead-letter records. Returns None if together they exceed MAX_ORIGINALS_BYTES."""
+        """Fetch from the origin topics the failed records that these dead-letter records refer to.
+
+        Returns None if together they exceed MAX_ORIGINALS_BYTES.
+        """
         offsets = defaultdict[str, defaultdict[TopicPartition, set[int]]](lambda: defaultdict(set))
         for dead_letter in dead_letters:
             _, topic, partition, offset, *_ = dead_letter.cause

@@ -111,7 +111,7 @@ class OffsetSet:
         return bisect_right(self.bounds, offset) % 2 == 1
 
     def add(self, offsets: Iterable[int]) -> None:
-        """Add offsets. Adjacent runs merge, because their shared bound cancels out."""
+        """Add offsets to the set, merging ranges that become adjacent."""
         bounds = set(self.bounds)
         for offset in {offset for offset in offsets if offset not in self}:
             bounds ^= {offset, offset + 1}
@@ -143,7 +143,10 @@ def record_to_replay(dead_letter: Record, original: Record | None) -> Record | N
 
 
 def is_younger(timestamp_ms: int, dead_letter: Record) -> bool:
-    """Return whether a record with this timestamp is newer than the dead-letter record, so not its original."""
+    """Return whether `timestamp_ms` is later than the dead-letter record's, allowing for clock skew.
+
+    A record with such a timestamp cannot be the one whose failure the dead-letter record reports.
+    """
     return timestamp_ms > dead_letter.timestamp + CLOCK_SKEW_MS
 
 
@@ -183,7 +186,7 @@ def replay_partition(dead_letter: DeadLetter, key: bytes | None, partitions: int
 
 
 def offset_runs(offsets: Iterable[int], max_gap: int) -> list[tuple[int, int]]:
-    """Ranges (start, end) that contain all offsets, and no gap of more than `max_gap`."""
+    """Group offsets into (start, end) ranges, splitting wherever more than `max_gap` offsets are missing."""
     runs: list[tuple[int, int]] = []
     for offset in sorted(offsets):
         start = runs.pop()[0] if runs and offset - runs[-1][1] <= max_gap else offset

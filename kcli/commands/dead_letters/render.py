@@ -22,7 +22,7 @@ STARTS_OVER = "With --again, the next run starts from the first record."
 
 
 class Example(NamedTuple):
-    """The key and value of a group's example as text: decoded if they have a schema."""
+    """The key and value of a sample dead-letter record, for display; decoded if they have a schema."""
 
     key: str | None
     value: str | None

@@ -131,7 +131,7 @@ class Replay:
         return True
 
     def _outgoing(self, result: ReplayResult) -> Iterator[Outgoing]:
-        """Yield the records to send. Dead-letter records that are skipped are counted in `result`."""
+        """Yield the dead-letter records to replay, and count the skipped records in `result`."""
         count = 0
         for dead_letter, original in self._with_originals(result):
             record = self._record_of(dead_letter, original)

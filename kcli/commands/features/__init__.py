@@ -84,7 +84,7 @@ def _level_name(feature: Feature, level: int) -> str:
 
 
 class LevelOptions(NamedTuple):
-    """The options of upgrade and downgrade that specify levels."""
+    """The options of `kcli features upgrade` and `downgrade` that specify the new feature levels."""
 
     feature: tuple[str, ...]
     metadata: str | None
@@ -154,7 +154,7 @@ def _requested_levels(action: str, levels: LevelOptions) -> dict[str, int]:
 
 
 def _change(admin: Admin, action: str, mode: str, levels: Mapping[str, int], *, dry_run: bool) -> Report:
-    """Set the levels. `mode` is "upgrade", "downgrade" or "unsafe"."""
+    """Update the cluster's feature levels. `mode` is "upgrade", "downgrade" or "unsafe" (downgrade)."""
     resources = FeatureLevels(admin, dict.fromkeys(levels, mode))
     change = Change(resources, resources.read(levels), levels, action)
     errors = resources.update(levels, validate_only=True) if dry_run else execute_change(change, NoPrompt.NO_LOSS)

@@ -162,9 +162,9 @@ def _check_features(
 def _choose_programs(
     cluster: HostsCluster, states: Mapping[str, HostState]
 ) -> tuple[dict[str, str], Sequence["Program | Archive"]]:
-    """Return each host's program name, and the programs that can be copied.
+    """Return the kcli or Apache Kafka build that each host should run, and the builds to upload.
 
-    Raises Failure if a host lacks its program.
+    Raises Failure if a host lacks the required kcli version, and this kcli is a different version.
     """
     from kcli.commands.hosts.ssh import program_archive
 

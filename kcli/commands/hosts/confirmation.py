@@ -38,7 +38,7 @@ def confirm(text: str, *, yes: bool) -> None:
 
 @contextlib.contextmanager
 def resumable(command: str) -> Iterator[None]:
-    """Raise Failure for Ctrl-C, with the command that resumes the work."""
+    """Turn a Ctrl-C in the block into a Failure that tells the user to run `command` to resume."""
     try:
         yield
     except (KeyboardInterrupt, Failure) as error:

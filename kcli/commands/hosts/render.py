@@ -62,7 +62,7 @@ def checked_data(states: Mapping[str, HostState], findings: Mapping[str, HostFin
 
 
 def planned(changes: Mapping[str, HostChange], votes: VoterChanges) -> str:
-    """The changes on each host in their order, and the changes of controllers."""
+    """Format the planned steps for each host, followed by the changes to the controller quorum."""
     width = max(map(len, changes))
     lines = []
     for name, change in changes.items():
@@ -185,7 +185,7 @@ class HostNodeRow(NamedTuple):
 
     @property
     def free(self) -> dict[str, int]:
-        """The free bytes on the disk of each directory."""
+        """Return the free disk space, in bytes, for each of the node's data directories."""
         if self.host_state is None:
             return {}
         return {path: self.host_state.directories[path].free_bytes for path in self.member.directories}

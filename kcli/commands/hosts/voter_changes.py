@@ -17,7 +17,7 @@ POLL_S = 0.1
 
 
 def enable_voter_changes(cluster: HostsCluster) -> None:
-    """Store the list of controllers in the metadata log (kraft.version 1), before it is removed from the configs.
+    """Upgrade kraft.version to 1 (dynamic quorum), so that controllers can be added and removed.
 
     Raises Failure if a controller is offline (all controllers must take part in this upgrade) or too old.
     """

@@ -32,7 +32,10 @@ RETRY_INTERVAL_S = 0.1
 
 
 def check_options(given: GivenOptions) -> None:
-    """Reject options that a metrics.listener cannot honor, and --jmx-url combined with --node or --bootstrap-server."""
+    """Reject the options for JMX TLS and authentication, which a broker's metrics.listener does not support.
+
+    Also reject --jmx-url combined with --node or --bootstrap-server.
+    """
     given.forbid("jmx-url", "node", "bootstrap-server")
     if "true" in given.values("jmx-ssl-enable"):
         raise UsageError("A metrics.listener has no TLS", "Bind it to localhost, behind a TLS proxy.")

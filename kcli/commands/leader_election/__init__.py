@@ -47,7 +47,7 @@ PAUSE_MS = 1000
 
 
 class PartitionOptions(NamedTuple):
-    """The options that select the partitions."""
+    """The command-line options that select the partitions for a leader election."""
 
     all_topic_partitions: bool
     topic: str | None

@@ -32,7 +32,7 @@ def check_options(given: GivenOptions) -> None:
 
 
 class _Tool(options.Tool):
-    """A command whose only action, describe, is optional and may be given as a flag or as the first argument."""
+    """The `kcli log-dirs` command, which accepts a leading `describe` argument as a synonym for --describe."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         return super().parse_args(ctx, ["--describe", *args[1:]] if args[:1] == ["describe"] else args)

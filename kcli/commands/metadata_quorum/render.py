@@ -80,7 +80,7 @@ def replication_data(quorum: Quorum, leader: QuorumReplica) -> object:
 def added(
     node: int, directory_id: str, listeners: Iterable[tuple[str, str, int]], *, dry_run: bool
 ) -> tuple[str, object]:
-    """The result of add-controller, as text and data. Each listener is a name, a host and a port."""
+    """Return the text and JSON output of add-controller. Each listener is (name, host, port)."""
     addresses = endpoints(listeners)
     action = "DRY RUN of adding" if dry_run else "Added"
     text = f"{action} controller {node} with directory id {directory_id} and endpoints: {', '.join(addresses)}\n"
@@ -103,7 +103,7 @@ def not_unregistered(step: str, node: int, reason: str) -> str:
 
 
 def members(quorum: Quorum) -> list[tuple[QuorumReplica, str]]:
-    """All replicas of the quorum with their roles: the leader, the other voters, the observers."""
+    """Return (replica, role) for each member of the KRaft quorum: leader, then followers, then observers."""
     voters = sorted(quorum.voters, key=lambda replica: replica.id != quorum.leader)
     kinds = [(replica, LEADER if replica.id == quorum.leader else FOLLOWER) for replica in voters]
     return kinds + [(replica, OBSERVER) for replica in quorum.observers]

@@ -23,7 +23,10 @@ class Exit(Exception):
 
 
 class Session:
-    """A metadata shell session; `typed` means interactive. `width` returns the screen width, or 0 without a screen."""
+    """A session of the metadata shell, with its working directory and command history.
+
+    `typed` is true if the session is interactive. `width` returns the terminal's width, or 0 without a terminal.
+    """
 
     def __init__(self, root: MetadataDirectory, *, typed: bool = False, width: Callable[[], int] = lambda: 0) -> None:
         self.root = root

@@ -11,7 +11,7 @@ HELP = ("-h", "--help")
 
 
 class ShellCommand(NamedTuple):
-    """A command.
+    """The syntax and help text of a metadata shell command, such as `ls`. Its arguments are called targets.
 
     summary      for the help
     targets      the minimum and maximum number of targets

@@ -33,7 +33,10 @@ def comparison(
     names: tuple[str, str],
     columns: int | None = None,
 ) -> str:
-    """The table of `kcli perf compare`. If it is wider than `columns`, long names and verdicts go into notes."""
+    """Format the table in which `kcli perf compare` shows two benchmark results side by side.
+
+    If the table is wider than `columns`, long names and verdicts are moved out of it into notes.
+    """
     with on_terminal(None):
         text = _comparison_tables(rows, differences, names)
     notes = list(cautions)
@@ -110,7 +113,7 @@ def plot(values: Sequence[float], title: str, unit: str) -> str:
 
 
 def bars(values: Mapping[str, float], title: str) -> str:
-    """A bar for each name."""
+    """Format a horizontal bar chart as text, with one labeled bar for each item in `values`."""
     top = max(values.values(), default=0.0)
     width = max(map(len, values), default=0)
     lines = [title]

@@ -29,7 +29,7 @@ SNAPSHOT_ADVICE = "Use a snapshot from 'kcli reassign snapshot', which includes 
 
 
 class DirectoryChange(NamedTuple):
-    """The number and the size of the replicas in a log directory, and its space, before and after a plan."""
+    """A log directory's replica count, replica bytes and disk space, before and after a reassignment plan."""
 
     broker: int
     path: str

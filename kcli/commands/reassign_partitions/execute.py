@@ -190,9 +190,9 @@ def _throttle_values(
     replicas: Mapping[TopicPartition, Replicas],
     options: ExecuteOptions,
 ) -> dict[ConfigKey, str]:
-    """Return the throttle configs that Kafka's tool sets.
+    """Return the replication throttle configs that kafka-reassign-partitions.sh --execute would set.
 
-    They cover all moves in progress, and replace topics' replica lists.
+    They cover all reassignments in progress, and overwrite the topics' lists of throttled replicas.
     """
     values = dict[ConfigKey, str]()
     if options.throttle >= 0:

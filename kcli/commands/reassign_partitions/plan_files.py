@@ -9,14 +9,14 @@ from kcli.errors import ConfigurationError, Failure
 from kcli.files import documents
 from kcli.printing import print_message
 from kcli.reassignments import render
-from kcli.reassignments.plan.documents import is_valid_row, is_valid_plan, parse_plan
+from kcli.reassignments.plan.documents import is_valid_partition, is_valid_plan, parse_plan
 
 PLAN_FIELDS = ("proposed", "plan")  # the fields that hold a plan in the --output json of --generate, drain, balance ...
 
 
 def read_plan(path: str) -> ReassignmentPlan:
     """Read a reassignment file. Raises Failure."""
-    document = read_document(path, "reassignment", is_valid=is_valid_plan, is_valid_row=is_valid_row)
+    document = read_document(path, "reassignment", is_valid=is_valid_plan, is_valid_row=is_valid_partition)
     for field in PLAN_FIELDS:
         if field in document and "partitions" not in document:
             command = f"jq .{field} {shlex.quote(path)} > plan.json"

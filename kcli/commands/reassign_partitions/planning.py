@@ -167,7 +167,10 @@ class PlanInput(NamedTuple):
 
 
 def planner_options(body: Callable[..., Report]) -> options.Body:
-    """Add all options of a planner. The body gets `plan_options`, and `admin`, which is None with --snapshot."""
+    """Decorate a command with the options shared by all commands that plan a reassignment.
+
+    The command receives `plan_options`, and `admin`, which is None with --snapshot.
+    """
 
     @wraps(body)
     def connect(connection: Connection, plan_options: PlanOptions, **values: object) -> Report:
@@ -338,7 +341,7 @@ def write_and_execute(
     elections: frozenset[TopicPartition] = frozenset(),
     on_success: Callable[[], None] = lambda: None,
 ) -> Report:
-    """Write a previewed plan to a file, carry it out, or neither, as the options specify.
+    """Save a previewed reassignment plan to a file and execute it, each only if `plan_options` requests it.
 
     elections  the partitions outside the plan whose preferred replica must be elected
     """

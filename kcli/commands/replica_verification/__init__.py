@@ -200,16 +200,17 @@ def _offsets(admin: Admin, partitions: Collection[TopicPartition], since_ms: int
 def _compare(
     admin: Admin, replicas: Replicas, offsets: Offsets, ends: Offsets, *, max_bytes: int, wait_ms: int
 ) -> Iterator[BatchDifference]:
-    """Fetch and compare the next batches of each replica, and update `offsets` and `ends`."""
+    """Fetch the next record batches from all replicas, and yield the mismatches between the replicas.
+
+    Advances `offsets` past the compared batches, and raises `ends` to the latest high watermarks.
+    """
     size = max(1, MAX_FETCH_BYTES // max(1, max_bytes))
     partitions = list(offsets)
     for chunk in (partitions[start : start + size] for start in range(0, len(partitions), size)):
         pieces: dict[TopicPartition, list[ReplicaBatches]] = {partition: [] for partition in chunk}
         for broker in sorted({broker for partition in chunk for broker in replicas[partition]}):
             to_read = {partition: offsets[partition] for partition in chunk if broker in replicas[partition]}
-            for partition, result in admin.read_replicas(
-                broker, to_read, most_bytes=max_bytes, wait_ms=wait_ms
-            ).items():
+            for partition, result in admin.read_replicas(broker, to_read, max_bytes=max_bytes, wait_ms=wait_ms).items():
                 if isinstance(result, BrokerError):
                     raise Failure(f"{partition} on broker {broker}: {result.message}", result.advice)
                 pieces[partition].append(_batches(broker, result))
@@ -229,7 +230,7 @@ def _batches(broker: int, data: ReplicaData) -> ReplicaBatches:
 
 
 def _print_line(line: str) -> None:
-    """Print a line with the time, as Kafka does."""
+    """Print a line to stdout, prefixed with the current local time as in Kafka's tool."""
     now_ms = wall_clock_ms()
     timestamp = time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(now_ms / 1000))
     print_message(f"{timestamp},{now_ms % 1000:03}: {line}", on_stdout=True)

@@ -165,7 +165,7 @@ def active_versions(registry: Readable, subject: str) -> list[int]:
 
 @contextmanager
 def explaining(registry: Readable, subject: str) -> Iterator[None]:
-    """Turn the error for a missing subject or version into a Failure that says what exists."""
+    """Re-raise the registry's "subject or version not found" errors in this block with a hint on what exists."""
     try:
         yield
     except RegistryError as error:

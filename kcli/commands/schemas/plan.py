@@ -23,7 +23,7 @@ _TYPES_OF_ONE_FORMAT = {
 
 
 class Deletion(NamedTuple):
-    """The versions to delete: `active` versions, and `hidden` versions, which are already soft-deleted."""
+    """The schema versions to delete from a subject. `hidden` versions are already soft-deleted."""
 
     active: list[int]
     hidden: list[int]

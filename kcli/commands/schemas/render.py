@@ -140,7 +140,7 @@ def version(shown: SchemaVersion, versions: Sequence[int], compatibility: str | 
 def schema_of_id(
     name: int | str, schema: Schema, users: Sequence[tuple[str, int]] | None, *, with_heading: bool
 ) -> Report:
-    """Show the schema with this id or GUID, and the subjects and versions that have it, if they are known."""
+    """Format a schema that was looked up by id or GUID (`name`), with the subject versions that use it."""
     places = ", ".join(f"{subject} version {number}" for subject, number in users or ())
     heading = f"Schema {name}: {schema.type}" + (f"; {places}" if places else "")
     data = {

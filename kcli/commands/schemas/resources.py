@@ -21,7 +21,10 @@ DEFAULT = ""
 
 
 def pinned(registry: RegistryClient) -> Callable[[], None]:
-    """Return a check that raises if the registry's Kafka cluster id has changed since this call (if it reports one)."""
+    """Return a function that raises if the schema registry has switched to another Kafka cluster.
+
+    The function compares cluster ids, and does nothing if the registry reports no id now.
+    """
     cluster_id = registry.kafka_cluster_id()
 
     def check() -> None:
@@ -83,10 +86,10 @@ class Registration(_OfRegistry[bool]):
         return True
 
     def is_visible(self, key: str, requested: bool) -> bool:
-        """Return whether the registration can be expected to show up in a lookup: only while the schema id is unknown.
+        """Return whether to expect the registered schema in a lookup, to verify the registration.
 
-        Once the registry has returned an id, no lookup is made: a registry may modify a schema, and then not find it in
-        the form in which it was sent.
+        This is False once the registry has returned a schema id: a registry may modify a schema, and then not find it
+        in the form in which it was sent.
         """
         return self.schema_id is None
 

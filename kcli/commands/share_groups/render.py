@@ -144,7 +144,7 @@ def plan_data(group: str, offsets: Mapping[TopicPartition, int], current: Starts
 def reset_preview(
     group: str, offsets: Mapping[TopicPartition, int], current: Starts, *, as_table: bool = False
 ) -> list[str]:
-    """Return lines that show, for each partition, how many records a reset would skip or redeliver."""
+    """Return lines that show how many records per partition a share group's offset reset skips or redelivers."""
     rows = []
     for partition, offset in sorted(offsets.items()):
         start = current.get(partition)
@@ -165,7 +165,10 @@ def _effect(start: ShareStart | None, offset: int) -> str:
 
 
 def change(change: ChangeEntry) -> str:
-    """Format a journal entry as one line of the history. Older entries lack the new offsets."""
+    """Format a recorded change of share group offsets as one line of the command's history.
+
+    Older journal entries lack the new offsets.
+    """
     new = {_key(entry): entry["startOffset"] for entry in change.new or ()}
     values = [
         f"{entry['topic']}-{entry['partition']} {_offsets(entry['startOffset'], new, _key(entry))}"

@@ -16,7 +16,7 @@ Rows = Iterator[tuple[object, ...]]
 
 
 class ClusterTable(NamedTuple):
-    """A table about the cluster.
+    """The definition of a SQL table of cluster metadata, such as kcli.topics or kcli.partitions.
 
     columns  as in CREATE TABLE
     read     returns the rows, and adds what it cannot read to its second argument

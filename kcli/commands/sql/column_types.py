@@ -92,7 +92,7 @@ class TypeChooser:
         return self._choose((), declared, observed, (), fields)
 
     def of_texts(self, declared: Declared) -> str:
-        """Return the column type for keys or values that are not objects or arrays.
+        """Return the SQL column type for record keys or values that are scalars, not JSON objects or arrays.
 
         Keys without a schema are always strings.
         """

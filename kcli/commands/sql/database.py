@@ -113,7 +113,10 @@ def set_clock(database: Database, now_ms: int) -> None:
 
 
 def evaluate(database: Database, expression: str, column: str) -> float | None:
-    """The value of an expression that is compared with a column; None if it is not a constant of that type."""
+    """Evaluate a constant SQL expression to a number that is comparable with `column`, such as timestamp.
+
+    Return None if the expression is not a constant of the column's type.
+    """
     try:
         ((value,),) = database.execute(f"SELECT {AS_NUMBER[column].format(expression)}").fetchall()
     except (duckdb.Error, ValueError):  # it has columns or several rows, or an error that the statement will report

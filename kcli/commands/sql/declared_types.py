@@ -27,7 +27,10 @@ TIMES = ("TIMESTAMPTZ", "TIMESTAMP", "DATE", "TIME", "INTERVAL")
 
 
 class Decimal(NamedTuple):
-    """The numbers of digits before and after the point. Both are 0 if each value has its own scale."""
+    """A decimal type that a schema declares, with its number of digits before and after the point.
+
+    Both numbers are 0 if each value has its own scale.
+    """
 
     whole_digits: int = 0
     scale: int = 0
@@ -43,7 +46,7 @@ class Fields:
 
 @dataclass(eq=False)
 class Items:
-    """An array."""
+    """An array type that a schema declares. `declared` has the possible types of its elements."""
 
     declared: "Declared"
 

@@ -30,7 +30,7 @@ Columns = Mapping[str, frozenset[str] | None]
 
 
 class Needs(NamedTuple):
-    """What a statement reads.
+    """The topics, columns and metadata tables that must be loaded to run a SQL statement.
 
     topics          for each topic, the condition on the records that the statement can select
     cluster_tables  names in the schema `kcli`
@@ -45,7 +45,10 @@ class Needs(NamedTuple):
 
 
 def analyse(statement: str, topics: Collection[str], evaluate: Evaluate) -> Needs:
-    """Return what a statement with quoted names needs to read. Raises Failure if it cannot work on topics."""
+    """Determine which topics, columns and records must be fetched to run a SQL statement.
+
+    Topic names in `statement` must already be quoted. Raises Failure if the statement cannot work on topics.
+    """
     explain = EXPLAIN.match(statement)
     tree = parse(statement[explain.end() :] if explain else statement)
     if tree is None:

@@ -39,7 +39,7 @@ ARROW_TYPES = {
 
 
 class RecordColumns:
-    """The values of some columns of one topic.
+    """Buffers one topic's records column by column, to be loaded into DuckDB as an Arrow table.
 
     count, size  the records since the last `take`, and their uncompressed bytes
     schemas      the schemas that keys and values have referred to so far

@@ -28,7 +28,7 @@ SHOW_TABLES = ["show", "tables"]
 
 
 class Session:
-    """Runs statements, one after the other.
+    """A `kcli sql` session, which runs SQL statements in DuckDB on data fetched from the cluster.
 
     `table_names` has the topics, the user's tables and the cluster tables, as of the last statement.
     """
@@ -52,7 +52,10 @@ class Session:
         return frozenset(topics)
 
     def run(self, typed: str, *, read_only: bool = False) -> bool:
-        """Run one statement; returns whether the cluster has reported all that it needs. Raises Failure."""
+        """Run a SQL statement and print its result. Raises Failure.
+
+        Return False if a `kcli.*` metadata table that the statement reads could not be loaded completely.
+        """
         with database.running_statement(self._database), ExitStack() as cleanup:
             topics = self.refresh_tables()
             if [word.lower() for word in statements.words(typed)] == SHOW_TABLES:

@@ -24,7 +24,10 @@ IS_DOCUMENT = r"""
 
 
 def select(table: str, columns: Columns) -> str:
-    """Return a query that converts records to their stored form. If fields are selected, it fails on invalid JSON."""
+    """Return the SQL query that converts the raw records in `table` to the columns that DuckDB stores.
+
+    If `columns` selects individual JSON fields, the query fails on invalid JSON.
+    """
     steps = [f"* REPLACE ({AS_TIME} AS timestamp)"] if "timestamp" in columns else []
     steps += [step for part in PARTS if part in columns for step in _steps_of_part(part, columns[part])]
     query = f"FROM {table}"

@@ -50,9 +50,9 @@ class Survey(NamedTuple):
 
 
 class StoredValues:
-    """Cached queries about the JSON values in a table, which must not change afterwards.
+    """Inspects the JSON record keys or values in a DuckDB table, and caches the query results.
 
-    `document` is an expression for the value of a row.
+    The table must not change afterwards. `document` is the SQL expression for a row's JSON.
     """
 
     def __init__(self, database: duckdb.DuckDBPyConnection, table: str, document: str) -> None:
@@ -103,7 +103,7 @@ class StoredValues:
         )
 
     def misfits(self, path: Path, sql_type: str) -> int:
-        """The number of values that cannot be converted to a type."""
+        """Return how many JSON values at `path` cannot be cast to `sql_type`."""
         texts = f"SELECT item->>'$' AS text FROM ({self._items(path)})"
         return int(self._query(f"SELECT count(text) - count(TRY_CAST(text AS {sql_type})) FROM ({texts})")[0])
 
@@ -120,7 +120,7 @@ class StoredValues:
         return bool(self._query(f"SELECT bool_or({matches}) FROM ({self._items(path)})")[0])
 
     def _items(self, path: Path) -> str:
-        """A query whose column `item` has the values at a path."""
+        """Return a SQL query that selects the JSON values at `path` as the column `item`."""
         expression, rows = self.document, self._table
         for step in path:
             if isinstance(step, Every):

@@ -57,7 +57,7 @@ class ReadOptions(NamedTuple):
 
 
 class Chunk(NamedTuple):
-    """Records of a topic.
+    """A group of one topic's fetched records, as an Arrow table that is ready to load into DuckDB.
 
     has_maps        whether a schema declares the topic's keys or values to be maps
     records_so_far  the number of records read from all topics
@@ -71,7 +71,7 @@ class Chunk(NamedTuple):
 
 
 class TopicReading:
-    """The tables of one statement's topics: `read` fills them, and `drop` frees them."""
+    """Loads the topics that a SQL statement queries into DuckDB tables; `drop` frees the tables."""
 
     def __init__(
         self, database: Database, connection: Connection, statement: str, needs: Needs, options: ReadOptions
@@ -149,7 +149,10 @@ class TopicReading:
         return [table.definition for table in self._tables.values()]
 
     def _check_names(self) -> None:
-        """Report mistyped names before anything is read. The fields of keys and values are not known yet."""
+        """Raise an error for unknown table or column names in the SQL statement, before fetching any records.
+
+        The fields of keys and values cannot be checked yet.
+        """
         if self._statement.lower().startswith("explain"):
             return
         try:
@@ -192,7 +195,7 @@ class TopicReading:
         range_options.confirm_size(size, yes=self._options.yes)
 
     def _load_all(self, chunks: Iterator[Chunk]) -> None:
-        """DuckDB checks and stores each chunk in a thread, while the next one is fetched and decoded."""
+        """Load all record chunks into DuckDB in a worker thread, while the next chunk is fetched and decoded."""
         with ThreadPoolExecutor(1) as thread:
             storing: Future[None] | None = None
             for chunk in chunks:

@@ -49,7 +49,7 @@ class TopicTable:
         self._insert(f"CREATE OR REPLACE TEMP TABLE {self._stored} AS", no_records, self._fields)
 
     def append(self, records: pyarrow.Table, *, has_maps: bool = False) -> None:
-        """Add records that have `columns`; if possible, with only the fields that the statement names.
+        """Insert records into the topic's DuckDB table, if possible with only the JSON fields that the query uses.
 
         has_maps  a schema declares keys or values to be maps, whose type depends on all their entries
         """
@@ -63,7 +63,7 @@ class TopicTable:
         self._insert(action, records, dict.fromkeys(self.columns))
 
     def publish(self, typing: Typing, declared: Mapping[str, Declared]) -> list[str]:
-        """Create the view with the topic's name over the records so far; returns warnings for the user.
+        """Create a SQL view, named after the topic, over the records loaded so far. Return warnings for the user.
 
         declared  what the schemas say about keys and values
         raises    Failure if the statement would compare numbers as strings
@@ -117,7 +117,7 @@ class TopicTable:
         return TypedColumn(expression, chooser.warnings)
 
     def _stored_values(self, document: str) -> StoredValues:
-        """Return the StoredValues for an expression, which caches its query results until more records arrive."""
+        """Return the cached StoredValues for the SQL expression `document`; appending records clears the cache."""
         return self._values.setdefault(document, StoredValues(self._database, self._stored, document))
 
     def _count(self, aggregates: str) -> tuple[int, ...]:

@@ -58,7 +58,7 @@ def describe_groups(
 
 
 def _task_progress(admin: Admin, group: StreamsGroup, failed: lookup.Failed) -> tuple[StreamsProgress, ...]:
-    """The offsets and lag of the active tasks."""
+    """Return the committed offset and lag of each partition that a streams group's active tasks read."""
     partitions = sorted({partition for member in group.members for partition in group.partitions(member)})
     committed = lookup.committed_offsets(admin, [group.id], failed)[group.id]
     starts = lookup.list_offsets(admin, partitions, EARLIEST, failed)

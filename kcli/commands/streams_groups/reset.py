@@ -116,7 +116,10 @@ def _describe_groups(admin: Admin, names: Sequence[str]) -> Mapping[str, Streams
 def _partitions(
     admin: Admin, groups: Mapping[str, StreamsGroup], committed: Mapping[str, Offsets], request: GroupsRequest
 ) -> tuple[dict[str, tuple[TopicPartition, ...]], list[str]]:
-    """The partitions to reset by group, and Kafka's notes about groups that have not read all requested topics."""
+    """Return the partitions whose offsets to reset for each streams group, and error messages.
+
+    There is a message for each group that lacks a committed offset for a requested partition.
+    """
     if request.all_topics:
         return {
             name: tuple(sorted(partition for partition in offsets if partition.topic in groups[name].sources))

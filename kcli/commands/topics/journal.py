@@ -68,7 +68,7 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
 
 
 def _recreate_topics(admin: Admin, change: ChangeEntry, *, dry_run: bool, yes: bool) -> Report:
-    """Undo a deletion.
+    """Undo a topic deletion by creating the topics again, without their records.
 
     Creation is requested for all topics, since a lagging broker may still report a deleted topic.
     """
@@ -189,7 +189,7 @@ def _require_reported(admin: Admin, missing: Sequence[str]) -> None:
 
 
 def _require_empty(admin: Admin, names: Sequence[str]) -> None:
-    """Check that these topics are known to have no records. Raises Failure."""
+    """Raise Failure unless all topics in `names` are known to be empty."""
     for name, count in count_records(admin, dict.fromkeys(names, LATEST)).items():
         if count != 0:
             raise _not_deleted(name, f"Topic {name} {'may have' if count is None else 'has'} records")

@@ -19,7 +19,7 @@ NO_TIMESTAMP = -1
 
 
 class PartitionSize(NamedTuple):
-    """What a partition holds on its leader. None is unknown.
+    """A partition's offset range and size in bytes on its leader. A field is None if it is unknown.
 
     newest_ms  the highest timestamp of its records; negative if it has none
     """

@@ -17,7 +17,10 @@ from kcli_protocol.special_timestamps import EARLIEST, LATEST, MAX_TIMESTAMP
 def query_sizes(
     admin: Admin, leaders: Mapping[TopicPartition, int | None]
 ) -> tuple[dict[TopicPartition, PartitionSize], tuple[str, ...]]:
-    """Return the sizes of these partitions, and error lines. A value that brokers do not support is just unknown."""
+    """Return the offset range and size of each partition in `leaders`, and error messages for failed lookups.
+
+    A value that the brokers are unable to report is None, and not an error.
+    """
     led = [partition for partition, leader in leaders.items() if leader is not None]
     failed: dict[FailedItem, BrokerError] = {
         partition: BrokerError(ErrorCode.LEADER_NOT_AVAILABLE)

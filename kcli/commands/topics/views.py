@@ -38,7 +38,7 @@ def is_internal_topic(topic: Topic) -> bool:
 def topic_table(
     topics: Sequence[TopicDescription], sizes: Sizes | None, uncompacted: Collection[str], now_ms: int
 ) -> list[str]:
-    """A row for each topic. The column STATUS appears only if something is wrong."""
+    """Format the table of `kcli topics list`, with a STATUS column only if a topic has unhealthy partitions."""
     headings = ["TOPIC", "PARTITIONS", "REPLICAS", *(() if sizes is None else ("RECORDS", "SIZE", "LAST-WRITE"))]
     rows = []
     statuses = []

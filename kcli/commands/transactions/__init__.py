@@ -208,7 +208,7 @@ def find_hanging(
 def _describe_transactions(
     admin: Admin, listed: Sequence[TransactionListing]
 ) -> tuple[dict[str, Transaction], set[int]]:
-    """The transactions by id, and the producers whose transactions could not be described."""
+    """Describe the listed transactions; return them by transactional id, and the producer ids that failed."""
     transactions = dict[str, Transaction]()
     unknown_producers = set[int]()
     descriptions = admin.describe_transactions([listing.id for listing in listed]) if listed else {}

@@ -145,10 +145,10 @@ def parts_needed(checks: Collection[str]) -> frozenset[str]:
 
 
 def run_checks(snapshot: Snapshot, checks: Collection[str], named: Collection[str] = ()) -> tuple[Finding, ...]:
-    """Run `checks` and return their findings: the most serious first, and causes before their effects.
+    """Run the named doctor checks on a cluster snapshot, and return their findings, most severe first.
 
-    If no broker responds, the connection checks also run, to explain why. Tentative findings are kept only for the
-    checks in `named`, which the user selected explicitly.
+    Causes come before their effects. If no broker responds, the connection checks also run, to explain why. Tentative
+    findings are kept only for the checks in `named`, which the user selected explicitly.
     """
     checks = checks if snapshot.cluster else (*checks, *CONNECTION_CHECKS)
     # Other checks work with the remaining parts, but these would mistake unreported replicas for missing replicas.

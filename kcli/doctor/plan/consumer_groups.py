@@ -194,7 +194,10 @@ def _is_lagging(group: GroupProgress) -> bool:
 
 
 def _is_old(unread: UnreadPartition) -> bool:
-    """Return whether the oldest unread record is old. False for an implausible timestamp, which `retention` reports."""
+    """Return whether a group's oldest unconsumed record in this partition has been waiting a long time.
+
+    False if the record's timestamp is implausible, which the `retention` check reports instead.
+    """
     return unread.is_old and (unread.since_ms is None or is_plausible(unread.since_ms))
 
 
@@ -319,7 +322,7 @@ def _displaced_records(
     snapshot: Snapshot,
     sizes: Mapping[TopicPartition, int],
 ) -> Finding | None:
-    """Return a finding if retention.bytes will delete unread records once a little more is produced."""
+    """Return a warning if a partition is close to deleting the group's unread records due to retention.bytes."""
     nearly_full = []
     for unread in unread_partitions:
         partition = TopicPartition(unread.topic, unread.partition)

@@ -30,7 +30,10 @@ def clocks(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _difference(clock: ClockReading) -> int:
-    """How many ms a clock is ahead of this machine's, or behind if negative. The request's duration does not count."""
+    """Return by how many ms a node's clock is ahead of this machine's clock; negative if it is behind.
+
+    A difference that the request's round trip could explain is ignored.
+    """
     if clock.reported_ms > clock.after_ms:
         return clock.reported_ms - clock.after_ms
     return min(0, clock.reported_ms - clock.before_ms)
@@ -72,7 +75,7 @@ def late_controllers(snapshot: Snapshot) -> list[int]:
 
 
 def quorum_risk(snapshot: Snapshot) -> str:
-    """A sentence to append if the quorum does not survive the failure of one more controller."""
+    """Return a warning sentence if one more controller failure would break the KRaft quorum, otherwise ""."""
     voters = len(snapshot.quorum.voters) if snapshot.quorum else 0
     tolerated = (voters - 1) // 2 - len(late_controllers(snapshot))
     return " If another controller fails, no metadata changes are possible." if tolerated < 1 else ""

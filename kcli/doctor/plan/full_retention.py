@@ -53,9 +53,9 @@ def _space_for_logs(snapshot: Snapshot, layout: ReplicaLayout) -> dict[int, int]
 
 
 def _limits(configs: Mapping[str, str | None]) -> tuple[int, int] | None:
-    """How many ms and bytes a replica keeps on its own disk, with -1 for no limit.
+    """Return the retention time (ms) and size (bytes) that limit a topic's replicas on local disk.
 
-    The result is None if retention does not decide the replica's size.
+    -1 means no limit. Return None if cleanup.policy does not include delete.
     """
     if "delete" not in (configs.get("cleanup.policy") or ""):
         return None
@@ -69,9 +69,9 @@ def _limits(configs: Mapping[str, str | None]) -> tuple[int, int] | None:
 
 
 def _full_sizes(snapshot: Snapshot, sizes: Sizes, rates: Sizes) -> dict[TopicPartition, int]:
-    """Return each partition's size at full retention.
+    """Predict each partition's size in bytes once it has grown to its retention limit at its write rate.
 
-    Compacted, unlimited and unmeasured partitions keep their size.
+    Compacted, unlimited and unmeasured partitions keep their current size.
     """
     full_sizes = dict(sizes)
     for partition, rate in rates.items():
@@ -84,9 +84,9 @@ def _full_sizes(snapshot: Snapshot, sizes: Sizes, rates: Sizes) -> dict[TopicPar
 
 
 def _shortage(layout: ReplicaLayout, space: Mapping[int, int], sizes: Sizes) -> Finding | None:
-    """Return a finding if a broker's disks are too small for `sizes`.
+    """Return a finding if some broker lacks the disk space for partitions of these predicted `sizes`.
 
-    This is checked with all brokers, and after losing a broker or rack.
+    Also checks whether the space suffices after one broker or rack fails and its replicas are reassigned.
     """
     needs = Counter[int]()
     topic_sizes = Counter[str]()

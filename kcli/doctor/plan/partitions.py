@@ -105,7 +105,7 @@ def under_min_isr(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def brokers_blocking_partitions(snapshot: Snapshot) -> frozenset[int]:
-    """The brokers whose missing replicas leave partitions without a leader, or without writes with acks=all."""
+    """Return the brokers whose absence leaves a partition leaderless or below min.insync.replicas."""
     leaderless = (partition for _, partition in _unhealthy(snapshot, plan.UNAVAILABLE))
     brokers = {
         broker

@@ -109,13 +109,16 @@ def authentication(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _original_error(check: str, message: str, problem: ConnectionProblem, facts: Mapping[str, Fact]) -> Finding:
-    """Build a finding that quotes the connection error. Its text is passed as facts, since it may contain anything."""
+    """Build a critical finding that quotes a connection error.
+
+    The error text is a placeholder value rather than part of the message template, since it may contain anything.
+    """
     error: dict[str, Fact] = {"reason": problem.message.rstrip("."), "todo": problem.advice or ""}
     return Finding(check, CRITICAL, message, {**facts, **error}, "{todo}" if problem.advice else None)
 
 
 def brokers(snapshot: Snapshot) -> Iterator[Finding]:
-    """Brokers that are not alive according to the cluster; critical if partitions depend on them."""
+    """Report the brokers that are down; the finding is critical if that makes partitions unavailable."""
     if not snapshot.cluster:
         return
     registered = {broker.id for broker in snapshot.brokers}
@@ -156,7 +159,10 @@ def brokers(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _dead_broker_remedy(broker: int, snapshot: Snapshot) -> tuple[str, tuple[tuple[str, ...], ...]]:
-    """Return the advice and commands for a dead broker. The first command is harmless, since users tend to paste it."""
+    """Return advice and suggested commands for dealing with a broker that is down.
+
+    The first command is always harmless, since users tend to paste it.
+    """
     if broker in snapshot.start_commands:
         return "Start it:", (snapshot.start_commands[broker],)
     advice = "Start it. The first command lists the affected partitions. Use the second, which plans to move its "

@@ -101,9 +101,9 @@ def _imbalances(layout: ReplicaLayout) -> Iterator[Finding]:
 
 
 def _is_serious(overload: Overload) -> bool:
-    """Return whether an overload is worth a reassignment.
+    """Return whether a broker's load is so far above its fair share that a reassignment is worthwhile.
 
-    No plan relieves a broker whose load is a single partition.
+    False if the load comes from a single partition, because moving it would only overload another broker.
     """
     excess = (overload.ratio - 1) * overload.share
     is_divisible = overload.amount * MAX_RATIO < overload.ratio * overload.share
@@ -115,11 +115,9 @@ def _peak_of(load: str) -> Callable[[Skew], float]:
 
 
 def _uneven_counts(brokers: Iterable[int], spread: float, holders: Iterable[int]) -> dict[str, Fact]:
-    """Return the brokers with an above-average count, and the highest and lowest count.
+    """Return the brokers with more replicas (or leaders) than average, and the highest and lowest count.
 
-    The result is empty if the counts are balanced.
-
-    `holders` has one broker id for each replica or leader.
+    The result is empty if the counts are balanced. `holders` has one broker id for each replica or leader.
     """
     held = Counter(holders)
     counts = {broker: held[broker] for broker in sorted(brokers)}

@@ -114,7 +114,10 @@ def partitions_in(scopes: Iterable[Scope], topics: Iterable[Topic]) -> tuple[Top
 def partition_progress(
     group: Group, committed: Mapping[TopicPartition, CommittedOffset], ends: Mapping[TopicPartition, int]
 ) -> tuple[PartitionProgress, ...]:
-    """The progress of a group, ordered as in Kafka's tool: members with many partitions first, unassigned last."""
+    """Return the committed offset, end offset and assigned member for each of a group's partitions.
+
+    The order is that of Kafka's tool: members with the most partitions first, unassigned partitions last.
+    """
     assigned = [
         (partition, member)
         for member in sorted(group.members, key=lambda member: (-len(member.assignment), member.id))

@@ -48,7 +48,7 @@ def uncommitted_partitions(groups: Mapping[str, Group], snapshot: OffsetSnapshot
 
 
 def offsets_beyond_end(snapshot: OffsetSnapshot) -> dict[FailedItem, BrokerError]:
-    """Errors for partitions that end before a committed offset."""
+    """Return OFFSET_OUT_OF_RANGE for each partition where a committed offset exceeds the log end offset."""
     reason = "the committed offset is beyond the log end offset; the topic was recreated or has lost records"
     return {
         partition: BrokerError(ErrorCode.OFFSET_OUT_OF_RANGE, reason)

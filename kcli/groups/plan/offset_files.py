@@ -30,7 +30,7 @@ Plan = dict[TopicPartition, int]
 
 
 def format_csv(plans: Mapping[str, Sequence[OffsetReset]], *, with_group: bool) -> str:
-    """A plan as CSV, with an empty line at the end, as Kafka's tool prints it."""
+    """Format the planned offset resets as CSV, with an empty line at the end, as Kafka's tool prints them."""
     lines = [
         ",".join(
             [*([_quote(group)] if with_group else []), _quote(reset.topic), str(reset.partition), str(reset.new_offset)]

@@ -47,7 +47,10 @@ Form = SchemaId | str
 
 
 class RecordOutline(NamedTuple):
-    """The properties of a record that are compared with its neighbors. `size` counts the key and value."""
+    """A record's size and serialization formats, used to spot a record that differs from nearby records.
+
+    `size` is the bytes of the key and value together.
+    """
 
     offset: int
     timestamp_ms: int
@@ -68,7 +71,7 @@ class GroupOffsets(NamedTuple):
 
 
 class Standstill(NamedTuple):
-    """A partition with unread records in which a group's committed offset has not been seen to advance.
+    """A partition where a consumer group has lag, and its committed offset did not advance while observed.
 
     watched_ms  how long the committed offset has been observed without a change
     ahead       the number of other partitions in which the group has advanced, keeps up, or is far less behind
@@ -95,7 +98,7 @@ class Standstill(NamedTuple):
 
     @property
     def is_singled_out(self) -> bool:
-        """Return whether the group does better in some other partition, or is stalled in no other partition.
+        """Return whether this partition's stall is not simply shared by all of the group's other partitions.
 
         This distinguishes a stuck partition from a group that is catching up, and is equally far behind everywhere.
         """
@@ -103,17 +106,17 @@ class Standstill(NamedTuple):
 
     @property
     def stands_out(self) -> bool:
-        """Return whether the stall is specific to this partition.
+        """Return whether the consumer group is stalled in this partition in particular, rather than overall.
 
-        It is if the group makes progress in most other partitions, or if an active group is confirmed to be stalled in
-        its only partition.
+        That is the case if the group makes progress in most other partitions, or if an active group is confirmed to be
+        stalled in its only partition.
         """
         is_only_one = not self.ahead and not self.standing
         return self.ahead > self.standing or (is_only_one and self.members > 0 and self.is_proven)
 
 
 class Surroundings(NamedTuple):
-    """The log around the offset at which a group has stalled.
+    """The records near the offset at which a consumer group has stalled, and the last stable offset.
 
     records        the nearby records, in offset order; None: they cannot be read, and `problem` says why
     stable_offset  the last stable offset; None: unknown
@@ -157,7 +160,7 @@ class StuckPartition(NamedTuple):
 
     @property
     def is_only_stopped(self) -> bool:
-        """Whether the only known cause is that the group has no members."""
+        """Whether the group is stalled only because it has no members, not due to a record or a transaction."""
         return not self.place.members and self.difference is None and not self.is_blocked
 
     @property
@@ -168,7 +171,7 @@ class StuckPartition(NamedTuple):
 
 
 def unmoved_offsets(offsets: GroupOffsets, ends: Mapping[TopicPartition, int]) -> dict[TopicPartition, int]:
-    """The committed offsets of a group that have unread records, and have not been seen to change."""
+    """Return a group's committed offsets that are behind the log end, and unchanged since the last poll."""
     return {
         partition: offset
         for partition, offset in offsets.committed.items()

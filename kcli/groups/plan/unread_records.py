@@ -33,7 +33,7 @@ class LogBatch(NamedTuple):
     records: Sequence[tuple[int, int]] | None = None
 
     def rest(self, offset: int) -> tuple[int, int]:
-        """Return the number of the batch's records from `offset` on, and the timestamp of the first such record."""
+        """Return how many records of this batch are at or after `offset`, and the first such record's timestamp."""
         if offset <= self.start or not self.size:
             return self.size, self.first_ms
         if self.records is None:
@@ -43,7 +43,7 @@ class LogBatch(NamedTuple):
 
 
 class LogPiece:
-    """Consecutive batches of a log, from `start`, the requested offset, up to `end`."""
+    """A run of consecutive record batches that was fetched from a partition, beginning at offset `start`."""
 
     def __init__(self, start: int, batches: Sequence[LogBatch]) -> None:
         self.start = start

@@ -75,9 +75,9 @@ def obstacle_to_stability(group: GroupState, members: int | None) -> str | None:
 
 
 def obstacle_in_assignment(group: GroupState, subscribed: Iterable[TopicPartition]) -> str | None:
-    """Return a phrase listing subscribed partitions without an owner, or None.
+    """Return a message that lists the subscribed partitions not assigned to any member, or None.
 
-    A cooperative group is Stable even between the two rounds of a rebalance.
+    The group state alone does not show this: a cooperative group is Stable even between the two rounds of a rebalance.
     """
     unowned = [str(partition) for partition in subscribed if partition not in group.owned_partitions]
     members = count_of(len(group.client_ids), "member")
@@ -85,7 +85,7 @@ def obstacle_in_assignment(group: GroupState, subscribed: Iterable[TopicPartitio
 
 
 def first_unfinished(offset: int, finished: Iterable[tuple[int, int]]) -> int:
-    """Return the first offset at or after `offset` that is in none of the inclusive `finished` ranges."""
+    """Return the first offset at or after `offset` that lies outside all `finished` (first, last) ranges."""
     for first, last in sorted(finished):
         if first <= offset <= last:
             offset = last + 1

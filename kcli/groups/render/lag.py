@@ -35,9 +35,9 @@ class Window(NamedTuple):
 
 
 def footer(lines: Sequence[str], window: Window) -> tuple[tuple[str, ...], Window]:
-    """Truncate a table's footer `lines` to the footer's share of the terminal.
+    """Truncate the footer `lines` below the lag table to at most 1/FOOTER_SHARE of the terminal's height.
 
-    Return the truncated lines and the space left for the table.
+    Return the truncated lines, and the terminal area left for the table.
     """
     assert window.lines is not None
     heights = [-(-len(line) // window.columns) for line in lines]
@@ -78,7 +78,10 @@ def partitions(lags: Sequence[GroupLag], format_time: Callable[[int], str], wind
 
 
 def unreadable_topics(lags: Sequence[GroupLag], failed: Failed) -> str | None:
-    """A note about the topics that this user may describe but not read. Other read errors are in `failed`."""
+    """Return a note that the lag is approximate for topics without READ permission, or None if there are none.
+
+    Other read errors are in `failed`.
+    """
     partitions = [partition for lag in lags for partition in lag.partitions or () if not partition.readable]
     topics = sorted(
         {

@@ -17,7 +17,7 @@ Offsets = Mapping[str, Mapping[TopicPartition, CommittedOffset | None]]  # by gr
 
 
 class PreviewRow(NamedTuple):
-    """What a reset does in one partition. The old offset may be "none"."""
+    """One partition's row in the preview of an offset reset. `old_offset` is "none" without a committed offset."""
 
     group: str
     partition: TopicPartition
@@ -78,7 +78,7 @@ def skipped_record_notes(skipped: Mapping[str, Mapping[TopicPartition, int]]) ->
 
 
 def reset_preview(plans: Plans, *, as_table: bool = False) -> list[str]:
-    """What groups would skip or read again: a line for each partition, and the total."""
+    """Format how many records an offset reset would skip or reread: a line per partition, then the total."""
     all_resets = [(group, reset) for group, resets in plans.items() for reset in resets]
     rows = [
         PreviewRow(
@@ -131,7 +131,7 @@ def undo_preview(current: Offsets, restored: Offsets) -> list[str]:
 
 
 def planned_offsets(current: Offsets, restored: Offsets) -> list[str]:
-    """The changes of an undo, for its dry run."""
+    """Describe each committed offset that undoing an offset reset would change, for the output of a dry run."""
     return [
         f"set the offset of {group} in {partition} from {_offset(current[group][partition])} to {_offset(offset)}"
         for group, offsets in restored.items()
@@ -231,7 +231,7 @@ def parse_offset_rows(entries: Iterable[Document]) -> Offsets:
 
 
 def failures(results: Mapping[str, Mapping[TopicPartition, BrokerError | None]]) -> tuple[str, ...]:
-    """The errors, with a line for each group and reason."""
+    """Format the partition errors in `results`, with one line for each consumer group and distinct error."""
     lines = []
     for group, group_results in results.items():
         errors = {partition: group_results[partition] for partition in sorted(group_results)}

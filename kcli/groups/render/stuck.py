@@ -96,7 +96,10 @@ def _skipping_advice(stuck: StuckPartition) -> str:
 
 
 def text(partitions: Sequence[StuckPartition], cluster_options: Sequence[str], columns: int | None) -> str:
-    """The lines of kcli lag about one group, wrapped to the width of the terminal unless `columns` is None."""
+    """Format the `kcli lag` diagnosis and suggested commands for one consumer group's stuck partitions.
+
+    Lines are wrapped to `columns`, unless it is None.
+    """
     lines: list[str] = []
     for stuck in partitions[:MAX_SHOWN]:
         advice, commands = remedy(stuck)
@@ -132,7 +135,7 @@ def data(
 
 
 def cause_name(stuck: StuckPartition) -> str:
-    """The cause in one word, for programs."""
+    """Return why a consumer is stuck as a machine-readable label, such as "open-transaction"."""
     if stuck.is_blocked:
         return "open-transaction"
     return stuck.difference.kind if stuck.difference else "unreadable" if stuck.record is None else "none"

@@ -28,7 +28,7 @@ _BEFORE = {
 
 
 def json_reader(name: str, text: str) -> Decoder:
-    """A decoder for a struct in the notation of Kafka's schemas, which returns a dict of JSON values."""
+    """Build a decoder from `text`, the schema of a Kafka struct. The decoder returns a dict of JSON values."""
     return decoder(parse_schema(name, text))
 
 
@@ -37,7 +37,7 @@ def parse_schema(name: str, text: str) -> Struct:
 
 
 def struct_as_json(**fields: Any) -> dict[str, Any]:
-    """A struct with the names and the order of Kafka's JSON."""
+    """Return a struct's `fields` as a dict with the camelCase names and key order that Kafka's tools print."""
     moved_fields = {name: _plain(fields.pop(name)) for name in _BEFORE if name in fields}
     values = {}
     for name, content in fields.items():

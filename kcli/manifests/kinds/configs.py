@@ -31,7 +31,9 @@ _cached_advice = lru_cache(values.CACHED)(did_you_mean)
 
 
 class ConfigsKind(Kind):
-    """A kind whose resources have configs. Its noun is also the resource type in Kafka's requests.
+    """Base class for the manifest resource types that consist of configs: topics, groups and brokers.
+
+    Its `noun` is also the resource type in Kafka's config requests.
 
     configs_step  the step in which its configs change
     other_fields   the fields that a file can give besides configs

@@ -32,7 +32,10 @@ class Query(NamedTuple):
 
 
 class Batch(NamedTuple):
-    """Changes of the same step that are sent together. `validate_only` is set only for a kind's `validated_steps`."""
+    """Manifest changes of one execution step, which are sent to the cluster together.
+
+    `validate_only` is set only for the steps in the resource type's `validated_steps`.
+    """
 
     changes: Sequence[Change]
     credentials: Credentials
@@ -78,7 +81,7 @@ class Kind(ABC):
 
     @abstractmethod
     def step(self, field: str, old: str | None, new: str | None) -> Step:
-        """Return the step in which a field changes from `old` to `new`. None stands for a field that is not set."""
+        """Return the phase of applying a manifest in which `field` is changed from `old` to `new` (None: unset)."""
 
     @abstractmethod
     def send(self, admin: Admin, batch: Batch) -> Rejections:
@@ -99,7 +102,7 @@ class Kind(ABC):
         return key
 
     def short_field(self, field: str) -> str:
-        """The name of a field as kcli writes it into files and plans."""
+        """Return a field's name as it is displayed in manifest files and plans; by default, unchanged."""
         return field
 
     def short_value(self, field: str, value: str) -> str:
@@ -110,7 +113,7 @@ class Kind(ABC):
         return f"{self.noun} {printable(self.key_of(name))}"
 
     def count(self, resources: Collection[Collection[str]]) -> tuple[int, str]:
-        """Return the number and the noun with which a summary counts these resources.
+        """Return the count and the noun for `resources` in a plan's summary line, such as (3, "topic").
 
         Each resource is given as its field names.
         """
@@ -119,7 +122,7 @@ class Kind(ABC):
     # What a manifest manages
 
     def owner(self, name: str) -> tuple[str, str]:
-        """Return the pattern list in the manifest's `manages` section for a resource, and the name to match."""
+        """Return which pattern list under the manifest's `manages` key covers a resource, and the name to match."""
         return self.section, name
 
     def is_internal(self, name: str) -> bool:
@@ -179,7 +182,10 @@ class Kind(ABC):
     # Plans
 
     def edit(self, desired: Values, current: Values | None, *, set_passwords: bool) -> Edit:
-        """Return the fields that have to be set. `current` is None if the cluster does not have the resource."""
+        """Return the manifest's `desired` fields that differ from the resource's `current` fields on the cluster.
+
+        `current` is None if the cluster does not have the resource.
+        """
         return {field: value for field, value in desired.items() if (current or {}).get(field) != value}
 
     def removal(self, name: str, desired: Values | None, current: Values) -> Edit:

@@ -47,7 +47,10 @@ def parse_rule(field: str, text: str, catalog: Catalog) -> Rule:
 
 
 def is_met(rule: Rule, value: str | None) -> bool:
-    """Whether a value meets a rule. None, which leaves the value to the brokers, meets only a rule with !=."""
+    """Return whether a topic field's `value` satisfies a manifest's `require` rule, such as ">= 3".
+
+    None, which stands for the broker default, satisfies only a rule with !=.
+    """
     if value is None:
         return rule.comparison == "!="
     if rule.comparison in ORDERINGS:

@@ -87,7 +87,7 @@ class AccessChange:
         self.taken_away = AclIndex([*removed, *(acl for acl in added if acl.entry.permission == acl_sentences.DENY)])
 
     def principals_losing_access(self, use: Use) -> list[str]:
-        """Return the principals that are allowed this use now, but not after the plan."""
+        """Return the principals that the ACLs allow the operation in `use` now, but not after the plan is applied."""
         candidates = self.taken_away.principals(use.kind, use.name)
         if EVERYBODY in candidates:
             candidates |= self.before.principals(use.kind, use.name) | self.before.principals("GROUP", use.group or "")
@@ -106,7 +106,7 @@ class AccessChange:
         return not self.before.principals(use.kind, use.name) and bool(self.after.principals(use.kind, use.name))
 
     def topics_at_risk(self, topics: Iterable[str]) -> list[str]:
-        """The topics whose producers may be affected."""
+        """Return the `topics` whose producers may lose write access through the planned ACL changes."""
         uses = (Use("WRITE", "TOPIC", name, "") for name in topics)
         return [use.name for use in uses if self.taken_away.principals(use.kind, use.name) or self.gets_first_acl(use)]
 

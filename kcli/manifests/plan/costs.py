@@ -14,7 +14,10 @@ from kcli.text.units import count_of, format_size
 
 
 def of_losses(losses: Losses, *, names_topics: bool) -> Cost:
-    """Return the cost of a config change in lost records. With `names_topics`, the notes list the affected topics."""
+    """Summarize the records that a retention or compaction config change would delete, as a Cost.
+
+    With `names_topics`, the notes list the affected topics.
+    """
     topics = losses.topics.values()
     notes = [
         f"brokers delete records that are older than {short_value(RETENTION_MS, str(age_ms))}: {number(expired)} now"

@@ -66,7 +66,7 @@ def make_plan(manifest: Manifest, state: State, *, prune: bool = False, set_pass
 
 
 def ordered_changes(state: State, edits: Edits) -> tuple[Change, ...]:
-    """Split edits into the changes of each step."""
+    """Convert the field edits of each resource to Changes, sorted in the order in which they are applied."""
     changes = list[Change]()
     for resource, edit in edits.items():
         current = state.get(resource, {})
@@ -165,7 +165,7 @@ def differences(expected: Edits, state: State) -> list[str]:
 
 
 def outcome(changes: Sequence[Change], base: Edits) -> Edits:
-    """Return `base` updated with the new values of `changes`."""
+    """Return a copy of `base`, the field values by resource, updated with the new values of `changes`."""
     result = {resource: dict(fields) for resource, fields in base.items()}
     for change in changes:
         result.setdefault(change.resource, {}).update(change.new)

@@ -33,7 +33,7 @@ Record = Mapping[Resource, Fields]
 
 
 def with_changes(record: Record, changes: Iterable[Change]) -> Record:
-    """Add `changes` to `record`, which holds the old and new value of each field that a manifest run has changed.
+    """Return a manifest run's undo record (the old and new value of each field) extended by `changes`.
 
     The old value in `changes` replaces the recorded one if a killed run never sent the recorded change. A topic whose
     replicas are only partly added keeps its recorded replication factor.
@@ -63,7 +63,7 @@ def with_topic_ids(record: Record, state: State) -> Record:
 
 
 def moved_topics(record: Record) -> list[str]:
-    """The topics whose number of replicas a run has changed, or has begun to."""
+    """Return the topics whose replication factor a manifest run has changed, or has started to change."""
     topics = ((resource.name, fields) for resource, fields in record.items() if resource.section == TOPICS)
     return [name for name, fields in topics if None not in fields.get(REPLICAS, (None,))]
 

@@ -88,9 +88,10 @@ def _schema(fields: Fields, part: str) -> tuple[str, str | None]:
 
 
 def _send_again(fields: Fields) -> FormCommand:
-    """Return the command that produces a record again. In another topic, the key determines the partition.
+    """Return the kcli command that produces a copy of a consumed record, to the same or another topic.
 
-    The field `record` is a line of console-consumer --output json.
+    The form's `record` field is a line of console-consumer --output json. The record's partition is kept only in the
+    same topic.
     """
     record = _json(fields.get("record", ""), "The record")
     if not isinstance(record, dict):

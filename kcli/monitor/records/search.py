@@ -37,11 +37,13 @@ MakeRow = Callable[[int, bool, Record], Row]
 
 
 class RecordSearch:
-    """A search for the records that the page has selected. Raises Failure if the selection is wrong.
+    """Searches a topic for the records that match the web page's filters.
+
+    Raises Failure if the filters are invalid.
 
     leaderless  partitions that are left out, so that they do not hold up the others
     single      whether only the first record is needed, and all of it however large it is
-    make_row    converts a record for an event, instead of the default row of the page
+    make_row    converts a record to a result row, instead of the web page's default format
     """
 
     def __init__(
@@ -74,7 +76,10 @@ class RecordSearch:
         self._notices: list[str] = []
 
     def events(self, cursor: str = "") -> Generator[Row, None, None]:
-        """Search until a page is full, or follow the topic. Raises Failure."""
+        """Yield matching records and progress as events, until a result page is full. Raises Failure.
+
+        A live search instead keeps yielding records as they arrive.
+        """
         selection = self._selection
         yield {"line": self._line}
         with RangeSource(self._connection, committed=selection.committed, notice=self._notices.append) as source:

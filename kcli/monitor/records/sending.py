@@ -28,7 +28,7 @@ def latest_schema(source: SchemaSource, subject: str) -> SchemaVersion | None:
 
 
 def example(source: SchemaSource, version: SchemaVersion) -> str | None:
-    """Return example JSON with the fields of a schema.
+    """Return a sample JSON value for a schema, as a template for a record to produce.
 
     Returns None if kcli cannot use the schema; `check_record` reports the reason.
     """

@@ -18,7 +18,7 @@ MAX_VALUE = 400
 
 
 def group(state: ClusterState, group_lag: GroupLag, window: Window) -> list[str]:
-    """One group with its partitions and its members."""
+    """Return the terminal lines that show a consumer group's lag, partitions and members."""
     described = state.poll.groups.get(group_lag.group)
     members = [
         f"{member.client_id} at {member.host}: "

@@ -112,7 +112,7 @@ class Screen:
         return " " + "  ".join(filter(None, [*keys, active_filter and f"'{active_filter}'"]))
 
     def body(self) -> list[tuple[str, str]]:
-        """The visible lines, each with its style."""
+        """Return (style, text) for each visible line between the terminal UI's top and bottom bars."""
         fixed, rows = self._lines()
         height = max(1, (self._window().lines or 0) - len(fixed))
         position = min(self._position, max(0, len(rows) - 1))

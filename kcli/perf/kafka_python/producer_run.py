@@ -34,7 +34,7 @@ CHECK_MS = 50.0  # how often a waiting run counts responses and checks for signa
 
 
 class KafkaPythonProducerRun:
-    """A measured run of kafka-python's producer. `ProducerStats` describes the callbacks."""
+    """A producer benchmark that sends its records with kafka-python. See `ProducerStats` for the callbacks."""
 
     def __init__(
         self,
@@ -152,7 +152,10 @@ class KafkaPythonProducerRun:
             self._stats.report(time_ms)
 
     def _check_progress(self) -> None:
-        """Count the responses. Raises Stopped after a signal, and Failure if the brokers accept no records."""
+        """Add newly acknowledged records to the statistics, and check that the benchmark can continue.
+
+        Raises Stopped after a signal, and Failure if no record is acknowledged within the delivery timeout.
+        """
         self._stop.check()
         self._count_responses()
         if self._waiting_since_ms is not None and now_ms() - self._waiting_since_ms > self._delivery_ms:

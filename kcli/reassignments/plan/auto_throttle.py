@@ -66,7 +66,7 @@ class AutoThrottle(NamedTuple):
 
     @staticmethod
     def above(writes: int) -> "AutoThrottle":
-        """Return an initial throttle safely above `writes`, the bytes per second that produce traffic uses of it."""
+        """Return an initial replication throttle with headroom above the produce traffic `writes`, in bytes/s."""
         return AutoThrottle(int(writes / MAX_WRITE_SHARE) + FIRST_SPARE_RATE)
 
     def after(self, traffic: Traffic) -> "AutoThrottle":
@@ -111,7 +111,10 @@ def _growth(replica: ReplicaKey, before: ReplicaSizes, after: ReplicaSizes) -> i
 
 
 def busiest_copy_rate(copies: Collection[Copy], before: ReplicaSizes, after: ReplicaSizes) -> int:
-    """The bytes per second that have passed the busiest link on their way to the new replicas of these copies."""
+    """Return the highest rate, in bytes per second, at which any broker copied data for a reassignment.
+
+    Sending, receiving and copying between log directories are measured separately, from `before` to `after`.
+    """
     copied = Counter[Link]()
     for copy in copies:
         for broker in copy.destinations:

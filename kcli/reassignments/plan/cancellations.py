@@ -23,7 +23,7 @@ STILL_RUNNING = "The reassignment is still running although it was cancelled."
 
 
 class Cancellations(NamedTuple):
-    """The cancellations that one round of a run decides on.
+    """The reassignments that kcli decides to cancel in one iteration of its reassignment loop.
 
     pending      the cancellations that have been decided, and have not taken effect yet
     partitions   the reassignments to cancel now
@@ -42,7 +42,7 @@ class Cancellations(NamedTuple):
 def decide_cancellations(
     moving: Collection[TargetReplicas], turning: Collection[TargetReplicas], view: RoundView, waits: Waits
 ) -> Cancellations:
-    """Decide which of the reassignments in progress to cancel.
+    """Decide which reassignments in progress to cancel, due to a timeout, a full disk, or a changed target.
 
     `turning` are the partitions that are moving to other replicas than planned, and that the user wants redirected.
     """

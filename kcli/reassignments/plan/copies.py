@@ -77,7 +77,10 @@ class Copy(NamedTuple):
         }
 
     def size_at_end(self, throttle: int | None, moves_per_broker: int) -> int:
-        """Return a new replica's size once it has caught up, if it shares the throttle with the most copies allowed."""
+        """Predict a new replica's size when it catches up, including the data produced while it is being copied.
+
+        This assumes that `moves_per_broker` replica copies share the replication throttle.
+        """
         if not throttle or self.is_endless(throttle):
             return self.size
         is_alone = self.write_rate > MAX_WRITE_SHARE * throttle
@@ -90,7 +93,10 @@ class Copy(NamedTuple):
 
 
 def busiest_writes(copies: Iterable[Copy]) -> int:
-    """The bytes per second that writes take from the throttle of the busiest link, if these copies run together."""
+    """Return the most throttled bandwidth (bytes/s) that newly produced data uses on any one broker.
+
+    This assumes that all these replica copies run at once. Each direction of transfer counts separately.
+    """
     writes = Counter[Link]()
     for copy in copies:
         writes.update(copy.writes)
@@ -98,9 +104,9 @@ def busiest_writes(copies: Iterable[Copy]) -> int:
 
 
 class BrokerSlots:
-    """Limits the replica copies that run at once, by each broker's number of moves and its throttled bandwidth.
+    """Limits concurrent partition moves per broker, by count and by replication throttle bandwidth.
 
-    A copy that has to wait for bandwidth reserves it, so that later copies cannot starve it.
+    A move that has to wait for bandwidth reserves it, so that later moves cannot starve it.
     """
 
     def __init__(self, moves_per_broker: int, throttle: int | None) -> None:
@@ -138,7 +144,10 @@ def _busy_brokers(copy: Copy) -> set[int]:
 
 
 def copy_seconds(copies: Iterable[Copy], throttle: int, moves_per_broker: int = MOVES_PER_BROKER) -> int | None:
-    """Return the seconds that the busiest link needs for these copies, in this order; None if they can never finish."""
+    """Estimate the seconds needed to copy these partitions to their new replicas at this throttle.
+
+    The busiest broker decides the result. Return None if a new replica can never catch up.
+    """
     copies_by_link = defaultdict[Link, list[Copy]](list)
     for copy in copies:
         if copy.is_endless(throttle):
@@ -158,7 +167,7 @@ def copy_seconds(copies: Iterable[Copy], throttle: int, moves_per_broker: int = 
 
 
 def _groups(link: Link, copies: Iterable[Copy], throttle: int, moves_per_broker: int) -> Iterator[list[Copy]]:
-    """Split the copies of a link into successive groups that share its throttle."""
+    """Split one broker's replica transfers into successive groups that can run at once under the throttle."""
     group = list[Copy]()
     writes = 0
     for copy in copies:
@@ -222,7 +231,7 @@ def joint_throttle_warnings(copies: Sequence[Copy], throttle: int) -> list[str]:
 
 
 def enough_throttle(copies: Iterable[Copy], at_least: int = 0) -> str:
-    """A value for --throttle at which each of these copies ends, in whole kB or MB."""
+    """Return a --throttle value, such as "5MB", that lets each new replica catch up despite produce traffic."""
     rate = max(at_least, max((busiest_writes([copy]) for copy in copies), default=0) / MAX_WRITE_SHARE)
     return f"{ceil(rate / 1e6)}MB" if rate >= 1e6 else f"{ceil(rate / 1e3)}kB"
 

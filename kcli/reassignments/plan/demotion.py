@@ -43,7 +43,7 @@ def demote(layout: ReplicaLayout, demoted: Set[int]) -> Moves:
 
 
 def remaining_leaderships(before: ReplicaLayout, after: ReplicaLayout, demoted: Set[int]) -> Iterator[str]:
-    """A sentence for each reason why these brokers, or those that were demoted earlier, lead after the plan."""
+    """Yield messages that explain why demoted brokers would still lead some partitions after the plan."""
     names = defaultdict[str, list[str]](list)
     for partition, replicas in sorted(after.partitions.items()):
         name = str(partition)

@@ -260,7 +260,7 @@ def overfilled_at_once(
 def startable_moves(
     order: Iterable[DiskUse], spaces: Mapping[Directory, DiskSpace], max_disk: float
 ) -> list[TargetReplicas]:
-    """Return the moves in `order` that can start now, without using disk space that an earlier move needs."""
+    """Return the partition moves that can start now without taking disk space needed by earlier moves in `order`."""
     room = {directory: space.room(max_disk) for directory, space in spaces.items()}
     startable = []
     for use in order:

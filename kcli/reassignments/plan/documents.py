@@ -76,7 +76,7 @@ def reject_duplicates(label: str, values: Iterable[int | str]) -> None:
 
 
 def is_valid_plan(document: Any) -> bool:
-    """A quick check of a reassignment document: 10 ms for 10,000 partitions."""
+    """Return whether a reassignment JSON document is valid, quickly: 10 ms for 10,000 partitions."""
     return (
         type(document) is dict
         and type(document.get("version", VERSION)) is int
@@ -97,7 +97,7 @@ def is_valid_plan(document: Any) -> bool:
 
 
 def is_valid_topics_document(document: Any) -> bool:
-    """A quick check of a topics-to-move document."""
+    """Return whether a topics-to-move JSON document is valid, without the slower JSON Schema validator."""
     return (
         type(document) is dict
         and type(document.get("version", VERSION)) is int
@@ -110,7 +110,7 @@ def is_valid_topics_document(document: Any) -> bool:
 
 
 def is_valid_journal_entry(document: Any) -> bool:
-    """A quick check of an entry of the journal."""
+    """Return whether a reassignment journal entry is valid, without the slower JSON Schema validator."""
     return (
         type(document) is dict
         and type(document.get("cluster_id", 0)) in (str, type(None))
@@ -175,7 +175,7 @@ def _are_valid_partitions(partitions: Any) -> bool:
 
 
 def is_valid_partition(entry: Any) -> bool:
-    """A quick check of a partition in a document."""
+    """Return whether one item of a reassignment document's "partitions" list has valid fields."""
     return (
         type(entry) is dict
         and type(entry.get("topic")) is str

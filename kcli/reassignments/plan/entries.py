@@ -41,7 +41,10 @@ def undone_by(rollback: RecordedReassignment) -> RecordedReassignment:
 
 
 def _last_related_entry(entries: Entries, plan: ReassignmentPlan) -> RecordedReassignment | None:
-    """Return the last entry that shares a partition or the cordons with a plan; None if it was rolled back or ended."""
+    """Return the newest journal entry that involves one of the plan's partitions or has the same cordons.
+
+    Return None if there is no such entry, or if it was rolled back or ended.
+    """
     partitions = {target.topic_partition for target in plan.targets}
     for entry in entries:
         if any(target.topic_partition in partitions for target in entry.plan) or (
@@ -120,10 +123,10 @@ def _merged(targets: Sequence[TargetReplicas], preferred: Sequence[TargetReplica
 
 
 def cordons_to_restore(entries: Entries, undone: RecordedReassignment) -> Cordons:
-    """Return the cordoned log directories, by broker, that rolling back the journal entry `undone` restores.
+    """Return the cordoned log directories to set on each broker when rolling back the reassignment `undone`.
 
-    These are the values from before that entry. For a broker that gets replicas back, the values from before other
-    entries are used as well.
+    These are the values from before that journal entry. For a broker that gets replicas back, the values from before
+    other entries are used as well.
     """
     planned = {target.topic_partition: target.replicas for target in undone.plan}
     receivers = {
@@ -178,5 +181,8 @@ def orders_if_cancelled(entries: Entries) -> dict[tuple[TopicPartition, str | No
 
 
 def unreleased_claims(entries: Entries) -> Claims:
-    """Return the newest record of the previous value of each throttle config not yet restored by a journal entry."""
+    """Return the throttle configs that past reassignments changed and never restored, with their old values.
+
+    If several journal entries changed a config, the newest entry wins.
+    """
     return {key: claim for entry in reversed(entries) for key, claim in entry.claims.items()}

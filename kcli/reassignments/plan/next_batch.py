@@ -16,7 +16,7 @@ NEVER = "none"
 
 
 class Pace(NamedTuple):
-    """How much may move at once.
+    """The limits on how many partitions and bytes a reassignment moves at once, and when it waits or aborts.
 
     batch_size         partitions that move, and leaders that are elected
     max_moving_bytes   bytes to copy; a larger partition moves alone; None: no limit

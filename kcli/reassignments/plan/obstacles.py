@@ -82,7 +82,7 @@ def unhealthy_destinations(comparison: Comparison, chosen: Collection[int | None
 
 
 def brokers_in_maintenance(policy: Policy, demoting: Collection[int], draining: Collection[int]) -> Iterator[str]:
-    """A sentence for each demoted or drained broker, unless the plan itself demotes or drains it."""
+    """Yield a reminder for each broker that is still demoted or drained from an earlier command."""
     for broker in sorted(policy.demoted.difference(demoting)):
         yield f"Broker {broker} is demoted and is assigned no leaders until 'kcli reassign demote {broker} --end'."
     for broker in sorted(policy.drained.difference(draining)):
@@ -108,7 +108,10 @@ def added_brokers(layout: ReplicaLayout, grown: ReplicaLayout) -> Iterator[str]:
 
 
 def held_by_successor(layout: ReplicaLayout, leaving: Collection[int], successor: int) -> Iterator[str]:
-    """Yield a sentence about the replicas that `drain --to` must place elsewhere, as the successor already has them."""
+    """Yield a note if the broker given by `drain --to` already hosts some of the drained partitions.
+
+    Those partitions get their new replica on other brokers.
+    """
     shared = [
         partition
         for partition, replicas in layout.partitions.items()

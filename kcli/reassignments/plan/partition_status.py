@@ -62,7 +62,7 @@ def partition_statuses(
     moves: Mapping[TopicPartition, Reassignment],
     replicas: Mapping[TopicPartition, Replicas],
 ) -> tuple[MoveStatus, ...]:
-    """The status of each partition, in order."""
+    """Return each target partition's current replicas, target replicas, and whether it is being reassigned."""
     target_replicas = {target.topic_partition: target.replicas for target in targets}
     return tuple(
         [

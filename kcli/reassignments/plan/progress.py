@@ -30,7 +30,7 @@ class Reading(NamedTuple):
 
 
 class Readings:
-    """A sliding window of progress readings: those of the last WINDOW_MS, plus one earlier reading."""
+    """Samples of a reassignment's replication progress: those of the last WINDOW_MS, plus one before that."""
 
     def __init__(self) -> None:
         self._readings = deque[Reading]()
@@ -158,7 +158,7 @@ class ProgressMeter:
         return self._new_replica_sizes.get(replica, 0)
 
     def restart(self) -> None:
-        """Discard the readings, which were taken under another throttle, and measure all rates again."""
+        """Discard the progress samples after a throttle change, so that replication rates are measured again."""
         self._moving = {}
         self._overall = Readings()
         self._links = {}

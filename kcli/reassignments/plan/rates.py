@@ -24,7 +24,7 @@ class Rate(NamedTuple):
 
 
 class WriteRates(NamedTuple):
-    """The bytes per second of the partitions whose rates are known, and the partitions whose rates are samples."""
+    """Partitions' write rates in bytes per second. Those in `sampled` come from only two size samples."""
 
     by_partition: Mapping[TopicPartition, int] = {}
     sampled: frozenset[TopicPartition] = frozenset()
@@ -61,10 +61,10 @@ class LogHistory(NamedTuple):
 
     @property
     def is_misleading(self) -> bool:
-        """Whether offsets and timestamps say little about the bytes that were written in the window.
+        """Whether offsets and timestamps are unreliable for estimating this partition's recent write rate.
 
         Compaction leaves gaps between offsets. A deletion of records leaves their bytes in the first segment. A
-        timestamp in the future hides where the window begins.
+        timestamp in the future hides where the measurement window begins.
         """
         is_cut = self.start > 0 and self.begins_in_window
         return self.is_compacted or is_cut or self.window_start.timestamp_ms > self.sample.time_ms
@@ -85,7 +85,7 @@ def window_rate(history: LogHistory, window_ms: int) -> Rate:
 
 
 def sampled_rate(history: LogHistory, later: LogSample) -> int | None:
-    """The rate between two samples; None if a compaction between them hides it."""
+    """Return a partition's write rate in bytes/s between two samples of its log; None if compaction hides it."""
     records, growth = later.end - history.sample.end, later.size - history.sample.size
     if records <= 0:
         return 0

@@ -38,7 +38,10 @@ Stages = Mapping[Stage, list[TargetReplicas]]
 
 
 def decide(goal: Goal, state: RunState, cluster: Observation, now_ms: int) -> Decision:
-    """Decide what to request now. `now_ms` comes from a monotonic clock."""
+    """Decide the next reassignment actions: which moves to start or cancel, throttles, and leader elections.
+
+    `now_ms` comes from a monotonic clock.
+    """
     view = RoundView(goal, _after_observation(state, goal, cluster), cluster, now_ms)
     targets = [current_target(target, view) for target in state.targets]
     statuses = {target.topic_partition: status_of(target, view) for target in targets}

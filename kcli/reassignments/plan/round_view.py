@@ -78,7 +78,7 @@ class RoundView:
         return [broker for broker in needed if broker in described.offline or broker not in controller.alive]
 
     def broker_wait(self, brokers: Iterable[int]) -> Wait | None:
-        """Return a Wait that says why the lowest-numbered of `brokers` is unavailable; None if `brokers` is empty."""
+        """Return the reason and timeout for waiting on the unavailable broker with the lowest id, if there is one."""
         broker = min(brokers, default=None)
         if broker is None:
             return None

@@ -139,7 +139,7 @@ class Start(NamedTuple):
 
 
 class Actions(NamedTuple):
-    """The requests of a round, in the order in which they are sent.
+    """The admin requests that one iteration of the reassignment loop sends, in the order of the fields.
 
     cancel_relocations  for replicas that move between log directories, the directory in which they stay
     """

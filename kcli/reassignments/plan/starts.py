@@ -44,9 +44,9 @@ def wait_for_recovery(pending: Collection[TargetReplicas], view: RoundView, wait
 def decide_starts(
     pending: Sequence[TargetReplicas], moving: Collection[Copy], view: RoundView, waits: Waits, *, is_settled: bool
 ) -> Starts:
-    """Decide which pending moves start in this round.
+    """Decide which pending partition moves to start now, given broker health, disk space and batch limits.
 
-    `is_settled` is False while the result of a cancellation or of a contradiction may still free disk space.
+    `is_settled` is False while disk space may still be freed, by a cancellation or by a move whose metadata is stale.
     """
     goal = view.goal
     failed = {target.topic_partition: reason for target in pending if (reason := _rejection(target, view))}

@@ -49,7 +49,9 @@ class ThrottleUse(NamedTuple):
 
 
 class Throttle(NamedTuple):
-    """The replication throttle state of a reassignment run. A claim records a changed config's value to restore.
+    """The replication throttle that a running reassignment maintains.
+
+    Each of its `claims` records a config that it changed, with the value to restore at the end.
 
     rate        bytes per second; None: the run changes no throttle
     auto        the state of --throttle auto
@@ -77,7 +79,7 @@ class Throttle(NamedTuple):
 
 
 class OtherThrottles(NamedTuple):
-    """The throttles of other operators' moves in progress.
+    """The replication throttles that belong to ongoing reassignments started by other users or tools.
 
     keys        the rates that limit those moves
     rates       the values that were set for those moves, and are not a permanent throttle
@@ -161,7 +163,7 @@ def _list_claim(key: ConfigKey, value: str | None, others: OtherThrottles) -> Th
 
 
 def _rate_claim(throttle: Throttle, key: ConfigKey, value: str | None, others: OtherThrottles) -> ThrottleClaim:
-    """Return the claim on a throttle rate config, which records the value to restore at the end."""
+    """Return a record of a broker's throttle rate config, with the value to restore after the reassignment."""
     claim = throttle.claims.get(key)
     if claim and (claim.borrowed is None or claim.knows(value)):
         return claim
@@ -185,7 +187,7 @@ def lower_rates(throttle: Throttle, configs: ThrottleConfigs) -> dict[int, int]:
 def _own_replicas(
     key: ConfigKey, claim: ThrottleClaim, listed: set[str], partitions: Collection[TopicPartition]
 ) -> set[str]:
-    """Return the `partition:broker` items that the run added to a throttled replicas config for these partitions."""
+    """Return the `partition:broker` items that kcli added to a topic's throttled replicas for `partitions`."""
     added = listed - throttles.parse_list(claim.former) - {ALL_REPLICAS}
     return {item for item in added if (key.name, int(item.partition(":")[0])) in partitions}
 
@@ -209,7 +211,7 @@ def release_claims(
     relocating: Collection[int] = (),
     is_late: bool,
 ) -> Release:
-    """Restore the configs that were claimed for these partitions, as far as no move needs them.
+    """Return the changes that restore throttle configs, except those that an ongoing reassignment still needs.
 
     relocating  the brokers that are copying between their log directories
     is_late     whether the run ended earlier, in which case values that others have set since then are kept
@@ -269,9 +271,9 @@ def _config_change(key: ConfigKey, value: str | None) -> ConfigChange:
 def claims_of_listed_moves(
     moves: Iterable[Reassignment], configs: ThrottleConfigs, relocating: Collection[int] = ()
 ) -> Claims:
-    """Return claims that let kcli clear the throttles that another tool has set for these reassignments.
+    """Return the throttle configs that another tool set for these reassignments, so that kcli can clear them.
 
-    The previous values are unknown, so releasing such a claim deletes the config.
+    Their previous values are unknown, so restoring such a config deletes it.
     """
     routes = throttles.listed_routes(throttles.replication_routes(moves, (), {}), configs)
     values = {configs.get(key) for key in ThrottleUse(routes).rate_keys} - {None}
@@ -309,7 +311,10 @@ def left_behind(entries: Iterable[RecordedReassignment], configs: ThrottleConfig
 
 
 def claim_values(values: ThrottleConfigs, configs: ThrottleConfigs, earlier: Claims, others: OtherThrottles) -> Claims:
-    """Return the claims needed to set these throttle values directly, as --execute and `throttle` do."""
+    """Record, for each throttle config about to be set to `values`, the previous value to restore later.
+
+    Used by --execute and `throttle`, which set throttles directly.
+    """
     claims = {}
     for key in values.keys() & configs.keys():
         previous = configs[key]

@@ -45,7 +45,10 @@ Routes = Mapping[TopicPartition, ReplicationRoute]
 def replication_routes(
     moves: Iterable[Reassignment], targets: Iterable[TargetReplicas], replicas: Mapping[TopicPartition, tuple[int, ...]]
 ) -> Routes:
-    """The routes of all data that moves: for reassignments in progress, and for new targets, which replace them."""
+    """Return the source and destination brokers of each partition's replication, for ongoing and new moves.
+
+    A new target replaces the partition's ongoing reassignment.
+    """
     routes = {}
     for move in moves:
         sources = frozenset(move.replicas) - frozenset(move.adding)

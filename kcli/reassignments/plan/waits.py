@@ -11,7 +11,10 @@ NOTICE_MS = 10_000
 
 
 class Wait(NamedTuple):
-    """Something that partitions wait for. `subject` follows "waiting for"; `broker` is set if it is a broker."""
+    """A condition that blocks partition moves, such as a dead broker, and how long to wait for it.
+
+    `subject` completes the message "waiting for ..."; `broker` is the id of the awaited broker, if any.
+    """
 
     subject: str
     limit_ms: int

@@ -20,7 +20,10 @@ NO_REGISTRY = (
 
 
 class SchemaIds(NamedTuple):
-    """The separator and null literal for the schema ID that follows a key or value (Confluent's print.schema.ids)."""
+    """The formatter properties for printing schema IDs (Confluent's print.schema.ids).
+
+    `separator` goes between a key or value and its ID; `null` is printed if there is no ID.
+    """
 
     separator: bytes
     null: bytes

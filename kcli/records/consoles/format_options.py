@@ -18,7 +18,7 @@ OWN_SUBJECT = "topic"
 
 
 class FormatOptions(NamedTuple):
-    """The formats that the user has specified for keys and values."""
+    """The command-line options for the serialization format, schema and message type of keys and values."""
 
     key_format: str | None
     key_schema: str | None

@@ -41,7 +41,10 @@ class SchemaCensus:
     def add_plain(
         self, topic: str, partition: int, part: str, count: int, offsets: Callable[[], Iterable[int]]
     ) -> None:
-        """Count keys or values without a schema id. `offsets` is called only until MAX_NAMED offsets are known."""
+        """Add `count` to the tally of a topic's record keys or values (`part`) that have no schema id.
+
+        `offsets` returns their offsets; it is called only until MAX_NAMED examples are known.
+        """
         counts = self._counts[topic, part]
         counts.plain += count
         if count and len(counts.places) < MAX_NAMED:

@@ -85,7 +85,7 @@ class RecordParser:
 
     @property
     def plain(self) -> bool:
-        """Whether each line is a value without key and headers."""
+        """Return whether each input line is used unchanged as a record value: no key, headers or null marker."""
         return not (self.parse_key or self.parse_headers or self._null_marker is not None)
 
     def parse(self, line: bytes, number: int) -> ParsedRecord:
@@ -190,7 +190,7 @@ def property_warnings(program: str, properties: Mapping[str, str], known: Collec
 
 
 class LineParser(Protocol):
-    """Parses the lines of standard input, which its `splitter` finds."""
+    """The interface for turning the console producer's input lines into records."""
 
     @property
     def splitter(self) -> LineSplitter: ...

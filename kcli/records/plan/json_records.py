@@ -211,7 +211,7 @@ def _number(fields: Mapping[str, Any], name: str, largest: int, number: int) -> 
 
 
 def _content(fields: Mapping[str, Any], name: str, number: int) -> bytes | None:
-    """The bytes of a key, a value, or a part of a header."""
+    """Return the bytes of the JSON field `name` (such as "key"), or else of its variant `name`_base64."""
     encoded = fields.get(_BASE64[name])
     if encoded is None:
         return _text(fields.get(name))

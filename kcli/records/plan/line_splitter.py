@@ -104,7 +104,7 @@ class LineSplitter:
             raise Failure("The input has a byte order mark for UTF-16, but is not UTF-16 text", KEEP) from error
 
     def _unify_line_ends(self, piece: bytes) -> bytes:
-        """The same text with only \\n at the ends of lines."""
+        """Return a piece of input with its line endings converted to line feeds."""
         before = self._ended_with_return
         self._ended_with_return = piece.endswith(b"\r")
         if self._ending == CRLF:  # whether a \r at the end is data depends on the next piece

@@ -24,14 +24,14 @@ class LeaderlessPartitions:
         self._reported: set[TopicPartition] = set()
 
     def current(self) -> list[TopicPartition]:
-        """The partitions that have no leader now."""
+        """Return the partitions being read that currently have no leader."""
         leader = self._network.topology.leader
         return sorted(
             {*self._fetcher.leaderless(), *(partition for partition in self._pending() if leader(*partition) is None)}
         )
 
     def raise_if_unread(self) -> None:
-        """Call this when the run is about to end. Raises Failure: partitions could not be read to their ends."""
+        """Raise Failure if a partition was not read to its end for lack of a leader or of a start offset."""
         if partitions := self.current():
             verb = "has no leader: it was" if len(partitions) == 1 else "have no leader: they were"
             command = ("topics", "--describe", "--unavailable-partitions")

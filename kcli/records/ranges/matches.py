@@ -114,9 +114,9 @@ class _Piece:
         merge.add(covered, matches, reached_ms, self.size)
 
     def _covered(self) -> tuple[OffsetRange, int | None]:
-        """Return the offsets searched up to the last kept match, and the last timestamp searched.
+        """Return the offset range that counts as searched, and the last record timestamp in that range.
 
-        If the matches are under the limit, all searched offsets are returned.
+        If the search found as many matching records as needed, the range ends at the last match that was kept.
         """
         if len(self.matches) < self._needed:
             return self.offsets, self._reached_ms

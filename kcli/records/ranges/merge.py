@@ -37,9 +37,9 @@ class _Partition(Generic[Item]):
 
 
 class Merge(Generic[Item]):
-    """Merges the matches of several partitions.
+    """Merges the records that match a search in several partitions into timestamp order.
 
-    `limit` is the number of matches that are needed, and sets the size of the first pieces.
+    `limit` is the number of matching records needed, and sizes the first offset ranges to read.
     """
 
     def __init__(self, ranges: Sequence[OffsetRange], limit: int, *, backwards: bool) -> None:
@@ -88,7 +88,7 @@ class Merge(Generic[Item]):
         return items
 
     def remaining(self) -> list[OffsetRange]:
-        """Return the ranges that a later merge must read to continue: the unread offsets, and matches not taken."""
+        """Return the offset ranges with which to resume the search: unread offsets, and matches not yet returned."""
         ranges = [self._remaining(partition) for partition in self._partitions.values()]
         return [part for part in ranges if part.length > 0]
 

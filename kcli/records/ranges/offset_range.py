@@ -85,7 +85,7 @@ def describe_size(estimate: Estimate) -> str:
 
 
 def extrapolate(sample: ReadProgress, length: int) -> Estimate:
-    """The size of a range of `length` offsets, of which `sample` was read."""
+    """Estimate the record count and bytes of a range of `length` offsets from a `sample` of it."""
     if sample.offsets_read >= length:
         return Estimate(sample.records, sample.bytes, is_exact=True)
     factor = length / sample.offsets_read

@@ -102,7 +102,7 @@ class RangeReader:
         return self._is_stopped or not self._unfinished
 
     def position(self, partition: TopicPartition) -> int:
-        """The offset before which `poll` has returned all records of a partition; at most the end of its range."""
+        """Return the next offset that `poll` will return for a partition, or the end of its range once finished."""
         return self._unfinished.get(partition, self._ranges[partition].end)
 
     def log_positions(self) -> dict[TopicPartition, LogPosition]:

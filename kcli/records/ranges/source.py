@@ -172,7 +172,7 @@ class RangeSource:
         return ranges if bounds.last is None else self._last_records(ranges, bounds.last)
 
     def existing_parts(self, ranges: Sequence[OffsetRange]) -> list[OffsetRange]:
-        """The ranges without the offsets that were deleted from the starts of their logs."""
+        """Return `ranges` trimmed so that no range starts before its partition's log start offset."""
         firsts = self.offsets({part.topic_partition: EARLIEST for part in ranges if part.length})
         return [
             part._replace(start=min(max(part.start, firsts.get(part.topic_partition, 0)), part.end)) for part in ranges
@@ -283,7 +283,7 @@ class RangeSource:
         return view is not None and view.error != ErrorCode.LEADER_NOT_AVAILABLE
 
     def _last_records(self, ranges: Sequence[OffsetRange], count: int) -> list[OffsetRange]:
-        """Shorten each range to its last records."""
+        """Return `ranges` with each start offset advanced so that only the last `count` records remain."""
         network = self.network
         last_records = LastRecords(count)
         fetcher = Fetcher(network, without_waiting(self._configs)._replace(reset="earliest"))

@@ -120,7 +120,10 @@ class RegistryUnreachable(Unreachable):
 
 
 class SchemaSource(Protocol):
-    """What decoding needs of a registry. The methods raise RegistryError (404: unknown) and RegistryUnreachable."""
+    """The schema lookups needed to decode records, implemented by a registry client or a local directory.
+
+    The methods raise RegistryError (404: unknown) and RegistryUnreachable.
+    """
 
     def schema_by_id(self, schema_id: int, subject: str = "") -> Schema:
         """Return the schema with this id. Ids are per context, so the subject decides which schema is meant.

@@ -59,7 +59,7 @@ class RegistryClient:
         self.url = self._connection.urls[0]  # the instance that responded last
 
     def schema_by_id(self, schema_id: int, subject: str = "") -> Schema:
-        """See SchemaSource."""
+        """Fetch the schema with this id. `subject` selects the registry context in which the id is looked up."""
         path = f"/schemas/ids/{schema_id}"
         try:
             schema, names_subject = self._read(
@@ -78,7 +78,7 @@ class RegistryClient:
         return schema
 
     def schema_by_guid(self, guid: str, subject: str = "") -> Schema:
-        """See SchemaSource."""
+        """Fetch the schema with this GUID. `subject` selects the registry context of the schema's references."""
         schema = self._read(Schema.from_json, "GET", f"/schemas/guids/{_segment(guid)}")._replace(guid=guid)
         if schema.references:
             with suppress(RegistryError, _UnknownPath):
@@ -104,12 +104,12 @@ class RegistryClient:
         return self._read(_numbers, "GET", f"/subjects/{_segment(subject)}/versions", deleted=deleted)
 
     def subjects_of_id(self, schema_id: int, subject: str = "") -> list[tuple[str, int]]:
-        """The subjects that have this schema, each with the version. `subject` chooses the context of the id."""
+        """Return the (subject, version) pairs that use a schema id. `subject` selects the registry context."""
         path = f"/schemas/ids/{schema_id}/versions"
         return self._read(_subject_versions, "GET", path, subject=subject)
 
     def referring_ids(self, subject: str, version: int) -> list[int]:
-        """The ids of the schemas that have this version among their references."""
+        """Return the ids of the schemas that reference the given version of `subject`."""
         return self._read(_numbers, "GET", f"/subjects/{_segment(subject)}/versions/{version}/referencedby")
 
     def register(self, subject: str, schema: Schema, *, normalize: bool = False) -> int:

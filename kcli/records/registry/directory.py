@@ -51,7 +51,7 @@ class SchemaDirectory:
 
     @classmethod
     def existing(cls, path: str) -> Self:
-        """The directory at the path of a URL, with or without escapes. Raises ConfigurationError: there is none."""
+        """Open the schema directory at `path`, which may be URL-encoded. Raises ConfigurationError if missing."""
         for candidate in (path, unquote(path)):
             if os.path.exists(os.path.join(candidate, FILE)):
                 return cls(candidate)
@@ -87,7 +87,7 @@ class SchemaDirectory:
         return of_subject[number]
 
     def versions_of(self, schema_id: SchemaId, context: str) -> list[tuple[str, int]]:
-        """The subjects that have a schema of this context, each with the version."""
+        """Return the (subject, version) pairs in the registry context `context` that use a schema id or GUID."""
         return sorted(
             (subject, number)
             for (subject, number), entry in self.versions.items()
@@ -184,4 +184,4 @@ class DirectoryReader:
         return self._directory.versions_of(schema_id, context_of(subject))
 
     def compatibility(self, subject: str | None = None) -> None:
-        """A directory has no compatibility levels."""
+        """Return None: schemas saved in a directory have no compatibility level, unlike those in a registry."""

@@ -77,7 +77,7 @@ class DecodedRecord(NamedTuple):
 
 
 def original(record: Record) -> Record:
-    """A record as it was fetched."""
+    """Return `record` as it was fetched, before its key and value were decoded."""
     return record.original if isinstance(record, DecodedRecord) else record
 
 
@@ -186,7 +186,7 @@ class Text(Formatter):
         return [b"Epoch:NOT_PRESENT"] * len(records)  # records of Kafka's tool have no epoch either
 
     def _contents(self, name: str, contents: list[bytes | None]) -> list[bytes]:
-        """Keys or values as they are printed."""
+        """Format record keys or values for printing, with the configured deserializer and null literal."""
         null = self._null
         decode = self._decoders[name]
         if decode is None:

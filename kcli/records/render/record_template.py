@@ -63,7 +63,7 @@ class Template(Formatter):
 
 
 def _part(match: re.Match[str]) -> bytes | Part:
-    """What a placeholder or an escape stands for."""
+    """Convert a match in a --format template: an escape to its bytes, a %-placeholder to its record field."""
     placeholder, escape = match.groups()
     if escape is not None:
         return _escaped(escape)

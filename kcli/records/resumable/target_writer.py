@@ -26,7 +26,7 @@ class WriteStart(NamedTuple):
 
 
 class Arrived:
-    """The records of an interrupted idempotent write that were found when reading the target partition back.
+    """What reading a partition shows about an interrupted idempotent produce: which records were written.
 
     batches      the write's batches, each with the index of its first record in the write
     count        how many records have arrived, even if compaction has since removed some
@@ -91,7 +91,10 @@ class TargetWriter:
         self._cluster.check_positions({tp: self.written[tp] for tp in partitions if tp in self.written})
 
     def starts(self, partitions: Collection[TopicPartition]) -> dict[TopicPartition, WriteStart]:
-        """Return where the next write to each partition starts, to be saved before writing. Raises Failure."""
+        """Return each partition's log end offset, and the producer id, epoch and sequence of its next batch.
+
+        The caller saves these before producing, so that it can resume after a crash. Raises Failure.
+        """
         self.check(partitions)
         ends = self._cluster.offsets(dict.fromkeys(partitions, LATEST))
         return {tp: WriteStart(*self._producer.next_number(tp), ends[tp]) for tp in partitions}

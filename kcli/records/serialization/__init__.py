@@ -19,7 +19,10 @@ UNKNOWN_FIELDS = "fields that are not in the schema; they are omitted"
 
 
 class Notation(enum.Enum):
-    """How data with a schema is written as JSON. docs/reference/record-formats.md has a table."""
+    """The style of JSON for Avro and Protobuf data: kcli's readable style, or that of Confluent's tools.
+
+    See the table in docs/reference/record-formats.md.
+    """
 
     READABLE = enum.auto()  # unions without their type, dates as text, Protobuf fields by the names in the schema
     NUMERIC = enum.auto()  # the same for calculations: decimals and Protobuf's 64-bit integers are numbers

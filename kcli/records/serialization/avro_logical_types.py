@@ -86,7 +86,10 @@ def _decimal(precision: object, scale: object, size: int | None, notation: Notat
 
 
 def _or_bytes(to_json: Callable[[bytes], JsonValue], from_json: Callable[[JsonValue], bytes]) -> Conversion:
-    """Build the conversion for a logical type of `bytes`. Data that is invalid for it becomes {"@bytes": BASE64}."""
+    """Build the JSON conversion for an Avro logical type that is based on `bytes`, such as decimal.
+
+    Bytes that are invalid for the logical type are converted to {"@bytes": BASE64}.
+    """
 
     def any_to_json(data: bytes) -> JsonValue:
         try:

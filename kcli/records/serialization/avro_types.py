@@ -69,7 +69,7 @@ def _define(avro_type: AvroType, names: dict[AvroType, str], definition: Callabl
 
 
 class Simple(AvroType):
-    """A primitive, fixed or enum type. The last two have a `definition`, without a name."""
+    """An Avro primitive, fixed or enum type. For fixed and enum, `definition` is the schema without its name."""
 
     def __init__(self, name: str, conversion: Conversion, definition: Mapping[str, object] | None = None) -> None:
         self.name, self._conversion, self._definition = name, conversion, definition

@@ -73,7 +73,10 @@ class Union(AvroType):
         return choice.datum if self._only else {f"b{choice.branch}": choice.datum}
 
     def _needs_name(self, index: int, content: JsonValue, choices: Choices) -> bool:
-        """Return whether a union value must be printed as {"type": value} to be parsed back into branch `index`."""
+        """Return whether an Avro union value is ambiguous in JSON unless it is wrapped as {"type": value}.
+
+        `index` is the value's branch in the union.
+        """
         key = (index, type(content))
         if key not in self._has_rivals:
             self._has_rivals[key] = any(
@@ -88,7 +91,10 @@ class Union(AvroType):
         return choice.branch != index or choice.is_by_name
 
     def _is_rival(self, other_index: int, index: int, json_type: type) -> bool:
-        """Return whether union branch `other_index` might also accept branch `index`'s JSON, judging by types only."""
+        """Return whether a JSON value of Avro union branch `index` could be mistaken for branch `other_index`.
+
+        This compares only the types, not an actual value.
+        """
         branch = self._branches[index]
         other = self._branches[other_index]
         if isinstance(branch, Record):
@@ -112,7 +118,7 @@ class Union(AvroType):
         return choice
 
     def _object_choice(self, value: dict[str, JsonValue], choices: Choices) -> Choice:
-        """Choose the branch for a JSON object, which may name a branch, as in {"long": 5}, or be a record or a map."""
+        """Return the Avro union branch for a JSON object: a record, a map, or a wrapper such as {"long": 5}."""
         named_branches = self._named_branches(value)
         if not named_branches:
             return self._fitting_branch(self._order, value, choices)
@@ -132,14 +138,20 @@ class Union(AvroType):
             return by_name
 
     def _named_branches(self, value: JsonValue) -> Sequence[int]:
-        """The branches that an object with one field may name, with or without their namespace."""
+        """Return the indexes of the Avro union branches that the key of a wrapper like {"long": 5} refers to.
+
+        The key may omit the namespace. The result is empty if `value` is not such a wrapper.
+        """
         if not isinstance(value, dict) or len(value) != 1:
             return ()
         (name,) = value
         return (self._indexes[name],) if name in self._indexes else self._short_names.get(name, ())
 
     def _fitting_branch(self, indexes: Sequence[int], value: JsonValue, choices: Choices) -> Choice:
-        """Return the first given branch that accepts the value, preferring records with exactly the value's fields."""
+        """Return the first Avro union branch among `indexes` that accepts the JSON value.
+
+        Record types with exactly the value's fields are tried first.
+        """
         complete = [index for index in indexes if _has_fields_of(self._branches[index], value)]
         errors: list[InvalidValue] = []
         for candidates in (complete, [index for index in indexes if index not in complete]):

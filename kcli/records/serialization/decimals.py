@@ -33,7 +33,7 @@ def _to_text(unscaled: bytes, scale: int) -> str:
 
 
 def parse(value: JsonValue) -> tuple[int, int]:
-    """The unscaled integer and the scale of a number, or of its text. Raises InvalidValue."""
+    """Parse a JSON number or string into a decimal's unscaled integer and scale. Raises InvalidValue."""
     if isinstance(value, bool) or not isinstance(value, str | int | float):
         json_values.reject("a decimal number", value)
     try:

@@ -76,7 +76,10 @@ class RecordDecoder:
 
     @property
     def is_active(self) -> bool:
-        """Whether any record could be decoded. The first call may look for the registry of a local cluster."""
+        """Return whether the decoder has anything to decode with: a user-specified format, or a schema registry.
+
+        The first call may look for the schema registry of a local cluster.
+        """
         uses_registry = any(chosen.uses_registry for chosen in self._formats.values())
         return any(self._readers.values()) or (uses_registry and self.has_registry)
 
@@ -122,7 +125,7 @@ class RecordDecoder:
         self._schemas.forget()
 
     def problems(self) -> list[str]:
-        """Sentences for the end of a run: how many keys and values could not be decoded, or only in part, and why."""
+        """Return warnings that say how many keys and values could not be fully decoded, and why."""
         lines = [line for failure in self._outages for line in failure.lines]
         for part, reasons in self._failures.items():
             for reason, count in reasons.most_common():

@@ -30,7 +30,7 @@ MAX_SCHEMA_ID = (1 << 31) - 1
 
 
 class UnknownSchema(ConfigurationError):
-    """The registry has no schema of the name that the user gave."""
+    """The schema registry does not have the subject, version or schema id that the user specified."""
 
 
 class FoundSchema(NamedTuple):
@@ -144,7 +144,10 @@ def schema_encoder(
 
 
 def _protobuf_encoder(messages: "ProtobufSchema", message_type: str | None, schema_id: int | None) -> Encoder:
-    """The encoder for a Protobuf message. Without `schema_id`, records get no frame. Raises InvalidSchema."""
+    """Return the encoder for a Protobuf message type. Raises InvalidSchema.
+
+    If `schema_id` is None, the encoded data has no schema id prefix.
+    """
 
     def encoder_at(indexes: tuple[int, ...]) -> Encoder:
         prefix = b"" if schema_id is None else framing.prefix(schema_id, indexes)

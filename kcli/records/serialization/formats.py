@@ -53,11 +53,9 @@ def using_schema(name: str) -> Iterator[None]:
 
 
 def local_codec(chosen: Format, notation: Notation) -> Codec | None:
-    """Return the codec of a format that needs no registry; None for other formats and for BYTES.
+    """Return the codec for a key or value format that needs no schema registry. Raises ConfigurationError.
 
-    Raises ConfigurationError.
-
-    A .proto file has a codec for each message: use `protobuf_file` for it.
+    Returns None if the format needs the registry, or is raw bytes. For a .proto file, use `protobuf_file`.
     """
     if chosen.uses_registry or chosen.name == BYTES:
         return None
@@ -68,7 +66,10 @@ def local_codec(chosen: Format, notation: Notation) -> Codec | None:
 
 
 def registered_codec(source: SchemaSource, schema: Schema, notation: Notation) -> Codec:
-    """The codec of a registry's Avro schema or JSON Schema. Raises InvalidSchema, and what the source raises."""
+    """Return the codec for an Avro or JSON schema from the schema registry.
+
+    Raises InvalidSchema, and any error from fetching referenced schemas from `source`.
+    """
     if schema.type == AVRO:
         from kcli.records.serialization.avro_codec import AvroCodec
 
@@ -81,7 +82,10 @@ def registered_codec(source: SchemaSource, schema: Schema, notation: Notation) -
 
 
 def protobuf_schema(source: SchemaSource, schema: Schema, notation: Notation) -> "ProtobufSchema":
-    """The messages of a registry's Protobuf schema. Raises InvalidSchema, and what the source raises."""
+    """Compile a Protobuf schema from the schema registry into its message types.
+
+    Raises InvalidSchema, and any error from fetching referenced schemas from `source`.
+    """
     from kcli.records.serialization.protobuf_codec import ProtobufSchema
     from kcli_schemas.proto_compiler import compile_for_records
 
@@ -89,7 +93,10 @@ def protobuf_schema(source: SchemaSource, schema: Schema, notation: Notation) ->
 
 
 def protobuf_file(path: str, message_type: str | None, notation: Notation) -> "ProtobufSchema":
-    """The messages of a file. In a descriptor set, message_type chooses the file. Raises InvalidSchema."""
+    """Load the Protobuf message types of a .proto file or descriptor set. Raises InvalidSchema.
+
+    In a descriptor set, the file that defines `message_type` is used.
+    """
     from kcli.records.serialization.protobuf_codec import ProtobufSchema
     from kcli.records.serialization.protobuf_files import compile_messages
 
@@ -132,6 +139,9 @@ def _referenced_text(texts: Mapping[str, str], uri: str) -> str | None:
 
 
 def _text_beside(path: str, uri: str) -> str | None:
-    """Read the file for a `$ref` from the schema's directory, by its relative path or the last part of its URI."""
+    """Return the JSON Schema that a `$ref` refers to, read from the directory of the schema file `path`.
+
+    The URI is tried as a relative path, and then by its last component. Returns None if neither exists.
+    """
     candidates = (os.path.join(os.path.dirname(path), name) for name in (uri, uri.rpartition("/")[2]))
     return next((read_schema_file(candidate) for candidate in candidates if os.path.isfile(candidate)), None)

@@ -34,7 +34,7 @@ class Frame(NamedTuple):
     header_indexes: bytes | None = None
 
     def protobuf_parts(self) -> tuple[tuple[int, ...], bytes]:
-        """The message indexes and the payload. Raises Undecodable."""
+        """Return the message indexes of Confluent's Protobuf wire format, and the payload. Raises Undecodable."""
         if self.header_indexes is None:
             return split_indexes(self.body)
         return split_indexes(self.header_indexes or b"\0")[0], self.body
@@ -68,7 +68,7 @@ def schema_id_of(data: bytes | None, headers: Headers, part: str = VALUE) -> int
 
 
 def prefix(schema_id: int, indexes: Sequence[int] | None = None) -> bytes:
-    """The bytes that precede a payload and name its schema. Only Protobuf has message `indexes`."""
+    """Return the Confluent wire format prefix: magic byte, schema id and, for Protobuf, message indexes."""
     return ID_MAGIC + schema_id.to_bytes(ID_PREFIX_BYTES - 1) + _index_bytes(indexes)
 
 
@@ -106,7 +106,7 @@ def read_unsigned_varint(data: bytes, position: int) -> tuple[int, int]:
 
 
 def varint(number: int) -> bytes:
-    """A number that is not negative, in zigzag encoding."""
+    """Encode a non-negative integer as a zigzag varint."""
     return unsigned_varint(number << 1)
 
 

@@ -94,6 +94,6 @@ def to_uuid_text(value: JsonValue) -> str:
 
 
 def reject(expected: str, value: JsonValue) -> NoReturn:
-    """Raise InvalidValue for a value that is not what was expected."""
+    """Raise InvalidValue with a message such as `expected a number, not "cheap"`."""
     shown = "an object" if isinstance(value, dict) else "an array" if isinstance(value, list) else dumps(value).decode()
     raise InvalidValue(f"expected {expected}, not {shown[:MAX_SHOWN]}{'...' * (len(shown) > MAX_SHOWN)}")

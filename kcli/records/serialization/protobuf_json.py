@@ -117,7 +117,7 @@ def _message_converter(descriptor: Descriptor, style: _Style) -> Convert:
 
 
 def _fallback_form(style: _Style, message: Any) -> JsonValue:
-    """Convert a well-known type whose content cannot be expressed in its standard JSON form."""
+    """Convert to JSON a Protobuf well-known type that ProtoJSON cannot express, such as a Value with NaN."""
     name = message.DESCRIPTOR.full_name
     if name == ANY:
         return _opaque_any(message)
@@ -228,7 +228,10 @@ def _packed_type(packed: Any, type_url: str) -> Descriptor | None:
 
 
 def fill(message: Message, value: JsonValue) -> None:
-    """Set the fields of an empty message from a value in either notation. Raises InvalidValue."""
+    """Set the fields of an empty Protobuf message from a JSON value. Raises InvalidValue.
+
+    The value may be standard ProtoJSON, or in kcli's readable style.
+    """
     try:
         _fill(message, value)
     except RecursionError as error:

@@ -37,7 +37,10 @@ RULE = re.compile(r"([^:,]*)(?::(?:([0-9]*)|([0-9]*)-([0-9]*)))?")
 
 
 def parse_time(text: str, now_ms: int) -> TypedTimestamp:
-    """Parse --time: one of PLACES, its number, or a timestamp. Raises Failure with Kafka's message."""
+    """Parse --time: a name such as `earliest`, its ListOffsets value such as -2, or a timestamp.
+
+    Raises Failure with Kafka's message.
+    """
     if text in PLACES:
         return TypedTimestamp(PLACES[text])
     if timestamp := timestamps.parse_timestamp(text, now_ms):
@@ -90,7 +93,7 @@ def offsets_in_document(document: Mapping[str, Any]) -> dict[TopicPartition, int
 def record_deletions(
     offsets: Mapping[TopicPartition, int], starts: Mapping[TopicPartition, int], ends: Mapping[TopicPartition, int]
 ) -> tuple[RecordDeletion, ...]:
-    """What deleting the records before `offsets` would do to partitions with these starts and ends."""
+    """Return each partition's log start offset before and after DeleteRecords up to `offsets`, and its end."""
     deletions = []
     for partition, offset in offsets.items():
         start = starts[partition]

@@ -53,7 +53,10 @@ def topic_matcher(expression: str | None, *, exclude_internal: bool = False) -> 
 
 
 def listed_names(expression: str) -> tuple[str, ...]:
-    """The names in an expression that is a list of names, such as `a.b,c`; empty for others, such as `a.*`."""
+    """Return the topic names in a --topic value that is a plain list, such as `a.b,c`.
+
+    The result is empty for any other regular expression, such as `a.*`.
+    """
     parts = _normalized(expression).split("|")
     return tuple(parts) if all(map(NAME.fullmatch, parts)) else ()
 
@@ -112,10 +115,10 @@ def combine_descriptions(
 def unhealthy_partitions(
     topic: TopicDescription, conditions: Iterable[str], alive: frozenset[int], silent: Collection[int] = ()
 ) -> tuple[Partition, ...]:
-    """The partitions for which at least one of these CONDITIONS is true.
+    """Return a topic's partitions that meet any of `conditions`, such as under-replicated or unavailable.
 
     alive   the brokers that can lead
-    silent  brokers that do not respond, though they are in sync according to the cluster
+    silent  brokers that do not respond, and so do not count toward an ISR that still lists them
     """
     requested = {*conditions}
 

@@ -52,7 +52,7 @@ def hanging_transactions(
     described: Mapping[str, Transaction],
     now_ms: int,
 ) -> tuple[HangingTransaction, ...]:
-    """Return the long-open transactions that no coordinator will end, because none knows of them in their partition."""
+    """Return the hanging transactions: open in a partition, but not known there to any coordinator."""
     ids = {transaction.producer_id: transaction.id for transaction in listed}
     hanging = []
     for partition, producer in candidates:

@@ -26,7 +26,7 @@ def source_name(config: ConfigEntry) -> str:
 
 
 def config_table(configs: Iterable[ConfigEntry]) -> list[str]:
-    """The lines of a table, sorted by name; none if there are no configs."""
+    """Format configs as table lines (config, value, source), sorted by name; empty if there are no configs."""
     rows = [(config.name, _value(config), source_name(config)) for config in sorted(configs)]
     return table_lines(("CONFIG", "VALUE", "SOURCE"), rows) if rows else []
 

@@ -38,7 +38,7 @@ def offsets_data(
 
 
 def deleted(low_watermarks: LowWatermarks) -> str:
-    """The lines of Kafka's tool after records were deleted."""
+    """Format each partition's new low watermark or error, as kafka-delete-records.sh prints them."""
     lines = ["Executing records delete operation", "Records delete operation completed:"]
     for partition in partition_order(low_watermarks):
         result = low_watermarks[partition]

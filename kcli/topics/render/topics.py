@@ -35,7 +35,7 @@ def header(description: TopicDescription) -> str:
 
 
 def partition(description: TopicDescription, partition: Partition) -> str:
-    """The line of a partition; it begins with a tab."""
+    """Format one partition's tab-indented line of `topics --describe`: leader, replicas, ISR and ELR."""
     move = description.moves.get(partition.id)
     fields = [
         f"\tTopic: {description.topic.name}",
@@ -167,7 +167,7 @@ def uncontrolled(reason: str, silent: Sequence[int]) -> list[str]:
 
 
 def spared_note(typed_name: str, names: Sequence[str]) -> str:
-    """Return a note that other topics match `typed_name` as a regular expression, but are not changed."""
+    """Return a note that `typed_name` was taken literally, so topics that match it as a regex are unchanged."""
     return f"{_names_with_verb(names)} not changed: '{typed_name}' is treated as a name, not a regular expression."
 
 
@@ -188,7 +188,7 @@ def question(action: str, names: Sequence[str]) -> str:
 
 
 def few_names(names: Sequence[str]) -> str:
-    """The first of many names, and how many more there are."""
+    """Join the first MAX_NAMED topic names, followed by a count of the rest, as in "a, b and 17 more"."""
     return few_of(names, most=MAX_NAMED)
 
 

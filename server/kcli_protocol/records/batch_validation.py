@@ -31,7 +31,7 @@ _LZ4_INDEPENDENT_BLOCKS = 0x20
 
 
 class Rule(Enum):
-    """A rule, with the error code and the message for a client that violates it."""
+    """A validation rule for produced record batches, with the error code and message for its violation."""
 
     THERE = (
         ErrorCode.INVALID_RECORD,

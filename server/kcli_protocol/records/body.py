@@ -49,7 +49,10 @@ def of_batch(buf: Buffer, at: int = 0) -> Iterator[Record]:
 
 
 def records(data: bytes, head: Header) -> Iterator[Record]:
-    """Yield the records in `data`, which must be exactly `head.count`. Raises Rejected(CORRUPT_MESSAGE)."""
+    """Decode and yield the records of an uncompressed batch body.
+
+    Raises Rejected(CORRUPT_MESSAGE) unless `data` holds exactly `head.count` valid records.
+    """
     if head.count < 0:
         raise _corrupt(f"the count is {head.count}")
     at = 0
@@ -123,7 +126,7 @@ def varint(data: Buffer, at: int) -> tuple[int, int]:
 
 
 def number(data: Buffer, at: int) -> tuple[int, int]:
-    """Read a varint without decoding its sign, which is the lowest bit: (value, next position). Raises as `varint`."""
+    """Read a varint without zigzag decoding, and return (value, next position). Raises like `varint`."""
     byte = data[at + 1]
     if byte < 0x80:
         return data[at] & 0x7F | byte << 7, at + 2
@@ -140,7 +143,7 @@ def put_varint(out: bytearray, value: int) -> None:
 
 
 def zigzag(value: int) -> bytes:
-    """A number as a zigzag varint."""
+    """Encode a signed integer as a zigzag varint."""
     out = bytearray()
     put_varint(out, value)
     return bytes(out)
@@ -182,7 +185,7 @@ def record(
     value: bytes | None,
     headers: Iterable[tuple[str, bytes | None]],
 ) -> bytes:
-    """An encoded record, with its length."""
+    """Encode one record of a record batch, including its length prefix."""
     content = record_content(key, value, header_list(tuple(headers)))
     deltas = b"\0" + NUMBERS[timestamp_delta] + NUMBERS[offset_delta]
     return b"".join((NUMBERS[len(deltas) + len(content)], deltas, content))
@@ -208,7 +211,7 @@ def header_list(headers: Sequence[tuple[str, bytes | None]]) -> bytes:
 
 
 class _Numbers(dict[int, bytes]):
-    """A cache of varints by number, as the same sizes and offset deltas occur again and again."""
+    """A cache from integers to their varint encodings, since record sizes and offset deltas repeat often."""
 
     def __missing__(self, number: int) -> bytes:
         if len(self) > _MAX_NUMBERS:

@@ -97,10 +97,11 @@ def _decompressed(batches: Sequence[Buffer]) -> Iterator[bytes]:
 
 
 def summarize(data: Buffer, summary: Callable[[Iterable[FastRecord]], T]) -> T:
-    """Call `summary` with an iterator over the records of an uncompressed batch (with header). Raises Rejected.
+    """Return the result of calling `summary` on an iterator over the records of an uncompressed batch.
 
-    Records are decoded lazily, which is faster than building a list. If the compiled reader fails on a record,
-    `summary` is called again with the records from the slower Python decoder.
+    `data` includes the batch header. Records are decoded lazily, which is faster than building a list. If the compiled
+    reader fails on a record, `summary` is called again with the records from the slower Python decoder. Raises
+    Rejected.
     """
     batch, errors = batch_reader()
     try:
@@ -119,9 +120,9 @@ def summarize_all(batches: Sequence[Buffer], summary: Callable[[Iterable[FastRec
 
 
 def _records_of_small_batch(data: Buffer, count: int) -> list[FastRecord] | None:
-    """The `count` records of an uncompressed batch with its header.
+    """Decode an uncompressed batch of `count` records into a list; `data` includes the batch header.
 
-    Returns None if they are too many for one list, or cannot be decoded.
+    Return None if the batch exceeds LIST_SIZE records or LIST_BYTES, or cannot be decoded.
     """
     if count > LIST_SIZE or len(data) > LIST_BYTES:
         return None
@@ -192,7 +193,10 @@ def _import_reader() -> tuple[Any, tuple[type[Exception], ...]]:
 
 
 def _agrees_with_body(reader: Any, errors: tuple[type[Exception], ...]) -> bool:
-    """Return whether `reader` decodes sample batches from a memoryview as `body` does, and rejects a truncated one."""
+    """Self-test the compiled `reader`: return whether it decodes sample batches like the Python decoder.
+
+    It must also reject a truncated batch.
+    """
     samples = [
         Record(0, 1_000, b"key", b"v" * 200, (("name", b"value"), ("null", None))),
         Record(1, 900, None, b""),

@@ -189,7 +189,10 @@ class BrokerHeartbeatManager:
 
     @property
     def local_handlers(self) -> Mapping[int, Callable[[Any], Awaitable[Any]]]:
-        """The handlers for requests of this node, if it is the active controller itself."""
+        """Return, by API key, the handlers for the requests that this node sends to the active controller.
+
+        They are called directly when this node is the active controller itself.
+        """
         return {
             ApiKey.CREATE_TOPICS: self.create_topics,
             ApiKey.ALTER_PARTITION: self.alter_partition,
@@ -225,7 +228,7 @@ class BrokerHeartbeatManager:
         return response
 
     async def _prepare(self, pieces: list[Callable[[Image], ControllerResult[None]]]) -> None:
-        """Apply the partition changes of a large broker state change in advance, in batches.
+        """Commit, in batches, the partition changes that precede the state change of a broker with many replicas.
 
         Batching keeps the event loop responsive.
         """

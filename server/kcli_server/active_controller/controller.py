@@ -97,9 +97,9 @@ class ActiveController:
         return self._quorum.core.upgrade_rejection(version)
 
     def upgrade(self, version: int) -> None:
-        """Upgrade kraft.version from within a decision.
+        """Upgrade kraft.version to `version`. Call it only from a function that was passed to `decide`.
 
-        The decision's response waits until the upgrade is committed.
+        That function's response is held until the upgrade is committed.
         """
         self._last = self._quorum.upgrade(version)
 
@@ -109,7 +109,10 @@ class ActiveController:
 
     @property
     def image(self) -> Image:
-        """The image that decisions read. Raises Rejected(NOT_CONTROLLER) while this node does not lead."""
+        """Return the latest metadata image, including uncommitted records.
+
+        Raises Rejected(NOT_CONTROLLER) unless this node is the active controller.
+        """
         if self._tail is None:
             raise Rejected(ErrorCode.NOT_CONTROLLER)
         return self._tail
@@ -152,11 +155,11 @@ class ActiveController:
         return decision.response
 
     async def decide_in_turns(self, decisions: Iterable[Callable[[Image], ControllerResult[R]]]) -> list[R]:
-        """Run the decisions of one request, yielding to the event loop between decisions.
+        """Run one request's controller operations in order, yielding to the event loop between operations.
 
-        Each decision is a separate batch. The responses are returned once all batches are committed, because waiting
-        for each commit would take many times as long. Raises Rejected like `decide`; earlier decisions may still take
-        effect.
+        Each operation's metadata records are a separate batch. The responses are returned once all batches are
+        committed, because waiting for each commit would take many times as long. Raises Rejected like `decide`; earlier
+        operations may still take effect.
         """
         responses: list[R] = []
         appended: list[asyncio.Future[None] | None] = []
@@ -182,7 +185,7 @@ class ActiveController:
         key: Callable[[Any], Hashable],
         max_entries: int = ENTRIES_PER_PIECE,
     ) -> R:
-        """Process a large request in batches of entries, and merge the responses.
+        """Split a large controller request's array into batches, run `decide` on each, and merge the responses.
 
         The entries must be independent of each other.
 

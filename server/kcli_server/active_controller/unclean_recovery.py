@@ -144,7 +144,7 @@ class UncleanRecovery:
     def _elections(
         self, choices: dict[PartitionKey, ChosenLeader]
     ) -> Iterator[Callable[[Image], ControllerResult[None]]]:
-        """Yield decisions that each elect a batch of the chosen leaders."""
+        """Yield controller operations that each elect the leaders in `choices` for a batch of partitions."""
         static = self._config.static
         remaining = iter(choices.items())
         while piece := dict(islice(remaining, PARTITIONS_PER_TURN)):
@@ -204,7 +204,7 @@ class UncleanRecovery:
         return responses
 
     async def _request(self, broker: Broker, partitions: Iterable[PartitionKey]) -> LogInfos:
-        """Query a broker for its log ends of these partitions with GetReplicaLogInfo. Raises Unreachable."""
+        """Query `broker` for its log end offsets of `partitions` with GetReplicaLogInfo. Raises Unreachable."""
         topics: dict[TopicId, list[int]] = {}
         for topic_id, index in partitions:
             topics.setdefault(topic_id, []).append(index)

@@ -81,11 +81,11 @@ class AccessCheck:
             raise Rejected(ERROR_CODES[resource], rejection_message(ERROR_CODES[resource], self.api_key))
 
     def allows_on_cluster(self, *operations: Operation) -> bool:
-        """Whether one of these operations is allowed on the cluster. Not logged."""
+        """Return whether the client may perform any of `operations` on the cluster, without audit logging."""
         return any(self.allows(operation, Resource.CLUSTER, CLUSTER_NAME) for operation in operations)
 
     def require_on_cluster(self, *operations: Operation) -> None:
-        """Require one of these operations on the cluster. Raises Rejected."""
+        """Raise Rejected(CLUSTER_AUTHORIZATION_FAILED) unless any of `operations` is allowed on the cluster."""
         if not self.allows_on_cluster(*operations) and not self.authorize(
             operations[0], Resource.CLUSTER, CLUSTER_NAME
         ):

@@ -89,7 +89,7 @@ def _filter_groups(
     error_entry: Callable[[str], Any],
     array: str = "groups",
 ) -> FilteredRequest | None:
-    """Remove the groups that a client may not use from a list of group ids.
+    """Remove the group ids on which the client lacks `operation` from the request's array `field`.
 
     error_entry  builds the entry of an unauthorized group for the response's `array`
     """

@@ -16,7 +16,10 @@ class RequestAuthorizer:
     def __init__(
         self, image: Callable[[], Image], super_users: Iterable[str], *, otherwise: bool, creates_topics: bool
     ) -> None:
-        """`otherwise` is allow.everyone.if.no.acl.found, and `creates_topics` is auto.create.topics.enable."""
+        """Create an authorizer that checks requests against the ACLs in the current metadata image.
+
+        `otherwise` is allow.everyone.if.no.acl.found, and `creates_topics` is auto.create.topics.enable.
+        """
         self._image = image
         self._super_users = frozenset(super_users)
         self._otherwise = otherwise

@@ -31,15 +31,18 @@ class LoopTurns:
         self.long_responses = asyncio.Semaphore(MAX_LONG_RESPONSES)
 
     async def next_turn(self, entries: int = ENTRIES_PER_TURN) -> None:
-        """Wait for an event loop turn with the budget for this many entries. An unused turn admits any number."""
+        """Wait for an event loop iteration with spare capacity to process `entries` items, such as partitions.
+
+        An iteration in which nothing is reserved yet admits any number.
+        """
         turn = self.reserve(entries)
         if turn is not None:
             await turn
 
     def reserve(self, entries: int) -> asyncio.Future[None] | None:
-        """Reserve budget for this many entries.
+        """Reserve capacity to process `entries` items, such as partitions, in one event loop iteration.
 
-        Returns a future for a later loop turn, or None if the current turn has room.
+        Return None if the current iteration has room, or else a future that completes in a later iteration.
         """
         if not self._renewing:
             self._renewing = True
@@ -89,7 +92,7 @@ class LoopTurns:
 
 
 async def run_in_steps(steps: Generator[Step, None, T]) -> T:
-    """Run a generator of steps (see `steps`), and return its result. The loop runs other tasks between steps."""
+    """Run a generator to its end and return its result, letting the event loop run other tasks at each yield."""
     while True:
         try:
             pending = next(steps)

@@ -35,7 +35,7 @@ Step = Pending | None
 
 
 def run_to_end(steps: Generator[object, None, T]) -> T:
-    """Run all steps without a break, and return the generator's result."""
+    """Run a generator to its end synchronously, ignoring what it yields, and return its return value."""
     while True:
         try:
             next(steps)
@@ -64,7 +64,10 @@ class _Notifying:
 
 
 class ReadingJob(Protocol[T_co]):
-    """A read-only `ProcessJob`. It yields the number of bytes read since its previous yield, and finally its result."""
+    """A job for a worker process that only reads from disk.
+
+    `steps` yields the number of bytes read since its previous yield, and finally the job's result.
+    """
 
     def steps(self, disk: Disk) -> Iterator[int | T_co]: ...
 

@@ -223,7 +223,7 @@ class Broker:
         return self._configs.current(self.image)
 
     def set_static_config(self, name: str, value: str) -> None:
-        """Show clients a value that this node chose itself, such as a port."""
+        """Replace a static broker config with a value chosen at startup, such as the port actually bound."""
         self._configs.set_static(name, value)
 
     def log_configs(self, topic: str) -> LogConfig:
@@ -238,7 +238,7 @@ class Broker:
     # Metadata changes
 
     def open_replicas(self) -> Iterator[None]:
-        """Open the replicas that the metadata assigns to this node, some in each step, once the logs are loaded.
+        """Open this broker's assigned replicas after the logs are loaded, yielding between groups of topics.
 
         Metadata changes are applied from the first step on, so each step uses the latest metadata.
         """

@@ -64,7 +64,7 @@ class ClientTelemetry:
         return self._subscriptions.has_subscriptions(image)
 
     def subscription(self, image: Image, ctx: RequestContext, instance: UUID) -> ClientMetricsSubscription:
-        """The metrics that this client should send. Raises Rejected."""
+        """Return the client metrics subscription (KIP-714) for a client instance. Raises Rejected."""
         subscription = self._subscriptions.get_subscription(
             image, instance, _client(ctx, instance), self._clock.now_ms()
         )
@@ -110,7 +110,7 @@ class ClientTelemetry:
             self._size -= len(self._pushes.popleft().metrics) + PUSH_OVERHEAD_BYTES
 
     def since(self, number: int) -> Iterator[TelemetryPush]:
-        """The stored pushes from `number` on, the oldest first."""
+        """Return the stored client telemetry pushes whose sequence number is at least `number`, oldest first."""
         self._forget(self._clock.timestamp_ms())
         return (push for push in self._pushes if push.number >= number)
 

@@ -25,5 +25,5 @@ class BrokerEnvironment:
         return self.config.node_id
 
     def image(self) -> Image:
-        """The committed metadata at this moment."""
+        """Return the current image of the committed cluster metadata."""
         return self.metadata.image

@@ -29,10 +29,10 @@ class EventLoopDelay:
 
     @property
     def recent_ms(self) -> list[float]:
-        """The delays of the last one to two minutes."""
+        """Return the event loop delays, in ms, that were measured in the last one to two minutes."""
         return self._earlier_ms + self._delays_ms
 
     def summary(self) -> tuple[float, float]:
-        """The longest delay and the 99th percentile since they were last logged, in ms."""
+        """Return the maximum and the 99th percentile of the event loop delays since they were last logged, in ms."""
         delays = sorted(self._delays_ms)
         return delays[-1], delays[ceil(len(delays) * 0.99) - 1]

@@ -92,7 +92,10 @@ class PartitionChangeQueue:
             self._others[partition] = new
 
     def start(self) -> None:
-        """Process a batch of partitions now, unless one is already scheduled. Further batches follow automatically."""
+        """Start applying the queued metadata changes to partitions, unless that is already under way.
+
+        The first group of partitions is processed at once, and the rest in later event loop iterations.
+        """
         if self._next_turn is None:
             self._take_turn(first=True)
 

@@ -66,9 +66,10 @@ class ReplicaManager:
         hooks: FastPathHooks,
         role_changed: Callable[[Partition, bool], None],
     ) -> None:
-        """`role_changed` is called when a replica becomes leader or follower, or when its log has failed.
+        """Create the replica manager, which has no replicas yet.
 
-        Its second argument is True if the partition is removed.
+        `role_changed(partition, is_removed)` is called when a replica becomes leader or follower, is removed, or has a
+        failed log.
         """
         self._environment = environment
         self._config = environment.config

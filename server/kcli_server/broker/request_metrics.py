@@ -107,7 +107,7 @@ def _add_error_codes(entries: Sequence[Any], codes: list[int]) -> None:
 
 @cache
 def _shape(kind: type) -> tuple[bool, tuple[str, ...]]:
-    """Whether a struct has an error code, and which of its lists contain error codes."""
+    """Return whether a response class has an error code field, and the names of its lists with error codes."""
     lists = []
     for name, hint in get_type_hints(kind).items():
         entry_types = [arg for part in (hint, *get_args(hint)) for arg in get_args(part) if hasattr(arg, "__slots__")]

@@ -62,10 +62,13 @@ class ConnectionFastPaths:
         *,
         metered: bool,
     ) -> None:
-        """Remember a request that took the normal path. Its body begins at `frame[position]`.
+        """Remember a Produce or Fetch request, so that repeats of it can be served without full decoding.
+
+        The request's body begins at `frame[position]`.
 
         is_authorized  whether the client may do everything that it requests; called only if that matters
-        metered        whether the client has quotas, which only the normal path counts; followers have none
+        metered        whether the client has quotas, which only fully decoded requests count toward; followers have
+                       none
         """
         broker = self._broker
         if isinstance(request, ProduceRequest):

@@ -33,9 +33,10 @@ class FetchRequestPattern(Generic[T]):
         self._size, self._unpack = -1, Struct("").unpack_from
 
     def next(self, received: memoryview, start: int, end: int) -> tuple[int, int, int, int] | None:
-        """Match the size-prefixed frame at `start`, and return (correlation id, session epoch, offset, end).
+        """Recognize a repeat of the connection's last Fetch request at `start`, without fully decoding it.
 
-        Returns None if the frame is incomplete, or does not repeat the last Fetch request.
+        Return its (correlation id, session epoch, fetch offset, end position), or None if the request is incomplete or
+        differs in any other field.
         """
         stop = start + SIZE_BYTES + self._size
         if stop > end or _int32.unpack_from(received, start)[0] != self._size:

@@ -63,7 +63,7 @@ class FetchResponseTemplate:
         return [before + length, records, self._tail] if size else [before + length + self._tail]
 
     def nothing(self, correlation_id: int) -> list[Piece]:
-        """Return a Fetch response without partitions, after which the next request takes the normal path."""
+        """Encode an empty Fetch response. The follower's next request is then handled by the regular Fetch code."""
         return [self._nothing[:4], correlation_id.to_bytes(4, signed=True), self._nothing[8:]]
 
 
@@ -76,7 +76,10 @@ class FetchResponseReader:
         self._names = _NAMES(0, session_id, 2, topic_id.bytes, 2, index, 0)
 
     def read(self, frame: memoryview) -> tuple[int, int, memoryview] | None:
-        """The high watermark, the log start offset and the records; None if the response holds something else."""
+        """Extract (high watermark, log start offset, records) from a Fetch response for the expected partition.
+
+        Return None if the response has any other content.
+        """
         if len(frame) <= _RESPONSE.size + len(_END):
             return None
         names, high_watermark, _, log_start, rest = _RESPONSE.unpack_from(frame)

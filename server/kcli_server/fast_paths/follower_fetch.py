@@ -97,7 +97,10 @@ class FollowerFetch:
         return self._partition.leader is not self._leader
 
     def serve(self, correlation_id: int, epoch: int, offset: int) -> "Bytes | WaitingResponse | None":
-        """Serve a follower's fetch from `offset`, which confirms all earlier records. None selects the normal path."""
+        """Serve a follower's Fetch at `offset`, or return None if the regular Fetch handler must serve it.
+
+        The fetch offset also confirms that the follower has all earlier records.
+        """
         partition = self._partition
         leader = self._leader
         session = self._session

@@ -32,7 +32,10 @@ Run = list[tuple[int, int, int]]  # of requests: (correlation id, where the reco
 
 @dataclass(slots=True)
 class KnownRequest(Generic[T]):
-    """A family of Produce requests that differ only in their records. `handler` is their handler, if any."""
+    """The byte pattern shared by Produce requests that differ only in their records.
+
+    `handler` serves the matching requests without decoding them, and may be None.
+    """
 
     api: bytes  # key and version, as they are sent
     tail: int  # bytes after the records
@@ -50,10 +53,10 @@ class ProduceRequestPatterns(Generic[T]):
         self._head = _head_up_to(BEGIN)
 
     def run(self, received: memoryview, start: int, end: int, longest: int) -> tuple[KnownRequest[T], T, Run] | None:
-        """Match up to `longest` consecutive Produce requests in received[start:end] against the remembered patterns.
+        """Find consecutive Produce requests in received[start:end] that repeat an earlier request's header.
 
-        Returns the pattern that they share, its handler, and the requests' positions; or None if the first request does
-        not match.
+        Return the byte pattern that they share, its handler, and the positions of up to `longest` requests. Return None
+        if the first request does not match.
         """
         unpack = self._head.unpack_from
         head_size = self._head.size
@@ -88,7 +91,10 @@ class ProduceRequestPatterns(Generic[T]):
         return (known, known.handler, run) if run else None
 
     def learn(self, version: int, frame: memoryview, request: ProduceRequest) -> KnownRequest[T] | None:
-        """Remember a request, which was decoded from `frame`; return the known request if it is a repetition."""
+        """Remember a single-partition Produce request's byte pattern; return the pattern if it was seen before.
+
+        `request` was decoded from `frame`.
+        """
         if len(request.topic_data) != 1 or len(request.topic_data[0].partition_data) != 1:
             return None
         records = request.topic_data[0].partition_data[0].records
@@ -126,7 +132,10 @@ def _head_up_to(end: int) -> Struct:
 
 
 def _data_begins(length: bytes, position: int, end: int, flexible: bool) -> int:
-    """Return where a frame's records begin, given their length field at `position`; 0 unless they end at `end`."""
+    """Return the position of a Produce request's records, which follow the `length` bytes at `position`.
+
+    Return 0 if that length does not make the records end exactly at `end`.
+    """
     if not flexible:
         position += _int32.size
         return position if _int32.unpack_from(length)[0] == end - position else 0

@@ -25,7 +25,7 @@ class ProduceResponseTemplate:
     __slots__ = ("_head", "_index", "_pack", "_size", "_tail", "_topic", "_version")
 
     def __init__(self, version: int, topic: str, topic_id: UUID, index: int) -> None:
-        """`topic` and `topic_id` are as in the request; each version has one of the two."""
+        """Pre-encode a Produce response for partition `index`; the API version decides if name or id is used."""
         self._version = version
         self._topic = (topic, topic_id)
         self._index = index

@@ -36,7 +36,7 @@ class RepeatedProduce:
     def __init__(
         self, broker: Broker, version: int, request: ProduceRequest, topic: str | UUID, partition: Partition
     ) -> None:
-        """`topic` is the name or the id, as the request has it."""
+        """Create a handler for repeats of this Produce request. `topic` is the topic name or id that it uses."""
         requested = request.topic_data[0]
         self._topic = topic
         self._partition = partition
@@ -135,13 +135,13 @@ class RepeatedProduce:
         return self._done(produced, committed) + self._failed(produced, code, committed)
 
     def _done(self, produced: "ProducedRun", count: int | None = None) -> Bytes:
-        """Encode the success responses to the first `count` requests, or to all requests if `count` is None."""
+        """Encode successful Produce responses for the first `count` requests in `produced` (None: for all)."""
         batches = produced.batches[:count]
         self._record_request_times(produced, len(batches))
         return [self._response_template.done(produced.run, batches)]
 
     def _failed(self, produced: "ProducedRun", code: ErrorCode, since: int = 0) -> Bytes:
-        """Encode the error responses to the requests from index `since` on."""
+        """Encode Produce responses with the error `code` for the requests in `produced` from index `since` on."""
         failed = produced.run[since : len(produced.batches)]
         served = self._served
         self._record_request_times(produced, len(failed))

@@ -26,11 +26,11 @@ class DecisionBuilder:
         self.effects.append(Timer(key, self.now.ms + delay_ms, keep_existing))
 
     def cancel_timer(self, key: Hashable, *, if_recorded: bool = False) -> None:
-        """Stop a timer. With `if_recorded`, it keeps running if the records of this decision cannot be appended."""
+        """Cancel the timer `key`; with `if_recorded`, only if this operation's records are appended to the log."""
         self.effects.append(Cancel(key, if_recorded))
 
     def respond(self, token: int, response: Any) -> None:
-        """Send the response to the parked request that `token` identifies."""
+        """Send `response` to the waiting request, such as a JoinGroup, that `token` identifies."""
         self.effects.append(Respond(token, response))
 
     def build(self, response: R) -> Decision[R]:

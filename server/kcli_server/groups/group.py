@@ -61,7 +61,7 @@ class Group(Protocol):
     def is_subscribed_to(self, topic: str) -> bool: ...
 
     def retention_start_ms(self, commit_timestamp_ms: int) -> int | None:
-        """When the retention began for an offset that was committed at this time, or None if the offset is in use."""
+        """Return the time from which a committed offset's retention period counts, or None if it cannot expire."""
         ...
 
     def on_offset_commit(self, decision: DecisionBuilder, member_id: str) -> None:

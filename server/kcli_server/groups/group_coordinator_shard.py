@@ -202,7 +202,10 @@ class GroupCoordinatorShard:
         return _check_type(group_class, group_id, self.groups.get(group_id))
 
     def _group_to_join(self, group_class: type[G], group_id: str, decision: DecisionBuilder) -> Group:
-        """Return the group to join: the existing group, or a new one if it is missing or an empty classic group."""
+        """Return the group that a member is joining, creating a `group_class` group if none exists.
+
+        An empty classic group with the same id is deleted and replaced.
+        """
         group = self.groups.get(group_id)
         if isinstance(group, ClassicGroup) and group.is_replaceable:
             decision.records += group.tombstones()
@@ -313,9 +316,9 @@ class GroupCoordinatorShard:
         return decision.build(module.join_group(group, decision, self._configs_of(group), request, caller))
 
     def _classic_protocol_group(self, group_id: str) -> tuple[Group, ClassicProtocolModule]:
-        """A group whose members may use the classic protocol, and the module that serves them.
+        """Return a group, and the module that handles classic protocol requests (such as SyncGroup) for its type.
 
-        Raises Rejected(UNKNOWN_MEMBER_ID).
+        Raises Rejected(UNKNOWN_MEMBER_ID) if the group is missing or does not support that protocol.
         """
         group = self.groups.get(group_id)
         module = None if group is None else CLASSIC_PROTOCOL.get(group.group_type)
@@ -462,7 +465,7 @@ class GroupCoordinatorShard:
         return decision.build(None)
 
     def shared_partitions(self, group_id: str) -> PartitionsByTopic:
-        """The partitions of which a share group has offsets."""
+        """Return the partitions for which the share group has initialized state; empty if there is no such group."""
         group = self._find(ShareGroup, group_id)
         return {} if group is None else group.initialized
 

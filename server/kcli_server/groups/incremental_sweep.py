@@ -21,7 +21,10 @@ class IncrementalSweep:
         self._remaining = []
 
     def next_groups(self, all_groups: Iterable[str]) -> Iterator[str]:
-        """The next group ids. `all_groups` is read when a sweep starts, so a group may be removed before its turn."""
+        """Yield the next portion of group ids in an incremental pass over all groups.
+
+        `all_groups` is read only when a pass starts, so a yielded group may no longer exist.
+        """
         if not self._remaining:
             self._remaining = list(all_groups)[::-1]
         visited = 0

@@ -27,9 +27,9 @@ GROUP_ID_START = 4
 
 @value_class
 class TakeoverKey:
-    """The key of a record that marks a __consumer_offsets partition's misplaced groups as copied.
+    """The key of a record noting that groups stored in the wrong __consumer_offsets partition were migrated.
 
-    The copies are in each group's correct partition.
+    `partition` is the partition from which the groups were copied to their correct partitions.
     """
 
     partition: int

@@ -40,7 +40,7 @@ R = TypeVar("R", bound=ReconcilingMember[Any])
 
 
 class ModernGroup(Generic[M]):
-    """A group whose work the coordinator assigns.
+    """The base class of consumer, share and streams groups, whose assignments the coordinator computes.
 
     metadata_hash             the hash of the group's topics at the group epoch
     target_epoch              the group epoch that the target assignment was made for

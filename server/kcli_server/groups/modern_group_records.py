@@ -240,7 +240,7 @@ class TopologyKey(GroupKey):
 
 @value_class
 class TopicInfo:
-    """An internal topic. Its partitions and its replication factor are 0 if the topology leaves them open."""
+    """A Streams internal topic; its partition count and replication factor are 0 if unspecified."""
 
     name: str
     partitions: int = 0
@@ -308,7 +308,10 @@ class StreamsTargetValue:
 
 @value_class
 class CurrentTasks:
-    """A member's current tasks of a subtopology. `assignment_epochs` is set only for active tasks: when it got each."""
+    """A streams group member's current tasks in one subtopology.
+
+    `assignment_epochs` has the epoch in which each task was assigned, and is set only for active tasks.
+    """
 
     subtopology_id: str
     partitions: Sequence[int]

@@ -53,7 +53,7 @@ M = TypeVar("M", bound=ReconcilingMember[Any])
 
 @value_class
 class ReconciliationStep(Generic[Item]):
-    """One step of a member towards its target assignment.
+    """Moves a group member one step toward its target assignment, by revoking or assigning partitions or tasks.
 
     target, epoch  the member's target assignment, and the epoch of that assignment
     is_taken       whether the member cannot get an item yet, because another member has not given it up

@@ -56,7 +56,10 @@ async def handle(
 
 
 async def _alter(broker: Broker, group_id: str, offsets: dict[SharePartitionKey, int]) -> Rejected | None:
-    """Set the offsets; return the share coordinator's error, if any. Raises Rejected: the group coordinator's error."""
+    """Set a share group's start offsets, and return the share coordinator's error, if any.
+
+    Raises Rejected with the group coordinator's error.
+    """
     shard, states = broker.group_coordinator.shard_for(group_id), dict[UUID, frozenset[int]]()
     for key in offsets:
         states[key.topic_id] = states.get(key.topic_id, frozenset()) | {key.partition}

@@ -62,7 +62,10 @@ class _ConfigDescriber:
 
     @cached_property
     def _default_results(self) -> dict[int, DescribeConfigsResourceResult]:
-        """The response entries of the default configs, by id(), which stays unique while `_defaults` holds them."""
+        """Build the DescribeConfigs response entry of each default config, keyed by the config object's `id()`.
+
+        The keys stay unique because `_defaults` keeps the objects alive.
+        """
         return {id(entry): _config_result(self._request, entry) for entry in self._defaults}
 
     def result(self, resource: DescribeConfigsResource) -> DescribeConfigsResult:

@@ -89,7 +89,7 @@ def _resolve_topic_ids(
 
 
 def _with_ids(broker: Broker, group: OffsetFetchResponseGroup) -> list[OffsetFetchResponseTopics]:
-    """Add the topic ids. Deleted topics have none, and are left out."""
+    """Return the topics of a group's OffsetFetch response with their topic ids, omitting deleted topics."""
     topics = []
     for topic in group.topics:
         topic_image = broker.image.topics.get(topic.name)

@@ -90,7 +90,10 @@ def _has_repeated_partitions(topics: Sequence[TopicProduceData]) -> bool:
 
 
 def _without_repeated_partitions(topics: Sequence[TopicProduceData]) -> list[TopicProduceData]:
-    """Apache Kafka stores only the last batch that a request has for a partition, and reports only that batch."""
+    """Keep only the last batch for each partition that a Produce request lists more than once.
+
+    Apache Kafka also stores and reports only that batch.
+    """
     batches: dict[tuple[str, UUID], dict[int, PartitionProduceData]] = {}
     for topic in topics:
         batches.setdefault((topic.name, topic.topic_id), {}).update({data.index: data for data in topic.partition_data})

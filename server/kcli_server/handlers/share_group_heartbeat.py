@@ -44,7 +44,7 @@ async def handle(
 
 
 def _validation_errors(request: ShareGroupHeartbeatRequest) -> Iterator[str]:
-    """Errors in the request itself, with Kafka's messages."""
+    """Yield Kafka's error message for each invalid field of a ShareGroupHeartbeat request."""
     if not request.member_id.strip():
         yield "MemberId can't be empty."
     if not request.group_id.strip():
@@ -58,7 +58,10 @@ def _validation_errors(request: ShareGroupHeartbeatRequest) -> Iterator[str]:
 
 
 async def _initialize_states(broker: Broker, group_id: str, states: Mapping[UUID, list[int]], epoch: int) -> None:
-    """Create the states of partitions at the share coordinator. Raises Rejected."""
+    """Have the share coordinator initialize a share group's state for the partitions in `states`.
+
+    Raises Rejected.
+    """
     created = {topic_id: frozenset(indexes) for topic_id, indexes in states.items()}
     error: Rejected | None = None
     try:

@@ -59,7 +59,7 @@ async def handle(
 
 
 async def _create_internal_topics(broker: Broker, ctx: RequestContext, heartbeat: StreamsHeartbeatResult) -> str:
-    """Create the missing topics; return the reason if that fails."""
+    """Create a streams group's missing internal topics. Return an error message, or "" if there is no error."""
     names = [topic.name for topic in heartbeat.missing_topics]
     if broker.authorizer is not None:
         rejected = broker.authorizer.topics_not_creatable(ctx.principal, ctx.client_host, names)
@@ -108,7 +108,7 @@ def _is_valid(name: str) -> bool:
 
 
 def _validation_errors(request: StreamsGroupHeartbeatRequest) -> Iterator[str]:
-    """Errors in the request itself, with Kafka's messages."""
+    """Yield Kafka's error message for each invalid field of a StreamsGroupHeartbeat request."""
     if request.topology is not None and any(
         subtopology.source_topic_regex for subtopology in request.topology.subtopologies
     ):

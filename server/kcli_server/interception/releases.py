@@ -120,7 +120,7 @@ def newest_versions(release: str) -> Mapping[int, int]:
 
 
 def as_release(response: ApiVersionsResponse, release: str) -> ApiVersionsResponse:
-    """A response without the versions and feature levels that the release lacks."""
+    """Limit an ApiVersions response to the API versions and feature levels of an older Kafka `release`."""
     newest = newest_versions(release)
     levels = _feature_levels(release)
     return replace(

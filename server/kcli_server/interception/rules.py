@@ -18,7 +18,7 @@ T = TypeVar("T", "Effect", "Rule", Selector, "RulesFile")
 
 
 class Effect(NamedTuple):
-    """What a fault rule does to a request.
+    """The failure that a fault injection rule causes for a matching request, such as an error or a delay.
 
     error             the name of an error code, which the client gets; for the schema registry, its number
     after_work        the request is processed despite the error
@@ -57,7 +57,7 @@ class Effect(NamedTuple):
 
     @property
     def possible_requests(self) -> Collection[str]:
-        """The names of the APIs to which this effect can apply."""
+        """Return the names of the Kafka APIs, such as "Fetch", into which this fault can be injected."""
         if self.alters_response:
             return ("Metadata",) if self.stale else ("Fetch", "ShareFetch")
         return TRUE_ERRORS[str(self.error)].requests if self.for_real else CLIENT_APIS
@@ -79,7 +79,9 @@ class Effect(NamedTuple):
 
 
 class Rule(NamedTuple):
-    """A fault rule. It lets `skip` selected requests pass, then fires with `probability`, at most `times` times.
+    """A fault injection rule, which applies `effect` to the requests that match `selector`.
+
+    It lets the first `skip` matching requests pass, then fires with `probability`, at most `times` times.
 
     random    instead of `effect`, each request gets one of `random_faults`, and leaders change
     seed      decides which requests are hit, and the random effects

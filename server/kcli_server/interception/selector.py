@@ -80,7 +80,7 @@ class Selector(NamedTuple):
 
     @property
     def subject(self) -> Subject:
-        """The topic, partition, group and transactional id, as far as set, that a request must refer to."""
+        """Return the request filter's topic, partition, group and transactional id, omitting unset fields."""
         return {kind: getattr(self, kind) for kind in KINDS if getattr(self, kind) is not None}
 
     @property

@@ -76,7 +76,7 @@ class ActiveRule:
 
 
 class _SharedLimit:
-    """A limit on how often all nodes together may do something; None: there is no limit."""
+    """A counter for a fault rule that all nodes share through a file, capped at `limit` (None: no limit)."""
 
     def __init__(self, file: int, limit: int | None) -> None:
         self._file = file

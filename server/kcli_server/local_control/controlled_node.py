@@ -39,9 +39,9 @@ NODE_COMMANDS: Mapping[str, Callable[..., Awaitable[object]]] = {
 
 
 class ControlledNode:
-    """The `kcli cluster` control of a node.
+    """Lets `kcli cluster` control a running node: executes its commands and applies injected faults.
 
-    Give `network` to the node; call `open` before it starts, `on_ready` after.
+    Pass `network` to the node; call `open` before the node starts, and `on_ready` after it has started.
     """
 
     def __init__(self, directory: str, network: Network) -> None:
@@ -53,7 +53,7 @@ class ControlledNode:
         self._interceptor: Interceptor | None = None
 
     def open(self, node: Node) -> None:
-        """Read the files, and receive commands from now on."""
+        """Load the node's fault injection files, and start accepting commands from `kcli cluster`."""
         self._node = node
         cluster = os.path.dirname(self._directory)
         self._interceptor = Interceptor(cluster, node.broker, _earlier_release(cluster))
@@ -87,7 +87,10 @@ class ControlledNode:
         return await NODE_COMMANDS[name](self._node, **arguments)
 
     def _reload(self) -> None:
-        """Read all files again. Raises OSError, and ValueError if one is corrupt."""
+        """Reload the blocked addresses, fault rules and request recordings from the cluster's directory.
+
+        Raises OSError, or ValueError if a file is corrupt.
+        """
         self.network.update(_read_text(os.path.join(self._directory, BLOCKED_ADDRESSES)))
         if self._interceptor is not None:
             self._interceptor.reload()

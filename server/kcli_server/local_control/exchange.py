@@ -56,7 +56,7 @@ class Exchange:
 
     @cached_property
     def request(self) -> Any:
-        """The request as it was sent. Raises Malformed, as does every member that uses it."""
+        """Decode the request as the client sent it. Raises Malformed, as does every member that uses this one."""
         return wire.decode_request(self.api_key, self.version, self._frame, self._body_at)
 
     @cached_property

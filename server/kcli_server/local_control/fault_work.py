@@ -54,7 +54,9 @@ class FaultWork:
     def change_state(
         self, rule_id: int, changes: Sequence[Change], holds: Sequence[asyncio.Event]
     ) -> asyncio.Future[None]:
-        """Apply a fault rule's state changes once its holds are released.
+        """Start a task that changes the cluster so that an injected error is real, such as by moving a leader.
+
+        The task first waits until all events in `holds` are set.
 
         A failure is only logged: the rule has fired, so its error is sent anyway.
         """

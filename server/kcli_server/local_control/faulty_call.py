@@ -40,7 +40,9 @@ log = logging.getLogger(__name__)
 
 
 class FaultyCall:
-    """One request with injected faults. Call `try_rule` for each rule, oldest first, then `serve` or `serve_later`.
+    """Serves one client request with the effects of fault injection rules applied.
+
+    Call `try_rule` for each rule, oldest first, then `serve` or `serve_later`.
 
     holds  the request is served once all these events are set
     """
@@ -166,7 +168,7 @@ class FaultyCall:
         return self._respond(response, earlier)
 
     async def serve_later(self, service: Service, earlier: Collection[asyncio.Future[Bytes]]) -> Bytes | None:
-        """Like `serve`, but first wait for the request's holds and state changes."""
+        """Like `serve`, but first wait until fault rules release the request and finish their cluster changes."""
         for hold in self.holds:
             await hold.wait()
         await asyncio.gather(*self._state_changes)
@@ -175,7 +177,7 @@ class FaultyCall:
         return await response
 
     def _empty_fetch(self) -> Bytes:
-        """The response to a Fetch above its quota: it has no partitions, and its session continues (KIP-219)."""
+        """Encode the response to a throttled Fetch: no partitions, but the fetch session continues (KIP-219)."""
         exchange = self._exchange
         broker = self._exchange.broker
         try:
@@ -255,7 +257,7 @@ class FaultyCall:
         return pieces
 
     def _response(self, served: Bytes | None) -> Bytes | None:
-        """The response with the errors, the alterations and the throttle time. Raises Disconnect."""
+        """Apply the injected errors, alterations and throttle time to the response `served`. Raises Disconnect."""
         exchange = self._exchange
         response = self._whole_error
         if response is None and not self._entry_errors and not (served and (self._throttle_ms or self._altering_rules)):

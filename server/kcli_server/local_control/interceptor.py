@@ -44,7 +44,10 @@ class Interceptor:
     """
 
     def __init__(self, directory: str, broker: Broker, release: str | None = None) -> None:
-        """`release` is an earlier Apache Kafka release whose API versions are advertised to clients."""
+        """Set up fault injection and request recording for `broker`, controlled by the files in `directory`.
+
+        `release` is an earlier Apache Kafka release whose API versions are advertised to clients.
+        """
         self.broker = broker
         self.work = FaultWork()
         self._release = release
@@ -108,10 +111,10 @@ class Interceptor:
 
 
 class InterceptedService:
-    """The service of one connection, with fault rules and recordings applied."""
+    """Wraps one connection's request handler, to inject faults into its requests and to record them."""
 
     def __init__(self, interceptor: Interceptor, service: ClientSession | SaslAuthenticator, serve: Service) -> None:
-        """`serve` is `service` itself, or a wrapper around it."""
+        """Wrap the request handler `service`. Requests go to `serve`: `service` itself, or a wrapper around it."""
         self._interceptor = interceptor
         self._service = service
         self._serve = serve

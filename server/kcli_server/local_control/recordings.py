@@ -91,9 +91,9 @@ class Recordings:
         return iter(self._recordings.values())
 
     def reload(self) -> None:
-        """Open or close request recordings to match the programs now reading them.
+        """Start recording requests for each program that is watching, and stop for programs that have ended.
 
-        Repeats on a timer while any is open.
+        Runs again on a timer while any recording is open.
         """
         watched = []
         with suppress(FileNotFoundError):

@@ -200,7 +200,10 @@ class AppendableLog(TruncatableLog):
         self.write()
 
     def _straddling(self, view: memoryview) -> int | None:
-        """Return the base offset of the first batch in `view` if this empty log starts mid-batch, else None."""
+        """Return the base offset of the first batch in `view` if the log end offset is inside it, or else None.
+
+        This happens if an empty log starts in the middle of a batch.
+        """
         if len(view) < batch.HEADER_SIZE:
             return None
         head = batch.header(view)

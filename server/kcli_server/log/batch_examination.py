@@ -17,7 +17,7 @@ from kcli_server.ports import Disk
 
 
 class BatchRequirements(NamedTuple):
-    """What a topic demands of the batches that it accepts.
+    """The topic configs by which a produced record batch is validated and recompressed.
 
     keyed             each record must have a key
     max_record_bytes  the largest record, after decompression; None: any

@@ -42,7 +42,7 @@ class CleanedTransactionMetadata:
         return False
 
     def on_control_batch_read(self, head: Header, data: Buffer) -> bool:
-        """Record a control batch; return whether no record of its transaction is left."""
+        """Process a transaction marker during compaction; return whether no record of its transaction remains."""
         self._advance_to(head.last_offset)
         marker = read_marker(data, 0, head) if head.producer_id >= 0 else None
         if marker is None:

@@ -39,7 +39,7 @@ _key, _value = attrgetter("key"), attrgetter("value")
 
 
 class SourceSegment(NamedTuple):
-    """A segment that does not change any more: its offsets are in [base, end)."""
+    """A closed log segment that is input to compaction, with offsets from `base` up to `end` (exclusive)."""
 
     base: int
     end: int
@@ -124,7 +124,10 @@ class _Compactor:
     # -- which records stay
 
     def _read_keys(self, sources: list[SourceSegment], aborted: list[AbortedTxn]) -> Iterator[int]:
-        """Record the latest position of every key in the dirty part, which ends early if there are too many keys."""
+        """Build compaction's map of each key's latest record, by scanning the not yet compacted part of the log.
+
+        If the map fills up, the range to compact is shortened.
+        """
         latest = self._latest
         txns = CleanedTransactionMetadata(entry for entry in aborted if entry.last_offset >= self._work.start)
         for source in sources:
@@ -266,7 +269,7 @@ class _Compactor:
         return build.without_records(head) if self._is_needed(head) else None
 
     def _is_needed(self, head: Header) -> bool:
-        """Whether a batch without records is still needed: for a producer's sequence or epoch, or for the log end."""
+        """Return whether compaction must keep an empty batch, to preserve producer state or the log end offset."""
         if head.next_offset == self._work.high_watermark:
             return True
         epoch, last_offset = self._work.producers.get(head.producer_id, (None, 0))

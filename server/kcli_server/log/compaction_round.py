@@ -40,10 +40,10 @@ class CompactionRound:
         *,
         ignores_lag: bool = False,
     ) -> None:
-        """Plan a round. Raises StorageFailed.
+        """Plan one round of log compaction, starting at offset `cleaned_to`. Raises StorageFailed.
 
         unique       a part of the round's file names that no other round may use, not even in a dead process
-        ignores_lag  whether it also compacts records that are younger than min.compaction.lag.ms
+        ignores_lag  whether the round also compacts records that are younger than min.compaction.lag.ms
         """
         self.log, self.cleaned_to = log, cleaned_to
         self._truncation_count = log.truncation_count

@@ -20,7 +20,7 @@ class DelayedDeletions:
         self._waiting.append((None, path))
 
     def due(self, now_ms: int, delay_ms: int) -> list[str]:
-        """Remove and return the paths that have waited for `delay_ms`.
+        """Return the paths whose deletion has been pending for `delay_ms`, and take them off the waiting list.
 
         The wait is counted from the first call after a path was added.
         """

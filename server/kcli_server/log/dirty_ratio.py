@@ -9,7 +9,7 @@ from kcli_server.model.log_configs import LONG_MAX
 
 
 def dirty_from(log: PartitionLog, cleaned_to: int) -> int:
-    """The offset where the dirty part begins, given where the last round ended."""
+    """Return the log's first uncompacted offset, given that the last compaction ended at `cleaned_to`."""
     start = log.log_start_offset
     return cleaned_to if start <= cleaned_to <= log.segments.active.base else start
 
@@ -20,7 +20,9 @@ def stable_end(log: PartitionLog) -> int:
 
 
 def clean_up_to(log: PartitionLog, start: int, timestamp_ms: int) -> int:
-    """The end of the part that may be compacted: closed segments that are durable, stable and old enough.
+    """Return the offset up to which the log may be compacted now.
+
+    Only closed segments qualify that are durable, below the last stable offset, and old enough.
 
     start  where the dirty part begins: min.compaction.lag.ms does not apply to the clean part
     """

@@ -26,7 +26,10 @@ class DurableClose(Protocol):
 
 
 def close_all(disk: Disk, logs: Iterable[DurableClose]) -> None:
-    """Close logs of one volume. Raises OSError, StorageFailed; then the logs are still open."""
+    """Sync and close partition logs that are on the same disk volume.
+
+    Raises OSError or StorageFailed, in which case the logs stay open.
+    """
     logs = list(logs)
     changed = [log for log in logs if not log.failed and log.write_closing_state()]
     paths = [path for log in changed for path in log.unsynced.paths]

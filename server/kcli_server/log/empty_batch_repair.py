@@ -26,7 +26,10 @@ MARKER = ".kcli_empty_batches_checked"
 
 
 def repair_log(disk: Disk, directory: str, workers: Workers) -> Iterator[Step]:
-    """Repair all segments of a partition's directory before its log is loaded. Raises OSError."""
+    """Repair the compressed empty batches that kcli 0.5 and earlier left in a partition's log segments.
+
+    Call it before the log is loaded. Raises OSError.
+    """
     for name in disk.list(directory):
         if not name.endswith(file_names.LOG):
             continue

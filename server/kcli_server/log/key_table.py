@@ -36,9 +36,9 @@ class KeyTable:
         return self._keys
 
     def put(self, keys: Sequence[bytes], numbers: Sequence[int]) -> None:
-        """Map each record key to its number, unless the key already has a higher number.
+        """Store for each record key the index of its latest record; a higher index replaces a lower one.
 
-        All numbers must be distinct.
+        `numbers` has the records' indexes, which must be distinct.
         """
         self._make_room(self._keys + len(keys))
         entries = [number << CHECK_BITS | check for number, check in zip(numbers, map(crc32, keys), strict=True)]
@@ -56,10 +56,7 @@ class KeyTable:
         return bytes(lacking)
 
     def only_numbered(self, values: bytearray) -> bytearray:
-        """Return a copy of `values`, zeroed for all records but the latest of each key in the table.
-
-        `values` has one byte per record.
-        """
+        """Return a copy of `values`, one byte per record, with 0 for each record that is not its key's latest."""
         numbered_values = bytearray(len(values))
         for _, entry in _contents(self._words):
             number = entry >> CHECK_BITS

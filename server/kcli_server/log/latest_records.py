@@ -45,7 +45,7 @@ class LatestRecords:
         self._waiting_lists = 0
 
     def has_room_for(self, records: int) -> bool:
-        """Whether `records` more records are certain to fit. Always true for the first records."""
+        """Return whether compaction's key map has room for `records` more records. Always true while it is empty."""
         if not self.marks:
             return True
         if len(self.marks) + records > self._most_records:
@@ -55,13 +55,16 @@ class LatestRecords:
         return len(self._table) + len(self._waiting) + records <= self._most_keys
 
     def skip(self, records: int) -> None:
-        """Add `records` placeholders for records that compaction always drops, so later records keep their indexes."""
+        """Mark the next `records` records as dropped by compaction, without looking at their keys."""
         for start in range(0, records, AT_ONCE):
             count = min(records - start, AT_ONCE)
             self.add([None] * count, bytes(count))
 
     def add(self, keys: Keys, marks: bytes) -> None:
-        """Add the next records: their keys, and STAYS or TOMBSTONE for each. Records without a key are dropped."""
+        """Add the next records of the log to compaction's key map. Records with a null key will be dropped.
+
+        `marks` has one byte per record: STAYS or TOMBSTONE.
+        """
         self.marks += marks
         self._waiting += keys
         self._waiting_lists += 1
@@ -69,16 +72,18 @@ class LatestRecords:
             self._put_waiting()
 
     def update_marks(self) -> None:
-        """Update the marks of all records added so far. It visits every key."""
+        """Mark each added record that a later record with the same key supersedes, so that compaction drops it.
+
+        This visits every key.
+        """
         self._put_waiting()
         self.marks = self._table.only_numbered(self.marks)
 
     def marks_of_earlier(self, lists: Iterable[tuple[Keys, bytes]]) -> bytes:
-        """Return a keep-or-drop mark for each already compacted record.
+        """Return one byte per record of the log's clean section, which is 0 if compaction should drop the record.
 
-        A record is superseded if its key is in the dirty section.
-
-        `lists` has (keys, marks) pairs, as for `add`. Call `update_marks` first.
+        A record is dropped if its key occurs again in the dirty section. `lists` has (keys, marks) pairs, as for `add`.
+        Call `update_marks` first.
         """
         updated, marks = bytearray(), bytearray()
         keys: list[bytes | None] = []
@@ -140,7 +145,7 @@ class _KeyDictionary:
 
 
 def new_key_table() -> "KeyTable | NumpyKeyTable":
-    """An empty table of the fastest kind that this installation has."""
+    """Return an empty hash table for compaction's record keys, using NumPy if it is installed."""
     try:
         from kcli_server.log.numpy_key_table import NumpyKeyTable
     except ImportError:

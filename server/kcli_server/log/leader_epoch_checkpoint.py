@@ -20,7 +20,7 @@ class LeaderEpochCheckpoint:
 
     @property
     def is_unpublished(self) -> bool:
-        """Whether a new file waits for `publish`, which will replace the current file."""
+        """Return whether a new leader epoch checkpoint file was written, but is not yet renamed into place."""
         return self._unpublished is not None
 
     def save(self) -> None:
@@ -47,7 +47,10 @@ class LeaderEpochCheckpoint:
         return True
 
     def write_unsynced(self, offset: int) -> list[str]:
-        """Write changed entries without a sync; return the files to sync before `offset` counts as durable."""
+        """Write the leader epochs, if changed, to a temporary checkpoint file without an fsync.
+
+        Returns the files to sync before the log counts as durable up to `offset`.
+        """
         if not self._epochs.dirty:
             return []
         entries = self._epochs.entries

@@ -68,7 +68,10 @@ class LogCleaner:
 
     @property
     def ms_since_check(self) -> int:
-        """The time since the last check of all logs, which waits until the rounds in progress have ended."""
+        """Return the milliseconds since the log cleaner last scanned all logs for their dirty ratio.
+
+        The next scan is delayed until the running compactions have ended.
+        """
         return self._times()[0] - self._checked_ms
 
     def has_given_up(self, log: PartitionLog) -> bool:
@@ -89,7 +92,7 @@ class LogCleaner:
         self._begin_rounds()
 
     def has_round(self, log: PartitionLog) -> bool:
-        """Whether a round of this log is in progress, or has been requested."""
+        """Return whether a compaction of this log is running or has been requested."""
         return log in self._rounds or log in self._requested
 
     def tick(self, limits: CleanerLimits) -> None:

@@ -158,7 +158,10 @@ class LogDir:
         now_ms: int,
         timestamp_ms: int,
     ) -> Iterator[Step]:
-        """Open every log, in steps. An OSError takes the directory offline."""
+        """Load all partition logs in this log directory, yielding in between so that other work can run.
+
+        An OSError takes the directory offline.
+        """
         try:
             clean = clean_shutdown_file.remove_file(self._disk, self.path)
             if clean:  # nothing may change until the removal of the clean shutdown file is durable
@@ -337,7 +340,10 @@ class LogDir:
             self._has_renamed = False
 
     def delete_expired_directories(self, now_ms: int) -> None:
-        """Delete the directories whose delay is over, and those that a crash left behind."""
+        """Remove the directories of deleted partitions once file.delete.delay.ms has passed.
+
+        Directories whose removal a crash interrupted are removed, too.
+        """
         due = [path for when, path in self._deleted_directories if when <= now_ms] + self._leftover_directories
         self._deleted_directories = [(when, path) for when, path in self._deleted_directories if when > now_ms]
         self._leftover_directories = []
@@ -431,7 +437,7 @@ class LogDir:
         return {partition: log for partition, log in (*self.logs.items(), *self.futures.items()) if log.has_directory}
 
     def _state(self) -> list[tuple[str, int, int, int]]:
-        """The content of the checkpoints, in a form that is quickly compared."""
+        """Return each log's path, recovery point, start offset and high watermark, to detect changes cheaply."""
         return [(log.path, log.recovery_point, log.log_start_offset, log.hw) for log in self._stored_logs().values()]
 
     def _checkpoint_files(self) -> dict[str, bytes]:

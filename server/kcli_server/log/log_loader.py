@@ -181,7 +181,7 @@ class _Loader:
     # -- after a clean stop
 
     def read_end(self) -> bool:
-        """Read the end of the last segment. Returns False if it is corrupt."""
+        """Set the log end offset from the last segment's final batch. Returns False if the segment is corrupt."""
         try:
             self.leo = self.segments[-1].next_offset()
         except Rejected as corruption:
@@ -201,9 +201,9 @@ class _Loader:
         self.producers.expire(self.timestamp_ms, after_ms)
 
     def _may_be_retried(self) -> bool:
-        """Return whether a producer wrote recently, judging by its own timestamps or the file's mtime.
+        """Return whether any producer wrote to the log so recently that it may still retry a batch.
 
-        The producer's timestamps may be wrong.
+        This checks the segment's mtime as well as the batches' timestamps, which may be wrong.
         """
         since_ms = self.timestamp_ms - producer_state_replay.LOOKBACK_MS
         return self.producers.wrote_since(since_ms) or self.disk.modified_ms(self.segments[-1].log_path) >= since_ms

@@ -199,7 +199,7 @@ class LogManager:
 
     @property
     def clean_epoch(self) -> int:
-        """The broker epoch that ended with a clean stop of every directory; -1 if the last stop was not clean."""
+        """Return the broker epoch in the log directories' clean shutdown files; -1 after an unclean shutdown."""
         epochs = {directory.clean_epoch for directory in self.dirs if directory.offline is None}
         return epochs.pop() if len(epochs) == 1 else -1
 
@@ -302,7 +302,7 @@ class LogManager:
     # -- maintenance
 
     def tick(self) -> None:
-        """Do what is due: maintenance of logs, checkpoints, deletions. Call it every second."""
+        """Run periodic log maintenance: retention, checkpoints and file deletions. Call this every second."""
         self.sync_names()
         self._directories_left = self._config.directories_per_tick
         now_ms, timestamp_ms = self._times()
@@ -417,7 +417,7 @@ class LogManager:
             directory.close(broker_epoch, mark=directory in self.dirs)
 
     def release(self) -> None:
-        """Unlock the directories without closing their logs, after a failed start."""
+        """Release the locks on the log directories after a failed startup, without closing their logs."""
         for directory in self._all_directories:
             directory.release()
 

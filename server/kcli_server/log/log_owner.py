@@ -46,7 +46,7 @@ class LogOwner(Protocol[L]):
         ...
 
     def run_in_thread(self, job: ThreadJob, queue: str = SYNCS) -> None:
-        """Run a job in a thread."""
+        """Run a blocking disk job in the worker thread of `queue`, off the event loop."""
         ...
 
     def measure(self, sync: Callable[[], None]) -> None:

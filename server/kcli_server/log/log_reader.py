@@ -58,7 +58,7 @@ class LogReader:
     ) -> LogSlice[Piece]:
         """Return whole batches, starting with the batch that holds `offset`, whose offsets are all below `end`.
 
-        log       the owner of the segments; not stored, since a deleted log must not stay in a reference cycle
+        log       the partition's log; not stored, so that a deleted log is not kept alive by a reference cycle
         at_once   read up to this many bytes now; larger results are read when they are sent
         """
         remembered = self._ends.get(offset)  # all followers and consumers that keep up are served here
@@ -75,9 +75,9 @@ class LogReader:
         return LogSlice(b"", offset, segments.active.base, segments.active.written)
 
     def uncached_parts(self, offset: int, max_bytes: int) -> list[UncachedPart]:
-        """Return the parts that `find` would read first and that are not in the page cache.
+        """Return the file ranges that a fetch at `offset` needs and that are not in the page cache.
 
-        The parts are indexes, or else batches.
+        If index files are uncached, only they are returned, since they are needed to locate the batches.
         """
         remembered = self._ends.get(offset)
         if remembered is not None and remembered[1] < remembered[0].written:
@@ -136,10 +136,9 @@ def _uncached_from(segment: LogSegment, offset: int, size: int) -> list[Uncached
 
 
 def _whole_batches(segment: LogSegment, position: int, data: bytes, room: int, first: int, end: int) -> tuple[int, int]:
-    """Return the total size of the qualifying batches at `position`, and the next offset to read.
+    """Return the size of the complete batches from `position` that fit in `room` bytes, and the next offset.
 
-    Batches qualify if they are complete, fit in `room` bytes and end below offset `end`. Return (0, 0) if no batch
-    qualifies.
+    Only batches that end below offset `end` count. Returns (0, 0) if there are none.
 
     data   the bytes already read from `position`; further headers are read from the file
     first  an offset in the first batch. The offset index is used to skip ahead, so that only a few headers are read
@@ -194,9 +193,9 @@ def batch_by_timestamp(segments: LogSegments, timestamp: int, start: int) -> tup
 
 
 def uncached_by_timestamp(segments: LogSegments, timestamp: int, start: int) -> list[UncachedPart]:
-    """Return the parts that `batch_by_timestamp` would read first and that are not in the page cache.
+    """Return the file ranges that a lookup by timestamp needs and that are not in the page cache.
 
-    The parts are indexes, or else batches.
+    If index files are uncached, only they are returned, since they are needed to locate the batches.
     """
     if indexes := [
         part for segment in segments if not segment.knows_max_timestamp for part in segment.uncached_indexes()

@@ -501,7 +501,10 @@ class LogSegment:
     # -- truncating and closing
 
     def shorten(self, position: int, offset: int) -> None:
-        """Drop the batches from `position` (whose offset is `offset`) on, but leave cutting the file to `truncate`."""
+        """Truncate the segment's size and indexes to file position `position`, where `offset` begins.
+
+        The `.log` file itself is cut later, by `truncate`.
+        """
         self.size = self.written = position
         self.truncation_count += 1
         relative = offset - self.base

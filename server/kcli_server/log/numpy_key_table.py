@@ -28,7 +28,10 @@ class NumpyKeyTable:
         return self._keys
 
     def put(self, keys: Sequence[bytes], numbers: Sequence[int]) -> None:
-        """Map each key to its number, unless the key already has a higher number. All numbers must be distinct."""
+        """Store for each record key the index of its latest record; a higher index replaces a lower one.
+
+        `numbers` has the records' indexes, which must be distinct.
+        """
         self._make_room(self._keys + len(keys))
         hashes, checks = _hashed(keys)
         self._keys += self._store(hashes, _array(numbers) << CHECK_BITS | checks)
@@ -46,7 +49,7 @@ class NumpyKeyTable:
         return lacking.tobytes()
 
     def only_numbered(self, values: bytearray) -> bytearray:
-        """Return a copy of `values`, zeroed except at the indexes that the table stores as the number of some key."""
+        """Return a copy of `values`, one byte per record, with 0 for each record that is not its key's latest."""
         numbered_values = bytearray(len(values))
         source, target = np.frombuffer(values, np.uint8), np.frombuffer(numbered_values, np.uint8)
         for _, entries in _contents(self._words):

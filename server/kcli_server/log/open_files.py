@@ -9,7 +9,7 @@ MAX_OPEN_FILES = 512
 
 
 class FileOwner(Protocol):
-    """The owner of an open file."""
+    """An object, such as a log segment, whose file is kept in the cache of open files."""
 
     log_path: str
 
@@ -42,7 +42,10 @@ class OpenFiles:
             file.close()
 
     def release(self, owner: FileOwner) -> File | None:
-        """Hand the open file, if any, over to its owner. The file is closed when its last reference is dropped."""
+        """Remove a segment's file from the cache of open files without closing it; return the file, or None.
+
+        The file is closed when its last reference is dropped.
+        """
         return self._open.pop(owner, None)
 
     def __len__(self) -> int:

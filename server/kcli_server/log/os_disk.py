@@ -66,7 +66,7 @@ class OsFile:
         return data
 
     def _read_rest(self, data: bytes, size: int, offset: int) -> bytes:
-        """Read the rest: a read may be short even within a file."""
+        """Complete a short read: extend `data`, read at `offset`, to `size` bytes or to the end of the file."""
         parts = [data]
         have = len(data)
         while have < size and (more := os.pread(self._fd, size - have, offset + have)):

@@ -279,7 +279,7 @@ class PartitionLog(AppendableLog):
         self._changed = False
 
     def abandon(self) -> None:
-        """Close the files and reject everything from now on: the log is being deleted."""
+        """Close the files of a log that is being deleted, and make all further operations on the log fail."""
         self.failed = True
         self.notify_change()
         self.close_files()

@@ -52,7 +52,7 @@ class ProducerStateEntry:
     txn_first_offset: int = NONE
 
     def note_batch(self, sequence: int, delta: int, base_offset: int, timestamp: int) -> None:
-        """Record a data batch of the current epoch."""
+        """Add a batch's sequence and offset ranges to this producer's recent batches, for duplicate detection."""
         last = (sequence + delta) & MAX_SEQUENCE if sequence >= 0 else NONE
         self.batches.append(_batch((sequence, last, base_offset, base_offset + delta, timestamp)))
         self.last_sequence, self.timestamp = last, timestamp

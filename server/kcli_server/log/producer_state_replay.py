@@ -22,7 +22,10 @@ LOOKBACK_MS = 900_000
 
 
 def replay_in_steps(segments: LogSegments, producers: ProducerStateManager, start: int, end: int) -> Iterator[None]:
-    """Apply the batches in [start, end) to the producer state again. The transaction indexes are correct already."""
+    """Rebuild the producer state from the batches at offsets [start, end), yielding periodically.
+
+    The transaction indexes are already correct, and are not changed.
+    """
     if start >= end:
         return
     for at in range(segments.floor(start), len(segments)):

@@ -84,7 +84,7 @@ class SegmentSwap:
         self._run(SyncJob(disk, [], [log.path], synced))
 
     def finish(self) -> None:
-        """Do all remaining steps now. Raises OSError."""
+        """Finish replacing the old segments with the compacted segment synchronously. Raises OSError."""
         disk = self._log.files.disk
         disk.sync_dir(self._log.path)
         while self._steps:

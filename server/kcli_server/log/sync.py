@@ -64,7 +64,10 @@ class UnsyncedFiles:
         self.add(path)
 
     def recovered(self, paths: Iterable[str], end_offset: int | None) -> None:
-        """Add the files that log recovery wrote or trusted. `end_offset` is the end of the closed segments, if any."""
+        """Mark the files that crash recovery wrote or accepted as still needing an fsync.
+
+        `end_offset` is the end of the closed segments, or None if there are none.
+        """
         self._first_name_at_risk = True  # the log may have been fully truncated
         if end_offset is None:
             self._other_files += paths
@@ -79,7 +82,7 @@ class UnsyncedFiles:
         self.next_sync_size = PIECE_BYTES
 
     def add_grown_segment(self, path: str, size: int, last_offset: int) -> None:
-        """Schedule an fsync of the data written to the active segment so far.
+        """Schedule a background fsync of the active segment, which has grown to `size` bytes.
 
         The recovery point then advances only to `last_offset`, not to the LEO: if the segment rolled at once, its
         indexes would have to be synced before the recovery point could reach the LEO.
@@ -100,7 +103,7 @@ class UnsyncedFiles:
 
     @property
     def directories(self) -> list[str]:
-        """The directories whose entries are unsynced; the log's own first."""
+        """Return the directories to fsync: the log's directory, and its parent if the log's directory is new."""
         return [self._directory, self._parent] if self._is_new_directory else [self._directory]
 
     def sync_first_segment_name(self, disk: Disk) -> None:

@@ -172,7 +172,7 @@ class TruncatableLog(SegmentedLog):
         return is_swapping
 
     def _begin_truncation(self) -> None:
-        """Prepare for a truncation: invalidate compaction's knowledge of this log, and finish pending work."""
+        """Prepare for a truncation: count it, so that compaction notices, and finish pending file operations."""
         self.truncation_count += 1
         self._finish_pending_work()
 

@@ -97,7 +97,7 @@ class Truncation:
             self.run_next_step()
 
     def finish(self) -> None:
-        """Do all remaining steps now. Raises OSError."""
+        """Finish the log truncation synchronously, including its fsyncs. Raises OSError."""
         sync_all(self._log.files.disk, *self._files_to_sync)
         for awaited in self._steps:
             sync_all(self._log.files.disk, *awaited)

@@ -155,7 +155,7 @@ class ClientMetricsSubscriptions:
         self._clients.pop(instance_id, None)
 
     def _update_client(self, image: Image, instance_id: UUID, client: MetricsClient, now_ms: int) -> _ClientState:
-        """The state of a client, with its current subscription."""
+        """Return a telemetry client's state, which is recreated if it expired or the subscriptions changed."""
         self._update_subscriptions(image)
         state = self._clients.pop(instance_id, None)
         if state is None or state.version != self._version or state.is_expired(now_ms):

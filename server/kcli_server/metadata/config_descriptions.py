@@ -170,7 +170,7 @@ def _describe_other_config(config: BrokerConfig, name: str) -> DescribedConfig:
 
 
 def _broker_synonyms(config: BrokerConfig, entry: ConfigDefinition) -> tuple[ConfigSynonym, ...]:
-    """All sources of the config's value; the first one is used."""
+    """Return a broker config's synonyms for DescribeConfigs, in order of precedence."""
     synonyms = _synonyms(config, FAMILY.get(entry.name, (entry.name,)), sensitive=entry.sensitive)
     start = next((index for index, synonym in enumerate(synonyms) if synonym.name == entry.name), len(synonyms))
     return synonyms[start:]

@@ -61,7 +61,7 @@ _topic_defaults = _TopicDefaults()
 
 
 def group_bounds(broker: BrokerConfig) -> dict[str, int]:
-    """The broker's limits for the configs of groups."""
+    """Return the group.*.min.* and group.*.max.* broker configs, which limit the values of group configs."""
     names = (name for name in BROKER if name.startswith("group.") and (".min." in name or ".max." in name))
     values = {name: broker.value(name) for name in names}
     return {name: value for name, value in values.items() if isinstance(value, int)}

@@ -23,7 +23,7 @@ def token_hmac(secret: str, token_id: str) -> bytes:
 
 
 def find_token(image: Image, secret: str, expected_hmac: bytes) -> DelegationTokenRecord | None:
-    """The token with this HMAC."""
+    """Return the delegation token whose HMAC is `expected_hmac`, or None."""
     for token in image.tokens.values():
         if hmac.compare_digest(token_hmac(secret, token.token_id), expected_hmac):
             return token

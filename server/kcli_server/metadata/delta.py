@@ -24,7 +24,7 @@ class InconsistentRecord(Exception):
 
 
 class _CopyOnWriteMap(Generic[K, V]):
-    """A map that is copied at the first change."""
+    """A view of a base mapping that makes a private copy on the first write, so the base never changes."""
 
     __slots__ = ("_own", "_read")
 
@@ -88,7 +88,10 @@ class Delta:
         _REPLAY[type(record)](self, record)
 
     def image(self, offset: int, epoch: int, timestamp_ms: int) -> Image:
-        """The image after all records, the last of which has this offset, epoch and timestamp."""
+        """Return the metadata image that results from the replayed records.
+
+        The arguments are the offset, leader epoch and timestamp of the last record.
+        """
         topics = self._topics
         for topic_id, partitions in self._partitions.items():
             name = self._topic_names.now[topic_id]

@@ -115,9 +115,9 @@ def all_but_topics(image: Image) -> Delta:
 
 
 def some_topics(image: Image, names: list[str]) -> Delta:
-    """Remove some topics from `names`, and return a Delta that lists those topics as created.
+    """Pop the next group of topics from `names`, and return a metadata Delta that reports them as created.
 
-    The topics have about TURN_COMPARED partitions in total.
+    A group has about TURN_COMPARED partitions in total.
     """
     delta, partition_count = Delta(image), 0
     while names and partition_count < TURN_COMPARED:

@@ -104,7 +104,7 @@ def _errors(config: NodeConfig, current: BrokerConfig, new: BrokerConfig) -> Ite
 
 
 def invalid_dynamic_config(error: str) -> str:
-    """Kafka's message for an error of a component that would have to change."""
+    """Wrap `error` in the message with which Apache Kafka rejects an invalid dynamic broker config."""
     return (
         f"Invalid value org.apache.kafka.common.config.ConfigException: {error} for configuration Invalid dynamic "
         "configuration"

@@ -97,7 +97,7 @@ def _escaped(value: str) -> str:
 
 
 def beans(metrics: Iterable[Metric | None], patterns: Sequence[Pattern]) -> Iterator[bytes]:
-    """Yield, in portions, the JSON of the MBeans whose names match any of `patterns`."""
+    """Yield chunks of a JSON document with the metrics whose JMX object names match any of `patterns`."""
     objects: dict[str, dict[str, object]] = {}
     for metric in metrics:
         if (

@@ -40,7 +40,7 @@ def _process() -> CollectorRegistry:
 
 @dataclass(frozen=True)
 class Pages:
-    """The pages of a node's metrics listener. `state` returns the node's BrokerState."""
+    """The HTTP endpoints, such as /metrics, of a node's metrics listener. `state` returns its BrokerState."""
 
     broker: Broker
     quorum: MetadataQuorum

@@ -52,7 +52,10 @@ def _disk_traffic() -> dict[str, int]:
 
 
 def of_loop(delays_ms: list[float], rates: Rates, now_ms: int) -> Iterator[Metric]:
-    """Metrics of the event loop. It does the work of both of Apache Kafka's thread pools, so both are equally idle."""
+    """Yield metrics for the event loop's idle fraction and its scheduling delay.
+
+    The loop replaces Apache Kafka's network and request handler threads, so both pools report the same idle fraction.
+    """
     busy = rates.per_second("seconds of the loop", time.thread_time(), now_ms)
     idle = None if busy is None else max(1 - busy, 0.0)
     help_ = "Fraction of time that the event loop is idle; 0: it is overloaded."

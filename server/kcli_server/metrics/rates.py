@@ -10,7 +10,10 @@ class Rates:
         self._samples: dict[str, deque[tuple[int, float]]] = {}
 
     def per_second(self, name: str, value: float, now_ms: int) -> float | None:
-        """The increase of a counter per second, over the last minute at most; None for its first value."""
+        """Record a counter's current value, and return its increase per second over up to the last minute.
+
+        Return None if the counter has no earlier value.
+        """
         samples = self._samples.setdefault(name, deque(maxlen=MAX_SAMPLES))
         while len(samples) > 1 and now_ms - samples[1][0] >= WINDOW_MS:
             samples.popleft()

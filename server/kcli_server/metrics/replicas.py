@@ -19,7 +19,7 @@ A_PORTION = 1_000
 
 
 class _Totals:
-    """Totals over all partitions."""
+    """Accumulates metrics over this broker's partitions, such as the leader and under-replicated counts."""
 
     def __init__(self) -> None:
         self.leads = self.under_replicated = self.under_min = self.at_min = self.moving = self.lag = 0

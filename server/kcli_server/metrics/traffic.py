@@ -130,7 +130,10 @@ def _times(requests: list[tuple[str, ApiMetrics]], field: str, now_ms: int) -> S
 
 
 def merged(times: list[tuple[DurationHistogram, int]], now_ms: int) -> DurationSummary:
-    """The durations of several kinds of requests together, each with its count."""
+    """Merge the latency histograms of several request types into one summary.
+
+    `times` has a (histogram, request count) pair for each type.
+    """
     recent = Counter[float]()
     for histogram, count in times:
         recent.update(histogram.recent(count, now_ms))

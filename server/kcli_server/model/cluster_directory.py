@@ -59,7 +59,7 @@ def segment_name(node: int, number: int) -> str:
 
 
 def segment_numbers(file_names: Iterable[str]) -> dict[int, list[int]]:
-    """The numbers of each node's segments among the files of a recording, in order."""
+    """Parse the NODE-SEGMENT.jsonl file names of a recording into sorted segment numbers by node id."""
     numbers: dict[int, list[int]] = {}
     for name in file_names:
         if match := re.fullmatch(r"(\d+)-(\d+)\.jsonl", name):

@@ -39,5 +39,8 @@ def by_address(limits: Mapping[str, int]) -> dict[str, int]:
 
 
 def names(limits: Mapping[str, int]) -> list[str]:
-    """Return the host names among the overrides. They are not resolved, so their limits have no effect."""
+    """Return the entries of max.connections.per.ip.overrides that are host names, not IP addresses.
+
+    Host names are not resolved, so their limits have no effect.
+    """
     return [host for host in limits if not by_address({host: limits[host]})]

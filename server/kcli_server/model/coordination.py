@@ -29,7 +29,7 @@ class Now(NamedTuple):
 
 
 class Producer(NamedTuple):
-    """The producer whose transaction a batch belongs to."""
+    """The producer id and epoch of a transactional record batch."""
 
     id: int
     epoch: int
@@ -101,7 +101,10 @@ class Core(Protocol):
         ...
 
     def on_loaded(self, now: Now) -> Decision[None]:
-        """Called when the whole log is replayed, before the first request. The decision starts the timers."""
+        """Return a Decision that starts the coordinator's timers, once its partition has been fully replayed.
+
+        This is called before the first request.
+        """
         ...
 
     def on_timer(self, key: Hashable, now: Now) -> Decision[None]:

@@ -10,13 +10,13 @@ from kcli_protocol.hashing import SIGN, java_hash
 
 
 def previous_partition_for(key: str, partitions: int) -> int:
-    """The partition in which version 0.1 stored a key."""
+    """Return the coordinator topic's partition that kcli 0.1 chose for a group id or transactional id."""
     return (java_hash(key) & (SIGN - 1)) % partitions
 
 
 def counterpart(partition: int, partitions: int) -> int:
-    """Return the partition of a coordinator topic in which kcli 0.1 misplaced keys that belong in `partition`.
+    """Return the other partition of __consumer_offsets or __transaction_state that may hold this one's keys.
 
-    The relation is symmetric.
+    kcli 0.1 hashed some keys that belong in `partition` to that other partition. The relation is symmetric.
     """
     return (SIGN - partition) % partitions

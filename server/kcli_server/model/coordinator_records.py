@@ -25,7 +25,7 @@ Makers = Mapping[str, Callable[..., Any]]
 
 @dataclass(frozen=True, eq=False)
 class RecordType:
-    """One type of record.
+    """The definition of one record type in a coordinator's topic, such as __consumer_offsets.
 
     number    the type number; older types may share key and value classes
     written   the version in which values are written

@@ -47,7 +47,7 @@ class DurationHistogram:
         self._this_period[ms] = self._this_period.get(ms, 0) + times
 
     def recent(self, count: int, now_ms: int) -> dict[int, int]:
-        """The number of events by duration, over the last one to two periods.
+        """Return a histogram (duration in ms: number of events) for the last one to two PERIOD_MS intervals.
 
         count  all events since the start, including those under a millisecond
         """

@@ -52,7 +52,7 @@ DEAD_LETTERS_SINCE = 2
 
 @value_class
 class Feature:
-    """One feature besides metadata.version.
+    """A versioned cluster feature other than metadata.version, such as group.version.
 
     since  for each level from 0: the first metadata.version that has it by default
     needs  for some levels: the levels that other features must already have

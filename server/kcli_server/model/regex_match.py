@@ -15,7 +15,7 @@ class RegexMatch:
     names: Sequence[str]
 
     def steps(self, disk: object) -> Iterator[list[str]]:
-        """Yield one list: the names that the regular expression matches in full.
+        """Match the names against the regular expression, and yield the full matches as a single list.
 
         Raises Rejected(INVALID_REGULAR_EXPRESSION), with the reason as its message.
         """

@@ -37,11 +37,11 @@ _size = Struct(">i").unpack_from
 
 @value_class
 class ConnectionOptions:
-    """How connections of one listener are served.
+    """The options and callbacks shared by all client connections of one listener.
 
     registry   counts the connections, and has the limits that all listeners share
-    serve      makes the service for a client
-    flush      writes the records that the frames of a read have appended
+    serve      creates the request handler for a new client
+    flush      writes to disk the records appended by the requests of one socket read
     listener   the listener's name, for per-listener limits
     protected  whether the connections are exempt from `max.connections`
     tls        returns the TLS context for the next connection; None: connections are not encrypted
@@ -236,9 +236,9 @@ class Connection(asyncio.BufferedProtocol):
     # serving
 
     def _serve_received(self, served: ServedFrames | None = None) -> None:
-        """Serve the received frames.
+        """Handle the complete requests in the receive buffer, yielding to other connections after TURN_SECONDS.
 
-        `served` is the result for the first frames, if a fast path has already served them.
+        `served` is the result for the first requests, if a fast path has already handled them.
         """
         deadline = self._loop.time() + TURN_SECONDS
         while self._serve_frames(deadline, served):
@@ -305,9 +305,10 @@ class Connection(asyncio.BufferedProtocol):
         )
 
     def _serve_next(self, start: int, end: int) -> ServedFrames | None:
-        """Serve the frame at `start`, or several repeated requests. Returns None if it is incomplete, or has to wait.
+        """Handle the request at buffer position `start`, or several similar requests at once on a fast path.
 
-        Raises Disconnect.
+        Return the response and the end position, or None if the request is incomplete or has to wait. Raises
+        Disconnect.
         """
         served = self._serve_repeated(self._view, start, end) if self._serve_repeated is not None else None
         if served is not None:

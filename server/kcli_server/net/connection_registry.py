@@ -94,7 +94,7 @@ class ConnectionRegistry:
         return self._reserved_bytes
 
     def admit(self, connection: RegisteredConnection, *, protected: bool = False) -> bool | asyncio.Future[bool]:
-        """Return whether a new connection is admitted, or a Future of that if it must wait for another to close.
+        """Return whether the connection limits allow a new connection, or a Future if it must wait for a slot.
 
         protected  `max.connections` does not apply to its listener; another connection is closed instead
         """
@@ -231,7 +231,7 @@ class ConnectionRegistry:
             connection.close(None)
 
     def complain(self, line: str) -> None:
-        """Log a warning about a client, limited to COMPLAINTS_PER_SECOND lines."""
+        """Log a warning about a client, dropping any beyond COMPLAINTS_PER_SECOND warnings per second."""
         second = int(asyncio.get_running_loop().time())
         if second != self._complaint_second:
             if self._complaints > COMPLAINTS_PER_SECOND:

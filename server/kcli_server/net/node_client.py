@@ -101,7 +101,7 @@ class NodeClient:
         limits: NodeClientLimits | None = None,
         traffic: NodeTraffic | None = None,
     ) -> None:
-        """`traffic` counts the requests and responses."""
+        """Create a client for the node at host:port. Its requests and responses are counted in `traffic`."""
         self.host = host
         self.port = port
         self._network = network
@@ -130,7 +130,7 @@ class NodeClient:
         max_version: int | None = None,
         again: RepeatedRequest | None = None,
     ) -> Any:
-        """Send a request, and return the response as the newest version's message.
+        """Send a request to the other node, in the newest version that both support, and return the response.
 
         timeout_ms   for connecting and the response
         again        repeats the request, each time with this timeout, until it returns None for a response

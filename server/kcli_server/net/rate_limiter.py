@@ -12,7 +12,7 @@ class RateLimiter:
         self._due_s: dict[str, float] = {}  # by name: when the last event would occur if all were evenly spaced
 
     def seconds_to_wait(self, name: str, per_second: int, now_s: float) -> float:
-        """Count one event, and return how long it has to wait."""
+        """Count an event against the rate limit `name`, and return the seconds by which to delay that event."""
         if per_second >= UNLIMITED:
             self._due_s.pop(name, None)
             return 0.0

@@ -26,9 +26,9 @@ Bytes = list[Piece]
 
 
 class Disconnect(Exception):
-    """Raised to close a connection. The message is the reason for the log; without a message, nothing is logged.
+    """Raised by a request handler to close the client's connection; a message, if given, is logged.
 
-    last  a response to send before that; only if an awaitable raises this
+    last  a final response to send before closing; only if an awaitable raises this
     """
 
     def __init__(self, why: str = "", last: "Bytes | None" = None) -> None:

@@ -166,7 +166,7 @@ def _check_no_orphaned_topics(log: PartitionLog, logs: LogManager) -> None:
 
 
 def _view(log: PartitionLog, ids: list[SnapshotId], promised: OffsetAndEpoch) -> LogView:
-    """Return the metadata log's offsets, epochs and snapshots as a LogView for the Raft state machine."""
+    """Summarize the metadata log's offsets, leader epochs and snapshots for the Raft state machine."""
     return LogView(
         start_offset=log.log_start_offset,
         end_offset=log.leo,
@@ -283,7 +283,7 @@ def _load_snapshot(snapshot: Snapshot, id_: SnapshotId, history: VoterHistory) -
 
 
 def _read_controls(log: PartitionLog, history: VoterHistory) -> None:
-    """Add the log's control records to the history."""
+    """Scan the metadata log, and add its Raft control records (such as voter changes) to `history`."""
     offset = log.log_start_offset
     while offset < log.leo:
         slice_ = log.read(offset, READ_BYTES, log.leo, minimum_one=True)

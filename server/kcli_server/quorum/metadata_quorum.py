@@ -130,7 +130,7 @@ class MetadataQuorum:
 
     @property
     def image(self) -> Image:
-        """The committed image."""
+        """The cluster metadata as of the last committed record that this node has applied."""
         return self._loader.image
 
     def start(self) -> None:
@@ -158,7 +158,7 @@ class MetadataQuorum:
         self._reject_pending_appends()
 
     async def handle_replica_request(self, message: Any) -> Any:
-        """Pass another node's Raft request to the core, and return the response message.
+        """Pass another node's Raft request to the Raft state machine, and return the response message.
 
         Raises Rejected: INCONSISTENT_CLUSTER_ID, INVALID_REQUEST; BROKER_NOT_AVAILABLE while this node stops.
         """
@@ -194,7 +194,10 @@ class MetadataQuorum:
         return last, committed
 
     def upgrade(self, version: int) -> asyncio.Future[None]:
-        """Upgrade kraft.version, which the core has already approved. Return a future that is done at commit."""
+        """Upgrade kraft.version, and return a future that completes when the upgrade is committed.
+
+        The Raft state machine must already have approved the upgrade.
+        """
         self._step(events.Upgrade(version))
         committed: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._pending_appends.append((self.log.leo - 1, committed))
@@ -240,7 +243,7 @@ class MetadataQuorum:
             self._on_flushed(end)
 
     def _on_flushed(self, end: int) -> None:
-        """Report to the core that the log is on disk below `end`, and start another flush if more was appended."""
+        """Notify the Raft state machine that the log is flushed up to offset `end`; flush again if it has grown."""
         self._flushing = False
         if self.log.leo > end:
             self._flush_soon()
@@ -278,7 +281,7 @@ class MetadataQuorum:
             self._set_timer()
 
     def _set_timer(self) -> None:
-        """Set a timer for the core's next deadline.
+        """Set a timer for the Raft state machine's next deadline, unless an earlier timer is already set.
 
         If the deadline moves later, as with each fetch, the old timer stays.
         """
@@ -350,7 +353,7 @@ class MetadataQuorum:
     # Requests of other nodes
 
     def _respond(self, pending: PendingRequest, response: rpc.Response) -> None:
-        """Read the records or snapshot bytes that the core left out of a response, and send the response."""
+        """Send a Raft response, first reading the log records or snapshot bytes that it must carry."""
         data: Buffer = b""
         size = 0
         match response:

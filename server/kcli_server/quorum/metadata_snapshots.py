@@ -107,7 +107,7 @@ class Snapshots:
             file.close()
 
     def read_unfinished(self, id_: SnapshotId) -> bytes:
-        """The fetched content of a snapshot, after a sync; any thread may call it."""
+        """Sync and read a snapshot that was downloaded from the leader but is not installed yet. Thread-safe."""
         path = self._path(id_) + PART
         sync_all(self._disk, [path], [])
         return self._disk.read(path)
@@ -145,7 +145,7 @@ def pieces(
     last_timestamp_ms: int,
     now_ms: int,
 ) -> Iterator[bytes]:
-    """The batches of a snapshot file: header and `controls`, the records, footer."""
+    """Yield the encoded batches of a metadata snapshot file: header and control records, records, footer."""
     head = [control.SnapshotHeader(last_timestamp_ms), *controls]
     yield control.batch_of(head, leader_epoch=epoch, timestamp_ms=now_ms)
     offset, remaining = len(head), iter(records)

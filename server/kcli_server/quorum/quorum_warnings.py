@@ -37,7 +37,7 @@ class QuorumWarnings:
         )
 
     def elected(self, electorate: Collection[NodeId], configured: Collection[NodeId]) -> None:
-        """Warn if the voters that elected the log's last leader differ from the configured voters.
+        """Warn if controller.quorum.voters differs from the voters that elected the metadata log's last leader.
 
         `electorate` is empty if those voters are unknown.
         """

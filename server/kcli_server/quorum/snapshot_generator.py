@@ -81,7 +81,7 @@ class SnapshotGenerator:
         return self._snapshots.read_piece(id_, position, max_bytes)
 
     def fetched(self, id_: SnapshotId) -> bytes:
-        """The fetched content of a snapshot, after a sync; any thread may call it. Raises OSError."""
+        """Sync and read the snapshot that was downloaded from the quorum leader. Thread-safe. Raises OSError."""
         return self._snapshots.read_unfinished(id_)
 
     def finish(self, id_: SnapshotId) -> None:

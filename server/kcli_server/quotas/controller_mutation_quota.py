@@ -33,5 +33,5 @@ class ControllerMutationQuota:
 
     @property
     def wait_ms(self) -> int:
-        """How long the client still has to wait."""
+        """The remaining throttle time in ms under the client's controller mutation quota."""
         return max(self._available_at_ms - self._now_ms(), 0)

@@ -92,7 +92,7 @@ class TokenBucket:
         return now_ms >= self._full_at_ms
 
     def _refill(self, per_second: float, now_ms: int) -> float:
-        """Add the tokens since the last update; returns how many there are."""
+        """Add the tokens accrued since the last refill, up to the bucket's capacity; return the new total."""
         capacity = self._capacity_seconds * per_second
         if self._tokens is None:
             tokens = capacity

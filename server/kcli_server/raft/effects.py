@@ -17,7 +17,7 @@ from kcli_server.raft.voters import RaftPeer
 
 @value_class
 class Persist:
-    """Write quorum-state, durably."""
+    """An instruction from the Raft state machine to write `state` durably to the quorum-state file."""
 
     state: ElectionState
 
@@ -110,9 +110,10 @@ class LoadSnapshot:
 
 @value_class
 class InstallSnapshot:
-    """Replace the log by the loaded snapshot: finish the file durably, truncate the log fully to start at its end.
+    """An instruction from the Raft state machine to replace the metadata log with a downloaded snapshot.
 
-    Then step with SnapshotInstalled, before any other event.
+    Make the snapshot file durable, and truncate the log fully so that it starts at the snapshot's end. Then report
+    SnapshotInstalled, before any other event.
     """
 
     id: OffsetAndEpoch

@@ -57,7 +57,10 @@ class Appended:
 
 @value_class
 class Flushed:
-    """The log is on disk below `end_offset`. Only flushed records count toward the majority."""
+    """A Raft event: the metadata log has been flushed to disk up to `end_offset` (exclusive).
+
+    Only flushed records count toward the majority.
+    """
 
     end_offset: int
 
@@ -71,7 +74,7 @@ class SnapshotTaken:
 
 @value_class
 class SnapshotLoaded:
-    """LoadSnapshot is done: the snapshot can be installed at once."""
+    """A Raft event: a snapshot downloaded from the leader has been parsed, and is ready to be installed."""
 
     id: OffsetAndEpoch
 
@@ -90,9 +93,9 @@ class SnapshotInstalled:
 
 @value_class
 class LogStartMoved:
-    """Records below `offset` were deleted, with the snapshots that ended there.
+    """A Raft event: the metadata log's records and snapshots before `offset` were deleted.
 
-    A snapshot ends at or after `offset`.
+    A remaining snapshot ends at or after `offset`.
     """
 
     offset: int

@@ -67,7 +67,7 @@ class Following:
         return UPDATE_VOTER_ROUNDS * self._replica.configs.fetch_timeout_ms
 
     def _request(self) -> FetchRequest | FetchSnapshotRequest:
-        """The request that this node would send now."""
+        """Build the next request to the quorum leader: FetchSnapshot during a snapshot download, else Fetch."""
         replica = self._replica
         if self._snapshot is not None:
             return FetchSnapshotRequest(replica.epoch, replica.me, *self._snapshot)

@@ -119,7 +119,7 @@ class LeaderState:
         progress.offset, progress.fetched_ms, progress.end_at_fetch = offset, now_ms, end_offset
 
     def committed_offset(self, voters: VoterSet, flushed: int) -> int:
-        """The offset below which a majority has everything; -1 while that includes no record of this epoch.
+        """Return the offset up to which a majority of voters has the log, or -1 if that precedes this epoch.
 
         Records of older epochs are not committed by counting replicas: another leader may still replace them. They are
         committed once a later record of this epoch is (Raft, section 5.4.2).
@@ -131,7 +131,10 @@ class LeaderState:
         return offset if offset > self.start_offset else -1
 
     def resign_at_ms(self, voters: VoterSet) -> int | None:
-        """When to resign because no majority has fetched; None if this node alone is a majority."""
+        """Return the time at which this leader must resign unless a majority of voters fetches before then.
+
+        Return None if this node alone is a majority.
+        """
         needed = voters.majority - (self.me in voters)
         if needed <= 0:
             return None
@@ -156,7 +159,7 @@ class LeaderState:
     def progress(
         self, voters: VoterSet, end_offset: int, now_ms: int
     ) -> tuple[tuple[ReplicaProgress, ...], tuple[ReplicaProgress, ...]]:
-        """Voters and observers, by id, for DescribeQuorum."""
+        """Return the replication progress of the voters and of the observers, sorted by id, for DescribeQuorum."""
         me = ReplicaProgress(self.me.id, self.me.directory_id, end_offset, now_ms, now_ms)
         voter_progress = [_replica_progress(progress) for _, progress in self.other_voters(voters)]
         if self.me in voters:

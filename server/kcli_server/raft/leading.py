@@ -26,7 +26,7 @@ MAX_DELAYED = 10_000
 
 @value_class
 class DelayedFetch:
-    """A fetch that waits until there is something to return."""
+    """A replica's Fetch request that the quorum leader holds until there is new data or the deadline passes."""
 
     request: FetchRequest
     deadline_ms: int

@@ -78,7 +78,7 @@ class LogView:
         return RaftEpoch(0)
 
     def end_of(self, epoch: RaftEpoch) -> OffsetAndEpoch:
-        """The last epoch up to `epoch` that this log holds, and the offset where it ends."""
+        """Return the highest leader epoch in this log that is at most `epoch`, with that epoch's end offset."""
         end = self.end_offset
         for last_epoch, first in reversed(self.epochs):
             if last_epoch <= epoch:
@@ -92,7 +92,7 @@ class LogView:
         return end.epoch == position.epoch and self.start_offset <= position.offset <= end.offset
 
     def is_cut_before(self, position: OffsetAndEpoch) -> bool:
-        """Return whether this log starts too late to check a follower's `position`, so that a snapshot is needed."""
+        """Return whether a follower's fetch `position` lies before this log's start, so that it needs a snapshot."""
         if self.start_offset == 0:
             return False
         before = self._epoch_before_start

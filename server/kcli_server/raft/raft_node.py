@@ -86,7 +86,7 @@ class RaftNode:
         bootstrap: Sequence[RaftPeer] = (),
         endpoints: tuple[Endpoint, ...] = (),
     ) -> None:
-        """Create the core of a node that has persisted `state`, and whose log is `log`.
+        """Create a node's Raft state machine from its persisted election `state` and its metadata `log`.
 
         history    the configured voters, and the control records of the log, in order
         bootstrap  nodes that may know the leader (controller.quorum.bootstrap.servers), with ids below -1
@@ -167,7 +167,7 @@ class RaftNode:
         return min(times, default=None)
 
     def describe(self, now_ms: int) -> QuorumDescription | None:
-        """The quorum, if this node leads it; else None."""
+        """Return the quorum's state for DescribeQuorum, or None if this node is not the Raft leader."""
         replica = self._replica
         if not isinstance(replica.role, Leader):
             return None

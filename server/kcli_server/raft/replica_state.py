@@ -107,7 +107,7 @@ class ReplicaState:
     # Transitions between roles.
 
     def start(self) -> None:
-        """Resume from the persisted state."""
+        """Choose this node's initial Raft role from its persisted election state."""
         last = self.log.last.epoch
         if last > self.epoch:  # quorum-state is older than the log: the file was lost
             self._save(ElectionState(last))
@@ -215,13 +215,19 @@ class ReplicaState:
         return epoch == self.epoch
 
     def promise(self, end: OffsetAndEpoch) -> None:
-        """Save `end` as the log position that this node has acknowledged, before other nodes rely on these records."""
+        """Persist `end` as the highest metadata log position that this controller has acknowledged.
+
+        Call it before other nodes rely on the records below `end`.
+        """
         if self.endpoints and is_more_up_to_date(end, self.log.promised):  # no node relies on a broker's log
             self.log.promised = end
             self.emit(Promise(end))
 
     def lower_promise(self, promised: OffsetAndEpoch) -> None:
-        """Durably save the acknowledged log position before a truncation, if it is below the previous `promised`."""
+        """Durably save the acknowledged log position if a pending truncation has lowered it.
+
+        `promised` is the acknowledged position before the truncation.
+        """
         if self.log.promised != promised:
             self.emit(Promise(self.log.promised, lowered=True))
 

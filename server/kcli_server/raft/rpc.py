@@ -149,8 +149,8 @@ class FetchSnapshotRequest:
 class FetchSnapshotResponse:
     """A chunk of a snapshot: `data` is the part at `position` of a snapshot of `size` bytes.
 
-    The responding core leaves size and data to the shell, which reads the file, and returns POSITION_OUT_OF_RANGE if
-    the position is past its end.
+    The Raft state machine leaves `size` and `data` unset. The I/O layer reads them from the snapshot file, or returns
+    POSITION_OUT_OF_RANGE if the position is past the file's end.
     """
 
     error: ErrorCode

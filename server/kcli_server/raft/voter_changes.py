@@ -139,7 +139,7 @@ class VoterChanges:
         self._respond(token, error, message)
 
     def _has_twin(self, key: ReplicaKey) -> bool:
-        """Return whether a different node with the same id is the configured voter."""
+        """Return whether a node other than `key` already acts as the static quorum's voter with the same node id."""
         replica = self._replica
         if not isinstance(replica.role, Leader) or replica.history.kraft_version > 0:
             return False
@@ -172,7 +172,10 @@ class VoterChanges:
         self._leading.advance_high_watermark()
 
     def _reported_voters(self) -> VoterSet:
-        """Return the voters with the details that they reported. Until those are in the log, only voter ids count."""
+        """Return the voter set with the directory ids and endpoints that the voters have reported to this leader.
+
+        Until these details are in the log, voters are identified by node id only.
+        """
         replica = self._replica
         reported = {**self._reported, replica.me.id: Voter(replica.me, replica.endpoints)}
         return VoterSet(reported.get(voter.key.id, voter) for voter in replica.voters.voters)

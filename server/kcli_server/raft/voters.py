@@ -198,7 +198,7 @@ class VoterHistory:
         self._elections = [(offset, voters) for offset, voters in self._elections if offset < end_offset]
 
     def at(self, end_offset: int) -> tuple[int, VoterSet | None]:
-        """The kraft.version and voter set of the log below `end_offset`, for a snapshot's own control records."""
+        """Return the kraft.version and voter set in effect just before `end_offset`, to write into a snapshot."""
         versions = [version for offset, version in self._versions if offset < end_offset]
         sets = [voters for offset, voters in self._sets if offset < end_offset]
         return (versions[-1] if versions else self._static_version), (sets[-1] if sets else None)

@@ -199,9 +199,9 @@ class Voting:
         return min(longest, configs.retry_backoff_ms << rank) + self._replica.jitter(configs.retry_backoff_ms)
 
     def run_due_work(self) -> None:
-        """Do the election work that is due.
+        """Handle the expired timers of Raft elections.
 
-        The work is to stand for election, resend requests to voters that have not responded, and enter the next epoch.
+        This node may stand for election, resend requests to voters that have not responded, or enter the next epoch.
         """
         replica = self._replica
         deadline = replica.role.deadline_ms if not isinstance(replica.role, Leader) else None

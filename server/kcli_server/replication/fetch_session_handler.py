@@ -112,9 +112,9 @@ class FetchSessionHandler:
         return bool(self._new or self._changed or self._forgotten)
 
     def requested(self, partition: TopicIdPartition) -> FetchPartition | None:
-        """Return what was last requested for a partition.
+        """Return the fetch offset and other parameters last sent to the leader for `partition`.
 
-        Return None if the request has changed since, so that the response is stale.
+        Return None if they have changed since, which makes the response stale.
         """
         return None if partition in self._changed or partition in self._new else self.partitions.get(partition)
 

@@ -59,7 +59,7 @@ class SessionPartition:
     idle_state: IdleState | None = None
 
     def needs_update(self, hw: int, log_start_offset: int) -> bool:
-        """Whether a follower that has all records should soon get this high watermark and log start."""
+        """Return whether the high watermark or log start offset has advanced past what the follower was last sent."""
         return self.hw != NEVER_SENT and (self.hw < hw or self.log_start_offset < log_start_offset)
 
     def is_new(self, result: PartitionData) -> bool:
@@ -113,7 +113,7 @@ class FetchSession:
         self.awake = dict.fromkeys(self.partitions.values())
 
     def rest(self, partition: SessionPartition, idle_state: IdleState) -> None:
-        """Do not read this partition until `idle_state` ends."""
+        """Mark `partition` as idle, so that the session's fetches skip it until `idle_state` ends."""
         del self.awake[partition]
         partition.idle_state = idle_state
 
@@ -128,7 +128,7 @@ class FetchSession:
                 partition.idle_state.end()
 
     def update(self, request: FetchRequest, conditions: object) -> None:
-        """Add, change and remove partitions as an incremental request says."""
+        """Add, update and remove the fetch session's partitions according to an incremental Fetch request."""
         if conditions != self.conditions or request.replica_state.replica_epoch != self.broker_epoch:
             self.conditions = conditions
             self.broker_epoch = request.replica_state.replica_epoch
@@ -205,7 +205,7 @@ class FetchPlan:
 
     @property
     def is_empty(self) -> bool:
-        """Whether there is nothing to wait for: no partition to read, and no idle partition."""
+        """Return whether the Fetch has no partitions at all: none to read now, and none idle in its session."""
         session = self.session
         return not self.partitions and (session is None or len(session.awake) == len(session.partitions))
 
@@ -218,7 +218,7 @@ class FetchPlan:
         return FetchPlan(allowed, self.session, self.full, self.next_epoch, rejected)
 
     def after_wait(self) -> "FetchPlan":
-        """The plan for reading again after a wait: with the partitions that woke meanwhile."""
+        """Return the plan for rereading a delayed Fetch, including idle partitions that have since become active."""
         session = self.resting_session
         if session is None:
             return self

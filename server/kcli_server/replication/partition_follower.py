@@ -28,7 +28,7 @@ NO_EPOCH = -1
 
 
 class Epochs(Protocol):
-    """The part of kcli_server/log/leader_epoch_cache.py that a follower reads."""
+    """The read-only interface of the leader epoch cache that a follower uses to truncate its log."""
 
     @property
     def latest(self) -> int | None: ...
@@ -90,7 +90,7 @@ class LogStartAdvanced:
 
 @value_class
 class Locate:
-    """An effect that queries the leader's log start and end offsets. `located` processes the response."""
+    """An instruction to query the leader's log start and end offsets, and pass them to `located`."""
 
 
 @value_class

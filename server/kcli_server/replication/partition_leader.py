@@ -35,7 +35,10 @@ class HwAdvanced:
 
 @value_class
 class ProposeIsr:
-    """Send AlterPartition: the controller decides, and its response arrives by registered() or proposal_rejected()."""
+    """An instruction to propose a new ISR to the controller with AlterPartition.
+
+    The outcome is reported by calling `registered` or `proposal_rejected`.
+    """
 
     isr: frozenset[NodeId]
     partition_epoch: int
@@ -109,7 +112,10 @@ class PartitionLeader:
         self._update_isr_state()
 
     def _update_isr_state(self) -> None:
-        """Called after each change of the replicas, the ISR or the proposal; every append and fetch reads these."""
+        """Recompute the cached maximal ISR and min-ISR flag, which every append and fetch reads.
+
+        Call it after each change of the replicas, the ISR or the proposed ISR.
+        """
         self.maximal_isr = self.isr if self._proposed is None else self.isr | self._proposed
         self.below_min_isr = len(self.isr) < self.min_isr
         self._awaited = [follower for replica, follower in self._followers.items() if replica in self.maximal_isr]
@@ -193,7 +199,10 @@ class PartitionLeader:
 
     @property
     def followers_have_all(self) -> bool:
-        """Whether no replica in sync lags, so that `ticked` has nothing to do until the log grows."""
+        """Return whether all followers in the ISR have replicated up to the leader's log end offset.
+
+        If so, `ticked` has nothing to do until the log grows.
+        """
         return all(f.leo == self.leo for r, f in self._followers.items() if r in self.isr)
 
     def ticked(self, now_ms: int) -> tuple[Effect, ...]:
@@ -249,7 +258,7 @@ class PartitionLeader:
         return None if follower is None else follower.leo
 
     def readable_followers(self, offset: int, now_ms: int) -> list[Readable]:
-        """The followers in sync whose log contains `offset`, or ends there."""
+        """Return the in-sync followers that can serve a consumer's fetch from `offset`."""
         return [
             Readable(replica, f.leo, now_ms - (f.caught_up_ms if f.rests_in is None else f.rests_in.used_ms))
             for replica, f in self._followers.items()

@@ -37,7 +37,7 @@ class ReplicationThrottle:
 
     @property
     def least(self) -> int:
-        """The smallest allowance: below it, nothing may be transferred."""
+        """Return the minimum byte budget that must build up before the throttle allows a transfer."""
         return max(int(self._worth(LEAST_MS)), 1)
 
     def set_rate(self, rate: int, now_ms: int) -> None:
@@ -54,12 +54,12 @@ class ReplicationThrottle:
         return int(allowance) if allowance >= self.least else 0
 
     def record_bytes(self, size: int, now_ms: int) -> None:
-        """Record a transfer."""
+        """Charge `size` replicated bytes against the throttle's budget."""
         if not self.unlimited:
             self._allowance = self._update_allowance(now_ms) - size
 
     def wait_ms(self, now_ms: int) -> int:
-        """After how many milliseconds to call again, or 0 if some bytes may be transferred now."""
+        """Return how many ms to wait before checking the throttle again, or 0 if bytes may be transferred now."""
         if self.allowance(now_ms):
             return 0
         if not self.rate:

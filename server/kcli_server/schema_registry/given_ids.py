@@ -51,7 +51,7 @@ class GivenIds:
             self.highest[context] = max(self.highest.get(context, 0), schema_id)
 
     def note_deletion(self) -> None:
-        """Mark all assigned schema ids as lost, because the `_schemas` topic no longer exists."""
+        """Record that the `_schemas` topic was deleted, so that no schema id assigned so far has a schema anymore."""
         self.lost = dict(self.highest)
 
     def note_topic(self, topic_id: str) -> None:
@@ -73,7 +73,7 @@ class GivenIds:
         self.lost = {}
 
     async def save(self) -> None:
-        """Write the file, if something has changed."""
+        """Write the highest assigned schema ids to the local file, if they have changed."""
         content = self._content()
         if content != self._saved_content:
             self._saved_content = content

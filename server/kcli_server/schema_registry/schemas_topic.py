@@ -87,7 +87,7 @@ class SchemasTopic:
             self._awaited.replayed.clear()
 
     async def forget(self) -> None:
-        """Reset the registry to a new cluster's state, after `_schemas` and all records using its ids were deleted."""
+        """Clear all cached schemas and restart the schema ids, after a cluster reset has deleted all topics."""
         async with self._reading:
             self._topic_id = self._awaited = None
             self._given_ids.forget()

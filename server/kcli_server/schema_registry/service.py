@@ -143,7 +143,10 @@ class SchemaRegistry:
         return decide()
 
     async def _write(self, decide: Callable[[], Decision]) -> Decision:
-        """Run the handler and append its records, retrying until they are written or none are needed."""
+        """Serve a modifying registry request: call `decide`, and append its records to `_schemas`.
+
+        Retry until the records are written or none are needed.
+        """
         unconfirmed: Decision | None = None
 
         async def attempt() -> Decision:

@@ -95,7 +95,7 @@ class PrincipalRules:
             at = rule.end()
 
     def principal(self, subject: str) -> str | None:
-        """The name for a subject; None if no rule matches."""
+        """Map a certificate's subject DN to a principal name with the first matching rule; None if none matches."""
         for pattern, replacement, case in self._rules or [(None, "", "")]:
             if pattern is None:
                 return subject

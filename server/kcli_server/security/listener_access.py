@@ -166,7 +166,10 @@ def _tokens(configs: Texts, listener: Listener) -> bearer_tokens.TokenValidator:
 
 
 def unverified_claims(texts: Texts, listener: Listener) -> list[str]:
-    """Return Kafka's error for each signed token claim (aud, iss) that the configs neither check nor waive."""
+    """Return an error message for each JWT claim (aud, iss) whose expected value is not configured.
+
+    The messages are Kafka's. A claim is skipped if the configs explicitly allow any value.
+    """
     configs: Texts = configs_of(texts, listener)
     if not listener.protocol.startswith("SASL") or oauthbearer.MECHANISM not in _words(configs, MECHANISMS):
         return []
@@ -235,7 +238,7 @@ def node_credentials(texts: Texts, listener: Listener, mechanism_config: str) ->
 
 
 def configs_of(texts: Texts, listener: Listener) -> dict[str, str]:
-    """The configs for one listener, without its prefix."""
+    """Return a listener's effective configs, in which `listener.name.<name>.` overrides lose that prefix."""
     prefix = f"{PREFIX}{listener.name.lower()}."
     common = {name: text for name, text in texts.items() if not name.startswith(PREFIX)}
     common.pop("sasl.jaas.config", None)  # a node uses only the mechanism-prefixed variants
@@ -276,7 +279,7 @@ def _check_mechanism(mechanism: str, config: str) -> None:
 
 
 def _entry(configs: Texts, listener: Listener, mechanism: str) -> str | None:
-    """The JAAS entry of a mechanism, from the configs or from the file that Java would read."""
+    """Return a listener's JAAS entry for a SASL mechanism, from sasl.jaas.config or else the JAAS file."""
     entry = _of_mechanism(configs, mechanism, "sasl.jaas.config")
     if not entry:
         return jaas.entry_in_file(os.environ, mechanism, f"{listener.name.lower()}.{SECTION}", SECTION)

@@ -28,12 +28,12 @@ URL = "sasl.oauthbearer.jwks.endpoint.url"
 
 
 class KeySetAddress:
-    """The address of the keys: a URL of the authorization server, or a file."""
+    """The location of the JSON Web Key Set that verifies OAuth tokens: an HTTP(S) URL or a file URL."""
 
     def __init__(self, url: str, trust: Mapping[str, str]) -> None:
-        """`trust` has TLS configs with Kafka's names; without any, the system's certificates are trusted.
+        """Validate the key set's URL, and set up TLS for https. Raises SecurityError.
 
-        Raises SecurityError.
+        `trust` has Kafka's ssl.* configs; if it is empty, the system's CA certificates are trusted.
         """
         try:
             parts = urlsplit(url)

@@ -43,7 +43,7 @@ class Mechanism(Protocol):
     rejection: str
 
     def respond(self, message: bytes) -> Reply | Awaitable[Reply]:
-        """The response to a message of the client. Raises AuthenticationFailed."""
+        """Process the client's next SASL message, and return the server's reply. Raises AuthenticationFailed."""
         ...
 
 

@@ -174,12 +174,11 @@ class RecordDeliveries:
     def _acquire_available(
         self, acquisition: "_Acquisition", first: int, max_records: int, limits: ShareGroupLimits
     ) -> tuple[list[InFlightBatch], int]:
-        """Acquire records that were released, or acquired under a previous leader.
+        """Acquire in-flight records that are available for redelivery, such as those that a member released.
 
-        Returns the records, and how many more may follow.
-
-        Records that were released often may be what makes members fail. They are delivered in smaller and smaller
-        batches, and in the end one by one, so that the others are delivered without them.
+        Return the acquired batches, and how many more records may be acquired. Records that were released often may be
+        what makes members fail. They are delivered in smaller and smaller batches, and in the end one by one, so that
+        the others are delivered without them.
         """
         acquired: list[InFlightBatch] = []
         suspect_count = max(2, -(-limits.max_deliveries // 2))  # the delivery count at which a batch becomes suspect
@@ -216,7 +215,7 @@ class RecordDeliveries:
         return acquired, max_records
 
     def _acquire_new(self, acquisition: "_Acquisition", max_records: int) -> list[InFlightBatch]:
-        """Acquire records that were never acquired before."""
+        """Acquire fetched records for their first delivery, advancing the share partition's end offset."""
         fetched, request = acquisition.fetched, acquisition.request
         first, last = max(self.end_offset, fetched[0][0]), acquisition.last
         if last - first >= max_records:
@@ -376,7 +375,10 @@ class RecordDeliveries:
         return self._finish_immediate_change(change, batches)
 
     def _finish_immediate_change(self, change: StateChange, batches: Iterable[StateBatch]) -> StateChange:
-        """Prepare a share state change that is already applied in memory for writing to the share coordinator."""
+        """Fill in `change` with the current start offset and `batches`, for writing to the share coordinator.
+
+        The change has already been applied in memory.
+        """
         change.start_offset = self.start_offset
         change.complete_count = self.complete_count
         change.state_batches = merge_adjacent(batches)
@@ -396,7 +398,10 @@ class RecordDeliveries:
     # dead letters
 
     def unfinished_dead_records(self, limits: ShareGroupLimits) -> list[DeadRecords]:
-        """Return the archiving records, whose dead-letter records the previous leader may not have written."""
+        """Return the record ranges in state ARCHIVING, which may not have reached the dead-letter topic yet.
+
+        The previous leader may have stopped before writing them.
+        """
         return [
             _dead_records(batch, rejected=batch.delivery_count < limits.max_deliveries)
             for batch in self._batches
@@ -431,7 +436,7 @@ class RecordDeliveries:
     # batches
 
     def _batch_index(self, offset: int) -> int:
-        """The index of the batch that contains this offset."""
+        """Return the index, in the list of in-flight batches, of the batch that contains `offset`."""
         return bisect_right(self._batches, offset, key=lambda batch: batch.first_offset) - 1
 
     def _split_batch(self, index: int, first: int, last: int) -> InFlightBatch:
@@ -498,7 +503,7 @@ class RecordDeliveries:
 
 
 class _Acquisition(NamedTuple):
-    """The parameters that all batches of one acquisition share. `last` is the last offset that it may acquire."""
+    """The parameters of one share group member's attempt to acquire fetched records, up to offset `last`."""
 
     member_id: str
     fetched: Sequence[Range]
@@ -547,7 +552,7 @@ def _dead_records(batch: InFlightBatch, *, rejected: bool) -> DeadRecords:
 
 
 def _runs_of_type(first: int, last: int, types: Sequence[int]) -> Iterator[tuple[int, int, int]]:
-    """The ranges with the same type of acknowledgement: first offset, last offset, type."""
+    """Yield (first offset, last offset, type) for each run of records with the same acknowledgement type."""
     if len(types) == 1:
         yield first, last, types[0]
         return

@@ -29,7 +29,11 @@ T = TypeVar("T")
 
 @value_class
 class ShareCoordinatorConfig:
-    """The number of updates between two snapshots of a state, and the time between checks for redundant records."""
+    """The share coordinator's configs.
+
+    `updates` is the number of update records between two snapshots of a share partition's state. `upkeep_ms` is the
+    interval between checks for redundant __share_group_state records.
+    """
 
     updates: int = 500
     upkeep_ms: int = 300_000
@@ -78,7 +82,7 @@ class StoredShareState:
 
 class ShareCoordinatorShard:
     def __init__(self, config: ShareCoordinatorConfig, exists: Callable[[UUID, int], bool]) -> None:
-        """`exists` says whether a topic has this partition at the time of the call."""
+        """Create an empty shard. `exists(topic_id, index)` checks whether a partition currently exists."""
         self._config = config
         self._exists = exists
         self.states: dict[SharePartitionKey, StoredShareState] = {}
@@ -248,7 +252,7 @@ class ShareCoordinatorShard:
         return stored
 
     def _record(self, stored: StoredShareState, write: StateWrite, leader_epoch: int, now: Now) -> Entry:
-        """Build the log record for a state write: an update with the changes, or a new snapshot after many updates."""
+        """Build the __share_group_state record for a write: an update, or a full snapshot after many updates."""
         state = stored.state
         # Writes of Apache Kafka's leaders may overtake one another: a late one must not undo any progress.
         start_offset, complete_count = max(
@@ -279,7 +283,7 @@ def _apply_update(state: SnapshotValue, update: UpdateValue) -> SnapshotValue:
 
 
 def _decide_each(requests: Iterable[T], decide: Callable[[T], tuple[Entry | None, R]]) -> Decision[list[R | Rejected]]:
-    """Run `decide` for each request, and combine the records and the independent results into one decision."""
+    """Call `decide` for each request, and collect the records to append and each request's result or error."""
     records, results = [], list[R | Rejected]()
     for request in requests:
         try:

@@ -39,7 +39,10 @@ class ShareSession:
         return partitions[start:] + partitions[:start]
 
     def must_report(self, partition: TopicIdPartition, *, records: bool, error: bool) -> bool:
-        """Whether the response must contain a partition: if it has records or an error, and once after an error."""
+        """Return whether the ShareFetch response must include this partition.
+
+        It must if the partition has records or an error, and in the next response after an error.
+        """
         is_reported = records or error or partition in self.unreported
         if error:
             self.unreported.add(partition)
@@ -110,7 +113,7 @@ class ShareSessionCache:
         return session
 
     def is_current(self, session: ShareSession) -> bool:
-        """Whether this is still the session of its member."""
+        """Return whether `session` is still open, and has not been replaced by a newer session of its member."""
         return self._sessions.get((session.group_id, session.member_id)) is session
 
     def has_members(self, group_id: str) -> bool:

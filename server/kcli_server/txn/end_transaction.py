@@ -93,7 +93,10 @@ def end_transaction(
 
 
 def _has_previous_epoch(txn: TransactionMetadata, producer: Producer) -> bool:
-    """Return whether a transactions v2 client has the epoch from before the last EndTxn, and so is retrying it."""
+    """Return whether `producer` has the epoch from just before the last bump, so its EndTxn is a retry.
+
+    This applies to transactions v2, where each EndTxn bumps the producer epoch.
+    """
     if txn.producer_id == producer.id:
         return txn.producer_epoch == producer.epoch + 1
     return txn.previous_producer_id == producer.id and producer.epoch == LAST_EPOCH and txn.producer_epoch == 0

@@ -23,9 +23,9 @@ MAX_DECISION_BYTES = 256 * 1024  # records of one decision; the next one continu
 
 
 class TransactionCoordinatorShard(TransactionStateManager):
-    """The decisions of the transaction coordinator for one partition of its topic.
+    """The transaction coordinator's logic and state for one partition of __transaction_state.
 
-    belongs_here   whether a transactional id belongs to this shard by the current rule
+    belongs_here   whether a transactional id hashes to this partition
     ended_counts   counts ended transactions by their final state
     """
 

@@ -45,7 +45,7 @@ class TransactionState(IntEnum):
 
     @property
     def label(self) -> str:
-        """The name in requests and in the output of tools."""
+        """The state's name as used in the protocol and by Kafka's tools, such as PrepareCommit."""
         return self.name.title().replace("_", "")
 
 
@@ -85,7 +85,7 @@ class TransactionMetadata:
 
     @property
     def is_epoch_exhausted(self) -> bool:
-        """Whether no higher epoch can be given to a client."""
+        """Whether the producer epoch has reached its maximum, so that the next bump needs a new producer id."""
         return self.producer_epoch >= LAST_EPOCH
 
     def is_next_producer_id(self, producer_id: int) -> bool:

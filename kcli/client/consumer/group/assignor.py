@@ -19,7 +19,7 @@ Assignments = dict[str, list[TopicPartition]]
 
 
 class GroupMember(NamedTuple):
-    """A group member and its subscription. `owned` are the partitions that it had in `generation`."""
+    """A consumer group member, with its subscribed topics and the partitions it `owned` in `generation`."""
 
     member_id: str
     instance: str | None

@@ -165,7 +165,7 @@ class ClassicMember:
         return self._rebalance(now_ms) if changed and self.phase is Phase.STABLE else []
 
     def leave(self, now_ms: float) -> list[Effect]:
-        """Commit what has been read, and leave the group; it ends in the phase LEFT."""
+        """Start leaving the consumer group: commit the processed offsets, then send LeaveGroup."""
         if self.phase is Phase.LEFT:
             return []
         self._forget_requests()
@@ -324,7 +324,7 @@ class ClassicMember:
             self._committed.pop(partition, None)
 
     def _next_step(self, now_ms: float) -> list[Effect]:
-        """Start the next step of the current phase."""
+        """Return the next coordinator request to send, if any, given the member's current phase."""
         if self.phase is Phase.LEAVING and not self.epoch.member_id:
             self.phase = Phase.LEFT
             return []

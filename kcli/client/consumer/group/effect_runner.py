@@ -85,11 +85,11 @@ class CoordinatorRequests:
 
     @property
     def has_delayed(self) -> bool:
-        """Whether `send_delayed` has to be called again."""
+        """Whether any coordinator request is still waiting for a connection; `send_delayed` retries those."""
         return bool(self._delayed)
 
     def send_delayed(self) -> None:
-        """Send the requests that had no connection."""
+        """Retry the coordinator requests that could not be sent because there was no connection yet."""
         delayed = self._delayed
         self._delayed = []
         for request, request_epoch, since_ms in delayed:
@@ -163,7 +163,10 @@ class CoordinatorRequests:
                 return self._consumer_heartbeat(request)
 
     def _consumer_heartbeat(self, heartbeat: ConsumerHeartbeat) -> ConsumerGroupHeartbeatRequest:
-        """Build a ConsumerGroupHeartbeat request with all fields set, so that an earlier lost response does no harm."""
+        """Build a full ConsumerGroupHeartbeat request, not just the fields changed since the last heartbeat.
+
+        This way, a lost response to an earlier heartbeat does no harm.
+        """
         configs = self._config
         topics = self._network.topology.topics
         owned = [(topics[topic].topic.id, partition) for topic, partition in heartbeat.owned if topic in topics]

@@ -13,7 +13,7 @@ class FindCoordinator(NamedTuple):
 
 
 class JoinGroup(NamedTuple):
-    """Join the group. `owned` has the partitions that the member has, or had, since `generation`."""
+    """Send a JoinGroup request. `owned` has the partitions assigned to the member as of `generation`."""
 
     member_id: str
     topics: tuple[str, ...]

@@ -58,7 +58,10 @@ class GroupListener:
 
 
 class GroupReader:
-    """Assigns the member's partitions to `fetcher`. `network` must be started."""
+    """Consumes as a member of a consumer group, using `fetcher` to read the assigned partitions.
+
+    `network` must already be started.
+    """
 
     def __init__(
         self,
@@ -191,7 +194,10 @@ class GroupReader:
             self._dispatch(self._member.leave)
 
     def _rejoin(self, timeout_ms: float) -> None:
-        """Rejoin the group after the application was blocked, once the previous member has left."""
+        """Rejoin the consumer group that this consumer left because the application was blocked.
+
+        If leaving is not complete yet, poll the network for up to `timeout_ms` instead.
+        """
         assert self._member, "it was there, or could not have left"
         if self._member.has_left:
             self._has_left = False

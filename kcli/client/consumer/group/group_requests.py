@@ -73,9 +73,9 @@ def offset_fetch_request(config: GroupConfig, partitions: Iterable[TopicPartitio
 
 
 def read_committed_offsets(response: OffsetFetchResponse) -> tuple[int, dict[TopicPartition, int]]:
-    """Return the error code and the committed offsets of an OffsetFetch response; -1 means no committed offset.
+    """Return the error code and the committed offsets of an OffsetFetch response; -1 means no commit.
 
-    Each partition has an error code. UNSTABLE, which only needs a retry, is returned only if there is no other error.
+    If partitions have different errors, the retriable UNSTABLE_OFFSET_COMMIT has the lowest priority.
     """
     partitions = {
         TopicPartition(topic.name, partition.partition_index): partition

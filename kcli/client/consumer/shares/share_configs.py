@@ -15,7 +15,11 @@ MODES = ("batch_optimized", "record_limit")
 
 
 class ShareConfig(NamedTuple):
-    """The configs of a share consumer. If `strict`, it acquires at most `records` at a time, not whole batches."""
+    """The configs of a share consumer.
+
+    `records` is max.poll.records. With `strict`, it is a hard limit; otherwise the broker may exceed it to deliver
+    whole batches.
+    """
 
     group: str
     records: int = 500

@@ -131,7 +131,7 @@ class ShareMember:
         return [Notify(f"The group {self._group} has removed this member; joining again"), *self._retry_later(now_ms)]
 
     def _explain_delay(self, now_ms: float, error: int, message: str | None) -> list[Effect]:
-        """Retry later, and explain the delay once if the group has not started within EXPLAIN_MS."""
+        """Schedule a retry after a coordinator error, and notify the user once if joining exceeds EXPLAIN_MS."""
         if self._delayed_since_ms is None:
             self._delayed_since_ms = now_ms
         effects = self._retry_later(now_ms)

@@ -226,7 +226,7 @@ class ShareReader:
             session.wanted = frozenset(partitions_by_node.get(node, ()))
 
     def _connection(self, node: int, session: ShareSession) -> BrokerConnection | None:
-        """The connection to a node. A session ends with its connection."""
+        """Return the connection to broker `node`, or None. Reset the share session if its connection was lost."""
         connection = self._network.connection_to(node)
         if connection is not self._connections.get(node):
             if node in self._connections and session.reset():

@@ -60,7 +60,7 @@ class ShareSession:
         return self._records.setdefault(partition, AcquiredRecords())
 
     def acquired(self, now_ms: float, lock_ms: int) -> None:
-        """Schedule the renewal of records that were just acquired with a lock of `lock_ms`."""
+        """Schedule the renewal of the acquisition locks of newly fetched records, which expire in `lock_ms`."""
         self._renew_ms = min(self.renew_ms, now_ms + RENEW_AT * lock_ms)
 
     def next_request(

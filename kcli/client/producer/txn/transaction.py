@@ -111,7 +111,7 @@ class Transaction:
 
     @property
     def next_ms(self) -> float:
-        """When `on_time` must be called if no other event happens before."""
+        """Return the time at which the next transaction request is due, or NEVER. Call `on_time` then."""
         return NEVER if self._pending or self._next_request() is None else self._next_step_ms
 
     @property
@@ -216,7 +216,7 @@ class Transaction:
     # --- internals
 
     def _next_request(self) -> Request | None:
-        """The request to send now."""
+        """Return the transaction's next request, if any: FindCoordinator first if the coordinator is unknown."""
         request = self._coordinator_request()
         return FindCoordinator(self._name) if request and self.coordinator is None else request
 

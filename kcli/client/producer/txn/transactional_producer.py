@@ -59,7 +59,7 @@ APIS: dict[type[Request], int] = {
 
 
 class _DelayedRequest(NamedTuple):
-    """A request that waits for a connection."""
+    """A transaction request that cannot be sent until a connection to the broker is open."""
 
     request: Request
     since_ms: float
@@ -241,7 +241,7 @@ class TransactionalProducer(Producer):
         self._wait("EndTxn(false)")
 
     def _wait(self, operation: str) -> None:
-        """Send the requests of the transaction until it is settled."""
+        """Block until the transaction coordinator has completed `operation`, for at most max.block.ms."""
         state = self._transactions.state
         network = self._network
         deadline_ms = network.now_ms() + self._configs.max_block_ms

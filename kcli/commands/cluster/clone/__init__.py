@@ -145,7 +145,9 @@ clone_options = options.together(_source_options, _selection_options, _run_optio
 
 
 def fill(cluster: LocalCluster, request: Request, *, is_new: bool = False) -> Outcome:
-    """Copy records from the source cluster into a locked local cluster, leaving it stopped. Raises Failure.
+    """Copy the source cluster's records into a local cluster, which is left stopped. Raises Failure.
+
+    The caller must hold the local cluster's lock.
 
     After a failure, the nodes that were running are restarted.
     is_new  the cluster was created for this copy; it is removed if the copy fails before the clone's state is saved

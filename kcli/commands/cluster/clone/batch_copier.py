@@ -23,7 +23,7 @@ from kcli_protocol.records.batch import CONTROL, TRANSACTIONAL, Header, header
 
 
 class BatchCopier:
-    """Copies batches into the logs of a stopped cluster.
+    """Writes record batches from a source cluster directly into the log files of a stopped local cluster.
 
     records, bytes  how many were copied so far, by partition
     is_full         whether it has stopped at `max_bytes`

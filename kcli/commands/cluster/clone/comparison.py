@@ -65,7 +65,11 @@ class Comparison:
         return all(self._local.describe_log(TopicPartition(topic, index)).end == 0 for index in range(partitions))
 
     def ranges(self, admin: Admin, source: RangeSource) -> list[OffsetRange]:
-        """Return the ranges to read: the selected part of new partitions, and all after the local end of others."""
+        """Return the offset ranges to copy from the source cluster to the clone.
+
+        A new partition gets the range that the user selected; an already cloned partition resumes at its local end
+        offset.
+        """
         bounds = self._request.bounds
         if self.continued and (bounds.since_ms, bounds.from_offset, bounds.last) != (None, None, None):
             names = few_of([topic.name for topic in self.continued])
@@ -100,7 +104,10 @@ class Comparison:
                     yield TopicPartition(topic.name, partition.id)
 
     def _positions(self, admin: Admin, source: RangeSource) -> dict[TopicPartition, int]:
-        """Return the next offset to copy for each partition without a conflict; 0 if its start is not chosen yet."""
+        """Return the next source offset to copy for each partition; 0 if no start offset has been chosen yet.
+
+        Partitions whose local log conflicts with the source are left out, and added to `conflicts`.
+        """
         positions = {}
         last_records = {}
         for partition in self._partitions_with_leaders():

@@ -57,11 +57,11 @@ class ClonedPartition(NamedTuple):
 
 
 class ClonedTopic(NamedTuple):
-    """A topic of a clone.
+    """The saved state of a topic that was cloned from a source cluster into a local cluster.
 
     id                 the local topic id: the same as at the source, unless the source has no topic ids
     first_local_epoch  records with this or a higher leader epoch were produced locally
-    bounds             select the start offsets of its partitions
+    bounds             the options, such as --since, that select each partition's first offset to copy
     """
 
     id: str
@@ -85,9 +85,9 @@ class Clone(NamedTuple):
 
 
 class Request(NamedTuple):
-    """The options of one clone run.
+    """The command line options for cloning a source cluster, or for updating an existing clone.
 
-    If no topics and groups are specified, the run updates those that the clone already has.
+    If no topics and groups are specified, the topics and groups that were cloned earlier are updated.
     """
 
     origin: Origin | None = None
@@ -148,7 +148,10 @@ def local_configs(source: Iterable[ConfigEntry]) -> dict[str, str]:
 
 
 def first_local_epoch(source: Topic) -> int:
-    """Return a cloned topic's first leader epoch, leaving room for at least 500,000 elections at the source."""
+    """Return the leader epoch at which records produced locally to a cloned topic begin.
+
+    It is high enough to leave room for at least 500,000 more leader elections in the source cluster.
+    """
     return (_highest_epoch(source) + EPOCH_STEP // 2) // EPOCH_STEP * EPOCH_STEP + EPOCH_STEP
 
 
@@ -194,7 +197,10 @@ def first_local_offset(
 
 
 def fit_ranges(ranges: Iterable[OffsetRange], share: float, newest: Iterable[TopicPartition]) -> list[OffsetRange]:
-    """Shorten each range to a fraction of its offsets: the last for partitions in `newest`, otherwise the first."""
+    """Shrink each offset range to the fraction `share` of its length.
+
+    Partitions in `newest` keep their newest offsets; all others keep their oldest.
+    """
     from_end = set(newest)
     shortened = []
     for part in ranges:
@@ -205,7 +211,7 @@ def fit_ranges(ranges: Iterable[OffsetRange], share: float, newest: Iterable[Top
 
 
 def with_partitions(clone: Clone, changes: Mapping[TopicPartition, ClonedPartition]) -> Clone:
-    """The clone with these partitions changed or added."""
+    """Return a copy of the clone's state in which the partitions in `changes` are replaced or added."""
     counts = {name: len(topic.partitions) for name, topic in clone.topics.items()}
     for name, index in changes:
         counts[name] = max(counts[name], index + 1)

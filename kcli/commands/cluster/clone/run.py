@@ -74,7 +74,7 @@ def copy_from_source(cluster: LocalCluster, request: Request) -> Outcome:
 
 
 def _clone_and_connection(cluster: LocalCluster, request: Request) -> tuple[Clone, Connection]:
-    """Return the clone's state with the request's additions, and the connection to its source."""
+    """Return the saved clone state, updated with the command line options, and a source cluster connection."""
     clone = state.load(cluster)
     origin = request.origin or (clone.origin if clone else None)
     if origin is None and (request.topics or request.groups):
@@ -184,7 +184,10 @@ class _Run:
         )
 
     def _confirm(self, ranges: list[OffsetRange], comparison: Comparison) -> list[OffsetRange]:
-        """Print how much will be read, and prompt if that is a lot. Return the ranges, shortened to fit --max-size."""
+        """Print the estimated size of the offset ranges to clone, and prompt for confirmation if it is large.
+
+        Return the ranges, shortened to fit --max-size.
+        """
         request = self._request
         estimate = total(self._source.ranges.estimate(ranges).values())
         if request.max_bytes is not None and estimate.bytes > request.max_bytes:
@@ -249,9 +252,10 @@ class _Run:
     def _copy(
         self, ranges: Sequence[OffsetRange], starts: Mapping[TopicPartition, LogPosition], *, committed: bool
     ) -> tuple[BatchCopier, list[OffsetRange]]:
-        """Copy the ranges.
+        """Copy these offset ranges from the source cluster into the local cluster's logs.
 
-        Return the copier with its counts, and the ranges that the source deleted before they were read.
+        Return the copier, which has the record and byte counts, and the ranges that the source deleted before they were
+        read.
         """
         copier = BatchCopier(self._local, self._source.schemas, committed=committed, max_bytes=self._request.max_bytes)
         reader = self._source.ranges.read(ranges, rate=self._request.rate, markers=not committed, after=starts)

@@ -58,7 +58,10 @@ def schema_copier(
 
 
 def _may_have_own_ids(cluster: LocalCluster) -> bool:
-    """Return whether a clone without copied schemas has a local registry, whose ids could clash with the source's."""
+    """Return whether local schema ids could clash with the schema ids of the source cluster.
+
+    That is the case if the cluster was cloned without schemas, and runs a schema registry.
+    """
     is_clone_without_schemas = cluster.has_file(CLONE_STATE) and not cluster.has_file(CLONE_SCHEMAS)
     return is_clone_without_schemas and any(
         nodes.read_node(directory).registry_port for directory in cluster.directories()
@@ -154,9 +157,9 @@ class SchemaCopier:
             self._notice(f"A {part} in {topic} appears to use schema {schema_id}, which is not in the registry.")
 
     def _fetch_subjects_of(self, schema_id: SchemaId, context: str, topic_subject: str) -> None:
-        """Fetch a schema's subjects, for producers that name subjects after records.
+        """Fetch the subject versions that contain a schema, for producers that name subjects after record types.
 
-        Errors are ignored: decoding needs none.
+        Registry errors are ignored, because records can be decoded without their subjects.
         """
         for subject, number in versions_of(self._registry, schema_id, context, topic_subject)[:MAX_SUBJECTS]:
             with suppress(RegistryError):

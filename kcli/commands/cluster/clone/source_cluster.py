@@ -23,7 +23,7 @@ GroupOffsets = Mapping[str, Mapping[TopicPartition, CommittedOffset]]
 
 
 class Selection(NamedTuple):
-    """The topics and groups of a run, as they are at the source.
+    """The topics and consumer groups selected for cloning, as the source cluster describes them.
 
     topics     each topic's description; None if the source no longer has it
     requested  the topics that the user specified, directly or through a group

@@ -77,7 +77,7 @@ def relevant_files(cluster: HostsCluster, host: Host) -> list[str]:
 
 
 def find_program(programs: Collection[str], version: str) -> str | None:
-    """The program of a host with this version or name; None if there is none."""
+    """Return the name of the installed server build that has this version or name, or None."""
     return next((name for name in sorted(programs) if name == version or name.startswith(f"{version}-")), None)
 
 

@@ -58,7 +58,7 @@ def check_host(cluster: HostsCluster, host: Host, state: HostState) -> HostFindi
 
 
 def too_little_space(cluster: HostsCluster, state: HostState) -> str:
-    """The problem of a host without enough disk space for the program."""
+    """Return the error message for a host with too little disk space to install the server."""
     return (
         f"the disk of {cluster.directory} has {format_size(state.free_bytes)} left, and the program needs "
         f"{format_size(PROGRAM_BYTES)}: free some space, or change `directory`"

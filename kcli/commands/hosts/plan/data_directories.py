@@ -61,7 +61,7 @@ def _not_mounted(cluster: HostsCluster, path: str) -> str:
 
 
 def _dropped(cluster: HostsCluster, host: Host, path: str, directory: DataDirectory) -> list[str]:
-    """Return a problem if a directory that was removed from the inventory still holds data of this cluster."""
+    """Return an error message if a data directory removed from the inventory still holds cluster data."""
     if (directory.meta or {}).get("cluster.id") != cluster.id:
         return []
     if directory.partitions:

@@ -225,7 +225,7 @@ def choose_hosts(cluster: HostsCluster, names: Sequence[str]) -> tuple[Host, ...
 
 
 def check_stop(cluster: HostsCluster, stopping: Collection[str], running: Collection[str]) -> None:
-    """Check that at most one of the running hosts stops, and enough controllers are left. Raises Failure."""
+    """Raise Failure if more than one running host would stop, or the controllers would lose their majority."""
     stopping = {name for name in stopping if name in running}
     if len(stopping) > 1:
         raise Failure(

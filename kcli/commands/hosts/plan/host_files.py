@@ -77,7 +77,10 @@ def version_mapping_command(cluster: HostsCluster, program: str, python: str) ->
 
 
 def _nodes(cluster: HostsCluster, host: Host, program: str) -> str:
-    """Return the content of nodes.json, the nodes that the keeper runs; see kcli.commands.hosts.ssh.keeper."""
+    """Return the content of nodes.json, which tells a host's supervisor process which nodes to run.
+
+    See kcli.commands.hosts.ssh.keeper.
+    """
     start = [start_script(cluster, program)] if cluster.server == KAFKA else [_kcli(cluster), "server-start"]
     nodes = [
         {
@@ -95,7 +98,7 @@ def _nodes(cluster: HostsCluster, host: Host, program: str) -> str:
 
 
 def _kcli(cluster: HostsCluster) -> str:
-    """The path of the launcher."""
+    """Return the path of the script that runs kcli on the hosts."""
     return cluster.path(LAUNCHER)
 
 

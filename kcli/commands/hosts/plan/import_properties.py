@@ -216,9 +216,9 @@ def _host(path: str, configs: Mapping[str, str], listeners: Mapping[str, tuple[s
 
 
 def _hosts(nodes: Sequence[_Node], common: Mapping[str, str], *, needs_zookeeper: bool) -> dict[str, Any]:
-    """Build the inventory's `hosts`. With ZooKeeper nodes, the first three hosts get the controllers.
+    """Build the inventory's `hosts` section from the imported nodes. Raises Failure.
 
-    Raises Failure.
+    If the imported cluster uses ZooKeeper, up to three hosts are given the KRaft controller role.
     """
     by_host: dict[str, list[_Node]] = {}
     for node in nodes:

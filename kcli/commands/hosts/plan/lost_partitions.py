@@ -44,7 +44,7 @@ def names(topics: Sequence[Topic]) -> list[str]:
 
 
 def new_replicas(topics: Sequence[Topic], alive: Collection[int]) -> dict[TopicPartition, Replicas]:
-    """Assign replicas to the topics' partitions, keeping live replicas and adding other live brokers round-robin."""
+    """Return new replica assignments in which replicas on dead brokers move to live brokers, round-robin."""
     brokers = sorted(alive)
     replicas = dict[TopicPartition, Replicas]()
     for topic in topics:

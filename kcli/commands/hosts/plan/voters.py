@@ -67,7 +67,10 @@ def plan_voter_changes(cluster: HostsCluster, quorum: Quorum | None) -> VoterCha
 
 
 def _has_new_disk(quorum: Quorum, node: int) -> bool:
-    """Whether a voter's disk was replaced: then the node is an observer, and the vote still belongs to the old disk."""
+    """Return whether a KRaft voter's disk was replaced.
+
+    The node then fetches as an observer with a new directory id, while the voter set still has its old directory id.
+    """
     (voter,) = (voter for voter in quorum.voters if voter.id == node)
     return any(
         observer.id == node

@@ -13,7 +13,10 @@ OLDEST_GLIBC = 17  # the oldest 2.x for which wheels are still published
 
 
 class Platform(NamedTuple):
-    """What a host's wheels must fit. `python_minor` is 11 for Python 3.11, and `libc` is (2, 36) for glibc 2.36."""
+    """A host's Python version, CPU architecture and libc, which determine the wheels that it can use.
+
+    `python_minor` is 11 for Python 3.11, and `libc` is (2, 36) for glibc 2.36.
+    """
 
     python_minor: int
     machine: str

@@ -75,7 +75,7 @@ class Keeper:
             del self.start_at[name]
 
     def check(self) -> None:
-        """Find nodes that have ended, and rotate the logs of the others."""
+        """Schedule a restart of each node whose process has crashed, and rotate the running nodes' log files."""
         for name, process in [*self.running.items()]:
             path = output_path(self._nodes[name])
             if process.poll() is None:
@@ -102,7 +102,7 @@ def _append_line(path: str, line: str) -> None:
 
 
 def _prepare_process(core: int | None) -> None:
-    """Runs in the new process, before the command of the node."""
+    """Unblock signals and pin the process to a CPU core. Runs in a node's process between fork and exec."""
     signal.pthread_sigmask(signal.SIG_UNBLOCK, SIGNALS)
     if core in os.sched_getaffinity(0):
         os.sched_setaffinity(0, {core})

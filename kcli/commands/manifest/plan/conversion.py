@@ -86,7 +86,7 @@ class Source:
 
 
 class Grant(NamedTuple):
-    """ACLs for several operations on one resource, as another tool spells them."""
+    """The ACLs for several operations on one resource, as read from a tool such as Strimzi or JulieOps."""
 
     operations: Iterable[str]
     kind: str
@@ -152,7 +152,10 @@ class Conversion:
         self.state.setdefault(Resource(USERS, name), {})[mechanism.upper()] = UNSPECIFIED
 
     def quotas(self, entity: Entity, quotas: Mapping[str, Source]) -> None:
-        """Add the quotas that have a Kafka quota name, in snake case or camel case. Other keys stay unused."""
+        """Add an entity's client quotas to the manifest. Keys may be in snake case or camel case.
+
+        Keys that are not Kafka quota names are left unconverted.
+        """
         for key, source in quotas.items():
             name = re.sub("[A-Z]", lambda capital: f"_{capital[0].lower()}", key)
             try:

@@ -31,7 +31,7 @@ PLAIN_INTEGER = re.compile("0|-?[1-9][0-9]*")
 
 
 class OneLine(dict[str, Value]):
-    """A mapping that is always written in braces, so that a file that is truncated inside it is invalid YAML."""
+    """A dict that is written in YAML flow style, `{a: 1}`, so that truncating it makes the file invalid."""
 
 
 class Writer:

@@ -49,7 +49,7 @@ def _project(conversion: Conversion, project: Source, prefix: str, plans: Mappin
 def _topic(
     conversion: Conversion, topic: Source, name: str, owners: Sequence[Source], plans: Mapping[str, Source]
 ) -> None:
-    """Add a topic, and ACLs for the consumers and producers that `owners` list."""
+    """Convert a JulieOps topic to a manifest topic, with ACLs for the consumers and producers in `owners`."""
     plan = topic["plan"].text()
     configs = topic["config"].fields()
     if plan in plans:

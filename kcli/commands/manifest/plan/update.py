@@ -25,7 +25,7 @@ class Update:
         self.notes = list[str]()
 
     def document(self, written: Mapping[str, Value]) -> Document:
-        """Return the updated document for a manifest file whose current content is `written`."""
+        """Return a copy of the parsed manifest `written`, updated to match the cluster's current state."""
         document = dict(written)
         for section in KINDS:
             old = _mapping(written.get(section))

@@ -190,7 +190,7 @@ def _check_values(request: MaxRequest) -> None:
 
 
 def _values(connection: Connection, request: MaxRequest) -> Payloads:
-    """The values of the records. Raises Failure."""
+    """Return the record values for the benchmark: from --payload-file, or random letters. Raises Failure."""
     if request.payload_file is not None:
         pieces = record_options.read_payload_file(request.payload_file, request.payload_delimiter)
         return payloads.drawn_pieces(pieces, seed=0)

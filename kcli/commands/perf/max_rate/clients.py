@@ -39,7 +39,7 @@ WaitForStart = Callable[[], float]
 
 
 class Workload(NamedTuple):
-    """The parts of the load that are the same in all steps of the search.
+    """The client configs and records that `kcli perf max` uses at every rate that it tries.
 
     record_bytes       the average size of a record's key, value and headers
     limits_end_to_end  whether the search has a limit on the end-to-end latency, and so must measure it
@@ -57,7 +57,10 @@ class Workload(NamedTuple):
 
 
 class _StepProducer:
-    """Produces its share of a step's rate. When the buffer is full, a record waits, and its latency grows."""
+    """One of the producers that together send records at a benchmark step's target rate.
+
+    When the producer's buffer is full, records wait, and the wait counts toward their latency.
+    """
 
     def __init__(self, network: Network, workload: Workload, topic: str, plan: StepPlan, number: int) -> None:
         self._network = network

@@ -43,7 +43,7 @@ class Phase(StrEnum):
 
 
 class StepPlan(NamedTuple):
-    """The plan of one step: rest for `rest_ms`, then produce for `warmup_ms`, and continue for `measured_ms`.
+    """One fixed-rate benchmark step: idle for `rest_ms`, warm up for `warmup_ms`, measure for `measured_ms`.
 
     patience_ms  the step is abandoned when its records are overdue by this long
     """
@@ -85,7 +85,7 @@ class Evidence(NamedTuple):
 
 
 class Measurement(NamedTuple):
-    """The result of a step. Latencies count from the time at which a record was due.
+    """The results of one fixed-rate benchmark step. Latency is measured from a record's scheduled send time.
 
     latencies       of the measured time; also of the warm-up if the step ended early
     unacknowledged  how many of those records were never acknowledged; each counts with the time that it had waited
@@ -119,7 +119,7 @@ class Measurement(NamedTuple):
 
     @property
     def achieved_per_s(self) -> float:
-        """The rate at which records were both written and read."""
+        """Return the lower of the produce rate and the slowest consumer group's rate, in records per second."""
         return min(self.written_per_s, inf if self.read_per_s is None else self.read_per_s)
 
 

@@ -37,7 +37,10 @@ def measure(
     notice: Callable[[str], None],
     on_progress: Callable[[float], None],
 ) -> Measurement:
-    """Run a step. Each group has a consumer for each producer. `on_progress` gets the elapsed ms. Raises Failure."""
+    """Run one fixed-rate benchmark step in producer and consumer processes, and return its measurements.
+
+    Each consumer group has one consumer per producer. `on_progress` receives the elapsed ms. Raises Failure.
+    """
     members = range(min(plan.producers, partitions))
     clients: list[Client] = [partial(produce, number=number) for number in range(plan.producers)]
     clients += [partial(consume, group=group, member=member) for group in range(workload.groups) for member in members]

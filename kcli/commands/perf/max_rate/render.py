@@ -200,7 +200,7 @@ def _end_to_end_conclusion(result: Row) -> list[str]:
 
 
 def curve_steps(result: Row) -> list[Row]:
-    """Return the last step at each rate, sorted by rate."""
+    """Return the points of the latency curve: the last benchmark step at each produce rate, sorted by rate."""
     return [step for _, step in sorted({step["records_per_second"]: step for step in result["steps"]}.items())]
 
 
@@ -255,7 +255,7 @@ def _latency(step: Row, percentile: str) -> str:
 
 
 def is_lower_bound(step: Row) -> bool:
-    """Whether the latencies of a step are only lower bounds."""
+    """Return whether so many records were never acknowledged that a benchmark step understates its latency."""
     return bool(step["unanswered"] > UNACKNOWLEDGED_SHARE * step["records"])
 
 

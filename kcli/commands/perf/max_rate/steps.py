@@ -17,7 +17,7 @@ FAST_STEPS = 10
 
 
 class StepRunner:
-    """Runs the steps of a search for the highest rate. `line` shows the progress and the notices."""
+    """Runs the fixed-rate benchmark steps of `kcli perf max`, and shows progress and warnings on `line`."""
 
     def __init__(self, workload: Workload, topic: SearchTopic, line: ProgressBar) -> None:
         self._workload = workload
@@ -26,7 +26,10 @@ class StepRunner:
         self.record_bytes = workload.record_bytes + RECORD_FRAME_BYTES
 
     def measure(self, plan: StepPlan) -> Measurement:
-        """Run a step. Raises Failure."""
+        """Run one fixed-rate benchmark step once the brokers have disk space for it, and return its measurements.
+
+        Raises Failure.
+        """
         topic = self._topic
         size = plan.records * self.record_bytes
         self._announce("The next step writes up to", size)
@@ -49,7 +52,7 @@ class StepRunner:
         print_message(render.step_line(step))
 
     def announce_search(self, goal: Goal) -> None:
-        """Say how much a search may write, which depends on the rate that it finds."""
+        """Print an estimate of how much data the whole `kcli perf max` benchmark will write."""
         bytes_per_s = min(goal.max_rate * self.record_bytes, TYPICAL_RATE)
         size = bytes_per_s * (goal.confirm_ms + FAST_STEPS * goal.step_ms) / 1000
         self._announce(f"If it reaches {format_size(int(bytes_per_s))}/s, the search writes about", size)

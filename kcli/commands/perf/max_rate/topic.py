@@ -152,7 +152,10 @@ class SearchTopic:
         )
 
     def make_room(self, size: float, on_wait: Callable[[], None]) -> None:
-        """Prepare for a step that writes this many bytes. Raises Failure if they do not fit."""
+        """Ensure that the brokers have disk space for a benchmark step that writes `size` bytes.
+
+        A temporary topic may be deleted and recreated to free space. Raises Failure if the data does not fit.
+        """
 
         def fits() -> bool:
             room_bytes = self.room_bytes()

@@ -83,11 +83,14 @@ class _Rack:
         self._round = 0
 
     def restart_rounds(self) -> None:
-        """Prepare for the round numbers to restart at 0."""
+        """Forget the last replica placement round, so that the caller can number its rounds from 0 again."""
         self._round = -1
 
     def next(self, round_: int, max_count: int = 1) -> list[int]:
-        """Return up to `max_count` brokers of this rack without a replica of the partition placed in `round_`."""
+        """Return this rack's next `max_count` brokers in round-robin order, to place a partition's replicas on.
+
+        `round_` identifies the partition. No broker is returned twice in one round, so the result may be shorter.
+        """
         if self._round != round_:
             self._round = round_
             self._index = 0

@@ -32,7 +32,7 @@ class BalanceScope(NamedTuple):
         return layout
 
     def topics(self, layout: ReplicaLayout) -> set[str]:
-        """The topics that may move."""
+        """Return the topics whose replicas may be moved, according to --topic and --exclude-topic."""
         return replica_placement.selected_topics(layout, self.topic, self.exclude_topic)
 
     def restrictions(self) -> Iterator[str]:

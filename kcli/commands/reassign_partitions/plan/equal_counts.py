@@ -162,9 +162,9 @@ class _ReplicaBalancer:
         )
 
     def _move_by_way_of(self, between: int, source: int, destination: int) -> bool:
-        """Move a replica to the broker `between`, and another one from there to `destination`.
+        """Shift load from broker `source` to `destination` indirectly, with two replica moves through `between`.
 
-        Returns False if that is not possible.
+        Return False, and move nothing, if that is not possible.
         """
         first = self._best_partition(source, between)
         if first is None:

@@ -74,7 +74,10 @@ class _Pass(NamedTuple):
 
 
 class _Plan(NamedTuple):
-    """A balancing plan. `worth` is the maximum number of copied bytes that its improvement in balance justifies."""
+    """A set of replica moves that improves the cluster's balance.
+
+    `worth` is the maximum number of bytes that it is worth copying for this improvement.
+    """
 
     moves: Moves
     worth: float

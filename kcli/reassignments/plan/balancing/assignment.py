@@ -39,7 +39,7 @@ class Move(NamedTuple):
 
 
 class Problem(NamedTuple):
-    """The input of the balancing search: the partitions' brokers, and the constraints on moving them.
+    """The input of the replica balancing algorithm: the current assignment, and the constraints on moves.
 
     original       each partition's brokers before the plan; a move back to one of them copies nothing
     assigned       each partition's brokers at the start of the search
@@ -190,7 +190,7 @@ class Assignment:
         return limit, best
 
     def affordable_destinations(self, partition: int, source: int) -> Sequence[int]:
-        """The brokers to which a partition may move from `source`, within the bytes that may still be copied."""
+        """Return the brokers to which a replica on `source` may move without exceeding the budget of copied bytes."""
         destinations = self.destinations(partition, source)
         original = self.original[partition]
         if self.sizes[partition] <= self.spare_bytes or source not in original:
@@ -202,7 +202,7 @@ class Assignment:
         self.log.append(Move(partition, source, destination))
 
     def undo_to(self, log_length: int) -> None:
-        """Undo the moves after the first `log_length`."""
+        """Roll back the most recent replica moves until only `log_length` moves remain in the move log."""
         while len(self.log) > log_length:
             partition, source, destination = self.log.pop()
             self._transfer(partition, destination, source)

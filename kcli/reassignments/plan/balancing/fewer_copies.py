@@ -152,7 +152,10 @@ class _Annealing:
         return self._best
 
     def _undo_copies(self) -> None:
-        """Go back to the original replicas, as far as the hard rules allow. The cheapest plans are close to them."""
+        """Move replicas back to their original brokers wherever the placement constraints allow.
+
+        The plans that copy the least data are close to the original assignment.
+        """
         replicas = self._replicas
         for partition, position in self._slots:
             brokers = replicas.assigned[partition]

@@ -63,7 +63,7 @@ class Measures(NamedTuple):
         )
 
     def above(self, limits: "Measures") -> list[str]:
-        """The names of the measures that exceed their limits."""
+        """Return the names of the imbalance metrics, such as "disk", whose values exceed those in `limits`."""
         return [name for name, value, limit in zip(self._fields, self, limits, strict=True) if value > limit]
 
     def has_uneven_topics(self, limits: "Measures") -> bool:
@@ -92,7 +92,7 @@ VIOLATION_WEIGHTS = Measures(disk=8, traffic=4, count_spread=0.25, worst_topic=0
 
 
 class Load:
-    """The load of each broker during a search: its bytes, or its bytes per second.
+    """Each broker's disk usage (bytes) or traffic (bytes per second), updated while moves are planned.
 
     shares      the fair share of each broker; 0 for a broker that is left out of the balance
     negligible  an excess over the share that is always within the limit, however small the share is

@@ -21,10 +21,10 @@ _UNPINNED_TOPICS = 0.08
 def leader_assignment(
     layout: NumberedLayout, replicas: Sequence[Sequence[int]], movable: Iterable[int] = ()
 ) -> Assignment:
-    """Return an Assignment for balancing leaders, in which each partition chooses among its `replicas`.
+    """Return the initial leader of each partition, as the starting point for balancing leaders.
 
-    A partition starts with its current leader if that is still a replica and, for a movable partition, is allowed to
-    lead.
+    A partition keeps its current leader if that broker is still among its `replicas` and, for a movable partition, is
+    allowed to lead.
     """
     original = [before[:1] for before in layout.replicas]
 
@@ -70,7 +70,7 @@ def leaders_by_rule(layout: NumberedLayout, replicas: Sequence[Sequence[int]]) -
 
 
 def leaders_to_pin(layout: NumberedLayout, leaders: Assignment) -> dict[int, int]:
-    """Return the partitions, with their leaders, whose leader replica must not move while unequal disks are balanced.
+    """Return the leader replicas (partition: broker) that must stay put when disks of unequal size are balanced.
 
     To fill large disks without giving them more traffic, the search would move whole topics with much data and little
     traffic to them, and the other brokers could then lead no part of those topics. So leaders are pinned, except in the
@@ -105,7 +105,7 @@ def in_order(replicas: Sequence[int], leader: Sequence[int], demoted: Collection
 def spread_takeovers(
     replicas: Sequence[list[int]], changed: Collection[int], movable: Collection[int], open_brokers: Collection[int]
 ) -> None:
-    """Order the followers so that the partitions of a failed broker get many different leaders.
+    """Reorder followers so that, if a broker fails, its leaderships spread over many other brokers.
 
     Kafka elects the first in-sync replica, which is the second in the list if the leader fails. Partitions that change
     anyway are always reordered; other movable partitions only where one broker would take over too many.

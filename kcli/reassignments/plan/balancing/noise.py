@@ -34,10 +34,12 @@ class _BrokerLoad(NamedTuple):
 
 
 class Standing(NamedTuple):
-    """How well balanced an assignment is. The loads are sorted, because nothing is gained if brokers only trade places.
+    """The balance metrics of a replica assignment, used to compare it before and after a plan.
 
-    mean_count  the replicas of an average broker
-    mean_bytes  the bytes of an average broker
+    The broker loads are sorted, because nothing is gained if two brokers only swap their loads.
+
+    mean_count  the average number of replicas per broker
+    mean_bytes  the average bytes per broker
     """
 
     disks: Sequence[_BrokerLoad]

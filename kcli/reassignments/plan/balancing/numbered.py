@@ -10,11 +10,10 @@ _MIXED_DISKS = 1.1
 
 
 class NumberedLayout:
-    """A replica layout with everything numbered from 0, for the search.
+    """A replica layout with brokers, racks, topics and partitions replaced by list indexes, for speed.
 
-    A broker is *open* if it may get replicas. The other brokers keep theirs, and are left out of the balance.
-
-    The heaviest partition has the number 0, so names only break ties.
+    A broker is *open* if it may get replicas. The other brokers keep their replicas, and are left out of the balance.
+    The largest partition has the index 0, so names only break ties.
 
     capacities    of each broker; 0 if it is not open, and 1 for the open ones unless all of them report their disks
     rates         of each partition; 0 if it is only a sample, which must not decide where replicas go
@@ -76,7 +75,7 @@ class NumberedLayout:
         return replicas
 
     def partitions(self, tps: Collection[TopicPartition]) -> list[int]:
-        """The numbers of these partitions, the heaviest first."""
+        """Return the list indexes that represent these topic partitions, the largest partition first."""
         return [partition for partition, tp in enumerate(self.topic_partitions) if tp in tps]
 
     def numbers(self, broker_ids: Iterable[int]) -> list[int]:

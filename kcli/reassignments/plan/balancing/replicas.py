@@ -15,7 +15,9 @@ from kcli.text.units import format_size
 
 
 class ReplicaAssignment(Assignment):
-    """An Assignment of replicas. No move makes a partition's racks less even, or breaks its placement rule.
+    """A mutable assignment of replicas to brokers, which the balancing search changes one move at a time.
+
+    No move makes a partition's spread over racks less even, or breaks its placement rule.
 
     placements  for the partitions that are being placed, the brokers that may hold them. Replicas on other brokers are
                 removed at once; `shrink` and `grow` then restore the factor
@@ -177,7 +179,10 @@ class ReplicaAssignment(Assignment):
                 self.move(partition, source, destination)
 
     def move_to(self, moves: Moves) -> None:
-        """Apply a plan's moves. Where possible, a replica is replaced by one in the same rack."""
+        """Move replicas so that each partition in `moves` is on its target brokers.
+
+        Where possible, a replica is replaced by a replica in the same rack.
+        """
         layout = self._layout
         racks = self._layout.racks
         for partition in layout.partitions(moves):

@@ -20,7 +20,7 @@ from kcli.reassignments.plan.balancing.swaps import MIN_GAIN, by_broker, make_ch
 
 
 class _PriceSteps(NamedTuple):
-    """How a missed balance goal gains weight in the search: by `factor` in each round, at most `times` times."""
+    """How the balancing search raises the weight of an unmet goal: by `factor` per round, up to `times` times."""
 
     factor: float
     times: int
@@ -56,7 +56,7 @@ _MOVES_PER_REPORT = 500
 
 
 def is_improvement(before: float, after: float) -> bool:
-    """Whether a violation has fallen by enough to be worth moves."""
+    """Return whether the imbalance score fell enough, from `before` to `after`, to justify moving replicas."""
     return after < before - _NOTICEABLE or after == 0 < before
 
 
@@ -85,15 +85,15 @@ class Search:
         self._raises = Counter[tuple[str, int]]()
 
     def balance(self) -> None:
-        """Search until the aims are reached or improvements become negligible.
+        """Move replicas until the brokers are balanced, or further improvements become negligible.
 
-        If within the limits already, move nothing.
+        Nothing moves if the imbalance is already within the limits.
         """
         if present_violation := self.assignment.violation():
             self._run_rounds(present_violation)
 
     def improve(self, topics: Iterable[int] = ()) -> None:
-        """Search even if the assignment is within its limits, and spread `topics` more evenly than before."""
+        """Keep improving the balance even if it is already within limits, giving extra weight to `topics`."""
         for topic in topics:
             self.assignment.topic_counts[topic].price *= _PRICE_STEPS["worst_topic"].factor
         self._run_rounds(math.inf)

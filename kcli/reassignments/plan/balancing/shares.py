@@ -79,7 +79,7 @@ def _rack_bounds(load_by_factor: Mapping[int, float], rack_sizes: Sequence[int])
 
 
 def _fill(total: float, capacities: Sequence[float], bounds: Sequence[tuple[float, float]]) -> list[float]:
-    """Fill all racks to the same level until they hold `total`, but each within its bounds."""
+    """Divide the load `total` among racks in proportion to capacity, within each rack's (min, max) bounds."""
 
     def loads_at(level: float) -> list[float]:
         return [

@@ -13,7 +13,7 @@ from kcli.reassignments.plan.balancing.replicas import ReplicaAssignment
 
 
 class Overload(NamedTuple):
-    """The broker that is furthest above the limit of a load, and its heaviest partition.
+    """The most overloaded broker for one kind of load, and the partition that contributes most to that load.
 
     load          "disk" in bytes; "traffic" or "leader traffic" in bytes per second
     share         the broker's fair share of that load

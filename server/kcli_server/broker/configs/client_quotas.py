@@ -86,6 +86,9 @@ def limits(quotas: Quotas) -> QuotaLimits:
 
 
 def _part(part: QuotaEntity) -> EntityPart:
-    """Convert a quota entity, normalizing an IP address. An invalid address is kept, and matches no client."""
+    """Convert one component of a quota entity to (type, name), normalizing the name if it is an IP address.
+
+    An invalid address is kept, and matches no client.
+    """
     name = part.entity_name
     return part.entity_type, (address(name) or name) if name and part.entity_type == IP else name

@@ -62,7 +62,9 @@ class CoordinatorLogReader:
         clock: Clock,
         load_bytes: int,
     ) -> None:
-        """`find` returns this node's replica, or raises Rejected.
+        """Create a reader for the partitions of a coordinator's internal `topic`, whichever broker leads them.
+
+        `find` returns this node's replica of a partition, or raises Rejected.
 
         `connections` must be dedicated to this reader, as it transfers a lot of data.
         """

@@ -32,7 +32,7 @@ PARTITIONS_ADDED = (
 
 
 class CoordinatorRuntime(Generic[C]):
-    """The shards of one coordinator's topic on this broker."""
+    """Manages a coordinator's shards: one for each partition of its internal topic that this broker leads."""
 
     def __init__(
         self,
@@ -45,7 +45,7 @@ class CoordinatorRuntime(Generic[C]):
         migration: LegacyGroupMigration | None = None,
         counts: Counter[str] | None = None,
     ) -> None:
-        """Create the runtime for the shards of one coordinator's topic.
+        """Create the manager of a coordinator's shards, one per partition of its internal `topic` led here.
 
         make_core   creates a partition's core: the state machine that makes the coordinator's decisions
         partitions  how many partitions the topic gets when it is created
@@ -70,18 +70,24 @@ class CoordinatorRuntime(Generic[C]):
         return partition_for(key, self._partitions)
 
     def shard_for(self, key: str) -> CoordinatorShard[C]:
-        """The shard of a group, or of a transactional id, loaded or not. Raises Rejected(NOT_COORDINATOR)."""
+        """Return the coordinator shard that owns `key`, a group id or transactional id, even if still loading.
+
+        Raises Rejected(NOT_COORDINATOR) if this broker does not lead the shard's partition.
+        """
         return self.shard_at(self.partition_for(key))
 
     def shard_at(self, index: int) -> CoordinatorShard[C]:
-        """The shard of a partition, loaded or not. Raises Rejected(NOT_COORDINATOR)."""
+        """Return the coordinator shard for partition `index` of the internal topic, even if still loading.
+
+        Raises Rejected(NOT_COORDINATOR) if this broker does not lead that partition.
+        """
         shard = self._shards.get(index)
         if shard is None:
             raise Rejected(ErrorCode.NOT_COORDINATOR)
         return shard
 
     def __contains__(self, index: int) -> bool:
-        """Whether there is a shard for this partition, loaded or not."""
+        """Return whether this broker has a coordinator shard for partition `index`, even if still loading."""
         return index in self._shards
 
     def __iter__(self) -> Iterator[CoordinatorShard[C]]:

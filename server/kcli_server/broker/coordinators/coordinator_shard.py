@@ -181,7 +181,10 @@ class CoordinatorShard(Generic[C]):
         return StagedDecision(self, decision.response)
 
     async def read(self, read: Callable[[C], R]) -> R:
-        """Read from the core, and return the result once that state is committed. Raises Rejected, as `decide`."""
+        """Call `read` on the coordinator's state, and return its result once that state is committed.
+
+        Raises Rejected like `decide`.
+        """
         return await self.decide(lambda core, _: Decision((), read(core)))
 
     def decide_unawaited(self, decide: Callable[[C, Now], Decision[None]]) -> None:
@@ -284,7 +287,7 @@ class CoordinatorShard(Generic[C]):
             self.core.replay(entry, base_offset + index, producer_id)
 
     def _append(self, data: bytes, append: Append) -> int:
-        """Append a batch; return its base offset. Raises Rejected."""
+        """Append a record batch to the coordinator's partition, and return its base offset. Raises Rejected."""
         try:
             appended = append(data, all_replicas=True, origin=AppendOrigin.COORDINATOR)
         except Rejected as error:
@@ -442,7 +445,7 @@ class CoordinatorShard(Generic[C]):
             logger.info("%s: %s", self.partition, error)
 
     def _add_migrated(self, records: Sequence[Record], persist: bool) -> None:
-        """Replay records from another partition, and with `persist` append them, too.
+        """Replay group records migrated from another partition; with `persist`, also append them to this log.
 
         Raises Rejected if that is not possible.
         """

@@ -89,7 +89,10 @@ class ShardMigration:
             self._shared.done.add(tp)
 
     async def _search(self, scan: MisplacedRecordScan, until_ms: int) -> bool:
-        """Search the other partition; return whether the search is complete."""
+        """Scan the __consumer_offsets partition in which version 0.1 may have misplaced this shard's groups.
+
+        Retry until `until_ms`, and return whether the scan is complete.
+        """
         while True:
             try:
                 await self._shared.reader.read(self._source.index, scan.next_offset, scan.read_batch)

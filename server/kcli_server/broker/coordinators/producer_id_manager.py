@@ -14,7 +14,10 @@ Block = tuple[int, int]  # first id, count
 
 class ProducerIdManager:
     def __init__(self, allocate: Callable[[], Awaitable[Block]]) -> None:
-        """`allocate` gets a block of ids from the controller, or raises Rejected."""
+        """Create the broker's supply of producer ids.
+
+        `allocate` gets a block of ids from the controller, or raises Rejected.
+        """
         self._allocate = allocate
         self._next = self._end = 0
         self._lock = asyncio.Lock()

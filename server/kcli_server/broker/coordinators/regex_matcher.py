@@ -33,7 +33,7 @@ class KnownMatches(NamedTuple):
 
 class RegexMatcher:
     def __init__(self, work: ProcessQueue, clock: Clock, topics: Callable[[], Mapping[str, Any]]) -> None:
-        """`topics` returns all existing topics, by name."""
+        """Create a matcher for regex topic subscriptions. `topics` returns all existing topics, by name."""
         self._work, self._clock, self._current_topics = work, clock, topics
         self._cache: dict[str, KnownMatches] = {}  # by expression, the most recently used last
         self._size = 0
@@ -52,7 +52,7 @@ class RegexMatcher:
     async def matching_names(
         self, regex: str, names: Sequence[str], is_needed: Callable[[], bool] = lambda: True
     ) -> list[str]:
-        """The names that an expression matches. `is_needed` says whether the result is still needed.
+        """Return the `names` that `regex` matches, stopping early once `is_needed` returns False.
 
         Raises Rejected(INVALID_REGULAR_EXPRESSION).
         """

@@ -20,7 +20,7 @@ class ShardTurns:
         self._busy = False
 
     def take(self, wake: Callable[[], None]) -> None:
-        """Call `wake` now, or after the shards that are already waiting.
+        """Run a shard's `wake` callback now, or queue it behind the callbacks of other coordinator shards.
 
         The event loop runs other work between calls.
         """
@@ -48,7 +48,7 @@ class ShardTimers:
         self._wake_ms = 0
 
     def set(self, key: Hashable, at_ms: int, *, stay: bool = False) -> None:
-        """Set the timer for `key`. With `stay`, an existing timer keeps its deadline."""
+        """Schedule the timer `key` to expire at `at_ms`. With `stay`, an existing timer keeps its deadline."""
         if stay and key in self._due:
             return
         self._due[key] = at_ms

@@ -80,7 +80,10 @@ class ShareStateClient:
         clock: Clock,
         create_topic: Callable[[], Awaitable[object]],
     ) -> None:
-        """`create_topic` creates __share_group_state, which the first share group needs."""
+        """Create the client through which this broker sends requests to share coordinators.
+
+        `create_topic` creates __share_group_state, which the first share group needs.
+        """
         self._node_id = node_id
         self._image = image
         self._coordinator = coordinator

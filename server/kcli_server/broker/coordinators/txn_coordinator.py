@@ -47,7 +47,8 @@ class TxnCoordinator:
     ) -> None:
         """Create the transaction coordinator.
 
-        `markers` writes the markers of partitions that this broker leads; `peers` carries those for other brokers.
+        `markers` writes transaction markers to the partitions that this broker leads; `peers` sends markers to other
+        brokers.
         """
         number = config.number
         self._image, self._producer_ids, self._clock = image, producer_ids, clock

@@ -88,7 +88,7 @@ class TxnMarkerSender:
         peers: BrokerConnections,
         write: Callable[[WriteTxnMarkersRequest], Awaitable[WriteTxnMarkersResponse]],
     ) -> None:
-        """`write` writes the markers of partitions that this broker leads."""
+        """Create the sender of transaction markers. `write` handles the partitions that this broker leads."""
         self._node_id = node_id
         self._image = image
         self._peers = peers

@@ -60,7 +60,11 @@ class TxnMarkerWriter:
         clock: Clock,
         patience_ms: int,
     ) -> None:
-        """`find` returns the replica on this node, or raises Rejected. `patience_ms` is the timeout for replication."""
+        """Create the writer that appends transaction markers to the partitions that this broker leads.
+
+        `find` returns this node's replica of a partition, or raises Rejected. `patience_ms` is the timeout for
+        replication.
+        """
         self._find = find
         self._groups = groups
         self._clock = clock

@@ -38,7 +38,10 @@ Send = Callable[[AssignReplicasToDirsRequest], Awaitable[AssignReplicasToDirsRes
 
 class AssignmentsManager:
     def __init__(self, node: NodeId, broker_epoch: Callable[[], BrokerEpoch], send: Send) -> None:
-        """`send` sends a request to the active controller, or raises Rejected."""
+        """Create the manager that reports each replica's log directory to the controller.
+
+        `send` sends a request to the active controller, or raises Rejected.
+        """
         self._node_id = node
         self._broker_epoch = broker_epoch
         self._send_request = send

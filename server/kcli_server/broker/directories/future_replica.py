@@ -42,7 +42,10 @@ class FutureReplica:
         return self.partition.log.leo - self.log.leo
 
     def step(self, max_bytes: int) -> int:
-        """Copy about `max_bytes`, at least one batch; return how many bytes. Raises StorageFailed, Rejected."""
+        """Copy about `max_bytes` of the log to the future replica, and return the number of bytes copied.
+
+        At least one batch is copied, if any is left. Raises StorageFailed, Rejected.
+        """
         position = self._core.position
         response = self._fetch(position, max_bytes)
         effects = self._core.on_fetch_response(position, response)

@@ -31,7 +31,11 @@ class ReplicaDirectories:
         throttle: ReplicationThrottle,
         moved: Callable[[Partition], None],
     ) -> None:
-        """`throttle` and `moved` are passed on to `ReplicaMoves`."""
+        """Set up the tracking of each replica's log directory.
+
+        `throttle` limits the rate of moves between log directories. `moved` is called when a move gives a partition a
+        new log.
+        """
         self._node_id = environment.node_id
         self._logs = environment.logs
         self._image = environment.image
@@ -96,9 +100,9 @@ class ReplicaDirectories:
         return topic is not None and self._logs.future_logs.get(topic.name, index) is not None
 
     def _is_known(self, registration: Registration, partition: Partition) -> bool:
-        """Return whether the controller certainly knows the replica's log directory.
+        """Return True if the cluster metadata is certain to have the replica's current log directory.
 
-        False means that a full check is needed.
+        This is a quick check: False means only that the caller must compare the directories in full.
         """
         if (
             partition.log.failed

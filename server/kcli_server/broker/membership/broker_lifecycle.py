@@ -230,13 +230,16 @@ class BrokerLifecycle:
                     )
 
     async def restore_registration(self) -> None:
-        """Register this broker again if a client has unregistered it, for a reset of the cluster. Raises Rejected."""
+        """Register this broker again if it was removed with UnregisterBroker. Raises Rejected.
+
+        This is part of resetting the cluster.
+        """
         if self._node_id not in self._metadata.image.brokers:
             await self._register()
             self.heartbeat_now()
 
     def _warn_once(self, what: str, error: Rejected) -> None:
-        """Log a warning once, not with every heartbeat."""
+        """Log `what` and the error as a warning, unless an earlier heartbeat has already logged the same text."""
         text = f"{what}: {error}"
         if text not in self._warnings:
             logger.warning("%s", text)

@@ -23,7 +23,7 @@ logger = logging.getLogger(__name__)
 
 class ControllerRegistration:
     def __init__(self, config: NodeConfig, channel: ControllerChannel, incarnation: UUID) -> None:
-        """`incarnation` identifies this process."""
+        """Prepare to register this node as a controller. `incarnation` is the unique id of this process."""
         self._config = config
         self._channel = channel
         self._incarnation = incarnation

@@ -59,7 +59,7 @@ async def _when_replicated(
 
 
 def replication_error(partition: Partition, leader_epoch: LeaderEpoch, next_offset: int) -> ErrorCode:
-    """The error for batches that have waited for their replicas, or NONE if they are committed.
+    """Return the error code for an acks=all Produce whose wait for replication has ended; NONE on success.
 
     leader_epoch  the leader epoch in which the batches were appended
     next_offset   the offset after the last batch

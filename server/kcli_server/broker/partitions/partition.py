@@ -108,7 +108,7 @@ class Partition:
 
     @property
     def leo(self) -> int:
-        """The log end offset, without staged batches."""
+        """Return the log end offset, excluding batches that are buffered but not yet written to the log."""
         return self.log.leo if self.leader is None else self.leader.leo
 
     @property
@@ -288,7 +288,7 @@ class Partition:
         return appended
 
     def write(self) -> None:
-        """Write everything staged. After an error, `log.failed` is set."""
+        """Write the buffered record batches to the partition's log. After a storage error, `log.failed` is set."""
         log = self.log
         leader = self.leader
         size = self._staged_bytes
@@ -367,9 +367,10 @@ class Partition:
     # replication as a follower
 
     def handle_fetch_response(self, position: Position, response: PartitionData) -> Locate | BackOff | None:
-        """Handle the leader's response to a fetch from `position`; return an effect that is left to the fetcher.
+        """Apply the leader's Fetch response to this follower replica, which had fetched from `position`.
 
-        Raises Rejected: the records cannot be appended; StorageFailed.
+        Return what the replica fetcher must do next: Locate (look up the leader's offset range), BackOff, or None.
+        Raises Rejected if the records cannot be appended, and StorageFailed.
         """
         core = self.follower
         return None if core is None else self._apply_follower_effects(core, core.on_fetch_response(position, response))

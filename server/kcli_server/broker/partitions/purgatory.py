@@ -20,7 +20,7 @@ class FetchWaiter(Protocol):
     def follows(self) -> bool: ...
 
     def watch_also(self, partition: "WatchedPartition") -> None:
-        """Wait for this partition, too."""
+        """Add a partition to those whose new records wake this waiting Fetch request."""
         ...
 
     def data_added(self, size: int) -> None: ...
@@ -143,7 +143,10 @@ class ReplicationWait:
     """A Produce request that waits for the high watermarks of several partitions, or until it times out."""
 
     def __init__(self, waits: Collection[tuple[OffsetWaiters, int]], timeout_ms: int) -> None:
-        """`waits` has the waiters of each partition, and the offset that its high watermark must reach."""
+        """Start waiting for a Produce request's records to be replicated, for at most `timeout_ms`.
+
+        `waits` has one pair per partition: its OffsetWaiters, and the offset that its high watermark must reach.
+        """
         loop = asyncio.get_running_loop()
         self._future: asyncio.Future[None] = loop.create_future()
         self._remaining = len(waits)

@@ -48,9 +48,9 @@ class RejectedBatches:
         self._last_noted_ms = 0
 
     def has_recent(self) -> bool:
-        """Return whether a batch was rejected so recently that `check` may still reject its producer's later ones.
+        """Return whether an idempotent producer's batch was rejected within the last REMEMBERED_MS.
 
-        A rejected batch still counts if it was retried at another leader.
+        If so, `check` may still reject that producer's later batches, even if the batch was retried at another leader.
         """
         return bool(self._lowest) and self._clock.now_ms() - self._last_noted_ms < REMEMBERED_MS
 

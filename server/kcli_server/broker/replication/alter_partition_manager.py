@@ -42,7 +42,10 @@ Proposal = tuple[Partition, PartitionLeader, ProposeIsr]
 
 class AlterPartitionManager:
     def __init__(self, node: NodeId, broker_epoch: Callable[[], BrokerEpoch], send: Send) -> None:
-        """`send` sends a request to the active controller, or raises Rejected or Unreachable."""
+        """Set up the sending of this broker's ISR changes in AlterPartition requests.
+
+        `send` sends a request to the active controller, or raises Rejected or Unreachable.
+        """
         self._node_id = node
         self._broker_epoch = broker_epoch
         self._send_request = send

@@ -73,7 +73,7 @@ class ReplicaFetcherConfig:
 
 @value_class
 class FetchingEnvironment:
-    """What all fetchers of a node share."""
+    """The configs, throttles and other dependencies that all replica fetchers of a broker share."""
 
     node_id: NodeId
     configs: ReplicaFetcherConfig
@@ -310,7 +310,10 @@ class ReplicaFetcher:
     def _handle_partition(
         self, tp: TopicIdPartition, requested: FetchPartition, response_data: PartitionData, *, synced: bool = False
     ) -> bool:
-        """Apply the response for one partition; return whether its log ends outside of the leader's log."""
+        """Apply one partition's data from the leader's Fetch response to the local replica.
+
+        Return True if the replica's fetch offset is out of the range of the leader's log.
+        """
         partition = self.partitions.get(tp)
         position = _position(requested)
         if partition is None:

@@ -26,7 +26,10 @@ LEADERS, FOLLOWERS = "leader.replication.throttled.replicas", "follower.replicat
 
 class ReplicationThrottles:
     def __init__(self, node: NodeId, credit_ms: int, moves_credit_ms: int) -> None:
-        """`credit_ms` and `moves_credit_ms` limit how long unused quota accumulates; see `ReplicationThrottle`."""
+        """Create a broker's throttles for leaders, for followers, and for moves between log directories.
+
+        Unused quota accumulates for at most `credit_ms`, or `moves_credit_ms` for moves; see `ReplicationThrottle`.
+        """
         self._node = node
         self.leader = ReplicationThrottle(credit_ms)
         self.follower = ReplicationThrottle(credit_ms)

@@ -131,7 +131,7 @@ def _check_own(broker: Broker, name: str, changes: Changes) -> None:
 
 
 def _check_stores(broker: Broker, configs: Changes) -> None:
-    """Check that the listeners can use the changed key and truststores."""
+    """Check that the TLS listeners can use the keystores and truststores in a dynamic config change."""
     from kcli_security.security_error import SecurityError
 
     try:

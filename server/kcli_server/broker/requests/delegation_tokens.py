@@ -10,7 +10,10 @@ from kcli_server.request_context import ANONYMOUS, RequestContext
 
 
 def check(ctx: RequestContext) -> None:
-    """Check that the client is authenticated, and not by a token itself. Raises Rejected."""
+    """Raise Rejected if the client may not use the delegation token APIs.
+
+    Anonymous clients may not, nor may clients that authenticated with a delegation token.
+    """
     if ctx.principal == ANONYMOUS or ctx.client.authenticated_by_token:
         raise Rejected(ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED)
 

@@ -24,7 +24,7 @@ def current_leader(broker: Broker, topic: str | UUID, index: int, code: ErrorCod
 
 
 def end_point(broker: Broker, listener: str, node: NodeId) -> tuple[str, int, str | None] | None:
-    """(host, port, rack) of a broker for clients of this listener."""
+    """Return broker `node`'s (host, port, rack) on `listener`, or None if it has no such endpoint."""
     registered = broker.image.brokers.get(node)
     address = None if registered is None else registered.end_point(listener)
     return None if registered is None or address is None else (address.host, address.port, registered.rack)

@@ -26,7 +26,7 @@ def reachable(image: Image, listener: str, *, fenced: bool = False) -> Iterable[
 
 
 def missing(name: str) -> ErrorCode:
-    """The error for a topic that does not exist. Clients retry, unless its name is invalid."""
+    """Return the error code for a nonexistent topic: UNKNOWN_TOPIC_OR_PARTITION, unless its name is invalid."""
     try:
         topic_names.check(name)
     except Rejected as e:
@@ -49,7 +49,10 @@ class MetadataView:
         self._offline: dict[tuple[NodeId, ...], tuple[tuple[DirectoryId, ...], list[NodeId]]] = {}
 
     def leader(self, partition: Partition) -> tuple[ErrorCode, NodeId]:
-        """(error, leader). A leader that clients of this listener cannot reach is NO_LEADER."""
+        """Return the error code and the leader id to report for a partition in a Metadata response.
+
+        The id is NO_LEADER if clients of this listener cannot reach the leader.
+        """
         result = self._leaders.get(partition.leader)
         if result is None:
             result = self._leaders[partition.leader] = self._leader(partition.leader)

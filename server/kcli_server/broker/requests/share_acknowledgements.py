@@ -55,7 +55,10 @@ def acknowledgements_of(topics: Iterable[Any]) -> dict[TopicIdPartition, Sequenc
 def acknowledge(
     broker: Broker, ctx: RequestContext, request: Any, batches: Mapping[TopicIdPartition, Sequence[Any]]
 ) -> dict[TopicIdPartition, Result]:
-    """Apply a member's acknowledgements. A ShareFetch does so before it fetches."""
+    """Apply the acknowledgements of a ShareFetch or ShareAcknowledge, and return each partition's result.
+
+    A ShareFetch applies them before it fetches.
+    """
     max_type = RENEW if ctx.api_version >= FIRST_RENEWING_VERSION else REJECT
     results: dict[TopicIdPartition, Result] = {}
     for tp, partition_batches in batches.items():

@@ -119,10 +119,11 @@ class ShareFetchReader:
             raise
 
     def _read_all(self, *, last: bool) -> list[SharePartitionLeader] | None:
-        """Acquire available records. Return the partitions to wait for, or an empty list if the request is finished.
+        """Try once to acquire records for a ShareFetch from all partitions in its share session.
 
-        Return None if the caller must read again, because data must be loaded or only invisible records (such as
-        aborted records) were read. `last` means that there is no time left to wait.
+        Return the share-partitions to wait for, or an empty list if the request is finished. Return None if the caller
+        must read again, because data must be loaded or only invisible records (such as aborted records) were read.
+        `last` means that there is no time left to wait.
         """
         request, partitions = self.request, list[SharePartitionLeader]()
         max_bytes = min(request.max_bytes, self.broker.config.number("fetch.max.bytes"), RESPONSE_BYTES)
@@ -178,7 +179,10 @@ class ShareFetchReader:
     def _read(
         self, share_partition: SharePartitionLeader, max_bytes: int, max_records: int, *, first: bool
     ) -> ReadBatches | None:
-        """Read the records that the member may acquire, and as few more as possible. Raises Rejected."""
+        """Read record batches for a ShareFetch, starting at the share-partition's next available offset.
+
+        Reads as little beyond `max_records` as possible. Raises Rejected.
+        """
         deliveries, partition = share_partition.deliveries, share_partition.partition
         if deliveries is None:
             return None

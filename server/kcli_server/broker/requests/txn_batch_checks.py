@@ -34,7 +34,10 @@ RETRIABLE = (
 
 @dataclass(slots=True)
 class BatchCheck:
-    """A pending check with the transaction coordinator, for a transaction's first batch in a partition."""
+    """A pending verification, by the transaction coordinator, that a partition is part of a transaction.
+
+    It is needed before the transaction's first batch is appended to the partition.
+    """
 
     partition: Partition
     verification: PendingVerification

@@ -52,7 +52,10 @@ UNAVAILABLE = dict.fromkeys(
 
 
 class PendingWrite(NamedTuple):
-    """A change that is not stored yet. If a request waits for it, `done` gets None or the error."""
+    """A change to a share-partition's state that the share coordinator has not stored yet.
+
+    If a request is waiting for the write, the future `done` receives None or the error.
+    """
 
     change: StateChange
     done: "asyncio.Future[Rejected | None] | None"
@@ -81,9 +84,10 @@ class SharePartitionLeader:
         clock: Clock,
         closed: "Callable[[SharePartitionLeader], None]",
     ) -> None:
-        """`first_offset` finds where the group begins to read.
+        """Set up one share group's state for a partition that this broker leads.
 
-        `closed` is called when this object cannot be used any more.
+        `first_offset` returns the offset at which the group starts reading. `closed` is called when this object is
+        closed.
         """
         self.group_id = group_id
         self.partition = partition
@@ -290,7 +294,7 @@ class SharePartitionLeader:
             self.close(Rejected(ErrorCode.NOT_LEADER_OR_FOLLOWER))
 
     def close(self, error: Rejected) -> None:
-        """Reject waiting and later requests with `error`."""
+        """Close this share-partition, so that waiting and future requests for it fail with `error`."""
         if self.failure is not None:
             return
         self.failure = error

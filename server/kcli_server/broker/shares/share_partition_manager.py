@@ -27,7 +27,11 @@ class SharePartitionManager:
         clock: Clock,
         max_sessions: int,
     ) -> None:
-        """`limits` returns the configs of a group, and `first_offset` finds where it begins to read a partition."""
+        """Create the manager of this broker's share-partitions and share sessions.
+
+        `limits` returns a share group's configs. `first_offset` returns the offset at which a group starts reading a
+        partition.
+        """
         self._states = states
         self._limits = limits
         self._first_offset = first_offset

@@ -92,7 +92,10 @@ class InternalTopics:
         self._warned: dict[str, str] = {}
 
     async def create(self, topic: str, live_brokers: int) -> str:
-        """Create a coordinator's topic; return why it does not exist yet."""
+        """Request the creation of an internal topic, such as __consumer_offsets.
+
+        Return a message that says either that the topic is being created, or why it cannot be created.
+        """
         definition = topic_definition(self._config, topic)
         result = (await self._topic_creation.create([definition])).get(topic)
         if result is None or result.error_code in CREATED:

@@ -319,10 +319,10 @@ class ClassicGroup:
         return topic in self.subscribed_topics
 
     def retention_start_ms(self, commit_timestamp_ms: int) -> int | None:
-        """When the retention of an offset began, or None if the offset is in use.
+        """Return the time from which a committed offset's retention period counts, or None if it cannot expire.
 
-        In a group that had members, it begins when the group becomes empty. In other groups, and for topics that no
-        member reads, it begins with the commit.
+        In a group that had members, the period begins when the group becomes empty. In other groups, and for topics
+        that no member reads, it begins with the commit.
         """
         if self.protocol_type is None:
             return commit_timestamp_ms
@@ -373,7 +373,7 @@ class ClassicGroup:
         return CLASSIC_GROUP_TYPES.entry(GroupMetadataKey(self.group_id), value)
 
     def empty_record(self) -> Entry:
-        """The record of a group that no member has joined yet, so that it exists after a failover, too."""
+        """Return the __consumer_offsets record for a new group without members, so that it survives a failover."""
         value = GroupMetadataValue(
             protocol_type="",
             generation=0,

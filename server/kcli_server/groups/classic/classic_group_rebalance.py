@@ -138,7 +138,7 @@ class ClassicGroupRebalance:
             self.complete()
 
     def complete(self) -> None:
-        """Form the next generation of the members that have joined, and of all static members."""
+        """Complete the join phase: start the next generation with the rejoined members and all static members."""
         group, decision = self.group, self.decision
         decision.cancel_timer(("join", group.group_id))
         self.remove_members(
@@ -231,7 +231,10 @@ def on_timer(group: ClassicGroup, decision: DecisionBuilder, config: GroupConfig
 
 
 def on_loaded(group: ClassicGroup, decision: DecisionBuilder, config: GroupConfig) -> None:
-    """Start the sessions of all members. A group that is larger than the current limit has to rebalance."""
+    """Start all members' session timers after the coordinator has loaded the group.
+
+    A group that is larger than group.max.size has to rebalance.
+    """
     for member in group.members.values():
         group.restart_session(decision, member)
     if len(group.members) > config.max_size:

@@ -67,7 +67,7 @@ class ConsumerGroup(ReconcilingGroup[ConsumerGroupMember]):
         return bool(common)
 
     def partitions_by_topic_name(self, partitions: Iterable[TopicIdPartition]) -> list[tuple[str, list[int]]]:
-        """The partitions of existing topics, in order."""
+        """Convert (topic id, index) pairs to sorted (topic name, indexes) pairs, omitting deleted topics."""
         by_topic = partitions_by_topic(partitions)
         topics = sorted(self.topics().items())
         return [(name, by_topic[topic.topic_id]) for name, topic in topics if topic.topic_id in by_topic]

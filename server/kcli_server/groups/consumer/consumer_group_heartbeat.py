@@ -102,7 +102,10 @@ def _owned_partitions(request: ConsumerGroupHeartbeatRequest) -> TopicIdPartitio
 
 
 def _is_full_request(request: ConsumerGroupHeartbeatRequest) -> bool:
-    """Whether the member sends its whole state, as after an error: the response then has the whole assignment."""
+    """Return whether a heartbeat has all of the member's fields, as when joining or after an error.
+
+    The response to such a heartbeat includes the whole assignment.
+    """
     has_subscription = request.subscribed_topic_names is not None or request.subscribed_topic_regex is not None
     has_all_fields = request.rebalance_timeout_ms != -1 and has_subscription and request.topic_partitions is not None
     return request.member_epoch == JOIN_EPOCH or has_all_fields
@@ -111,7 +114,7 @@ def _is_full_request(request: ConsumerGroupHeartbeatRequest) -> bool:
 def _updated_member(
     member: ConsumerGroupMember, request: ConsumerGroupHeartbeatRequest, caller: HeartbeatCaller
 ) -> ConsumerGroupMember:
-    """The member with the new values of the request; a field that the request leaves out is unchanged."""
+    """Return a copy of the member with the fields that the heartbeat sets; omitted fields are unchanged."""
     topic_names = request.subscribed_topic_names
     regex = request.subscribed_topic_regex
     timeout_ms = request.rebalance_timeout_ms

@@ -37,7 +37,7 @@ class ConsumerGroupMember(ReconcilingMember[TopicIdPartition]):
     classic_metadata: records.ClassicMember | None = None
 
     def with_description(self, value: records.ConsumerMemberValue) -> "ConsumerGroupMember":
-        """Return a copy of the member with the metadata and subscription from a record."""
+        """Return a copy of the member with the client details and subscription from a __consumer_offsets record."""
         classic_metadata = value.classic_member_metadata
         return replace(
             self,
@@ -53,7 +53,7 @@ class ConsumerGroupMember(ReconcilingMember[TopicIdPartition]):
         )
 
     def with_assignment(self, value: records.ConsumerCurrentValue) -> "ConsumerGroupMember":
-        """The member with the epoch and assignment that a record contains."""
+        """Return a copy of the member with the epoch and assignment from a __consumer_offsets record."""
         known_states = {state.value for state in MemberState}
         return replace(
             self,

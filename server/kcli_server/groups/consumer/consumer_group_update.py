@@ -38,7 +38,9 @@ REGEX_RESOLUTION_INTERVAL_MS = 600_000
 
 @value_class
 class ResolveRegexes:
-    """An effect: find the topics that these regular expressions match, then call `on_regexes_resolved`.
+    """An instruction to look up the topics that match a consumer group's regex subscriptions.
+
+    The result is passed to `on_regexes_resolved`.
 
     topic_changes  the group's count of topic changes at the time of this request
     can_see_topic  whether the member whose heartbeat caused this may see a topic
@@ -177,7 +179,7 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
         self.add_record(records.EpochKey(self.group.group_id), records.EpochValue(self.epoch, metadata_hash))
 
     def refresh_topics(self, *, subscription_changed: bool) -> None:
-        """Start a new epoch if the subscribed topics, or a subscription, have changed."""
+        """Bump the group epoch if a member's subscription or the metadata of a subscribed topic has changed."""
         topics = self.group.topics()
         subscriptions = (subscribed_topics(member, self.resolved_regexes) for member in self.members.values())
         metadata_hash = hash_of_topics(frozenset[str]().union(*subscriptions), topics)

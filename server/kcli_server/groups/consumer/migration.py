@@ -113,7 +113,7 @@ def classic_metadata(session_timeout_ms: int, protocols: Iterable[tuple[str, byt
 def existing_partitions(
     topic_partitions: Iterable[consumer_protocol.TopicPartition], topics: Mapping[str, Topic]
 ) -> TopicIdPartitions:
-    """The partitions whose topics exist."""
+    """Convert partitions listed by topic name to (topic id, index) pairs, omitting topics that do not exist."""
     return frozenset(
         (topics[entry.topic].topic_id, index)
         for entry in topic_partitions

@@ -157,7 +157,7 @@ def _subscribed_topic_ids(group: ShareGroup, member: ShareGroupMember) -> frozen
 
 
 def _initialized_partitions(group: ShareGroup, members: Members) -> TopicIdPartitions:
-    """The partitions of the members' topics that can be read."""
+    """Return the partitions of the members' subscribed topics whose share state has been initialized."""
     topic_ids = frozenset[UUID]().union(*(_subscribed_topic_ids(group, member) for member in members.values()))
     return frozenset(
         (topic_id, index)

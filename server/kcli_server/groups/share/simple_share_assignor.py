@@ -48,9 +48,9 @@ def _distribute(
     members: Mapping[str, ShareSubscriber],
     assignment: Assignment,
 ) -> None:
-    """Add an even distribution of `partitions` over `readers` to the assignment.
+    """Assign `partitions` evenly to the share group members in `readers`, updating `assignment`.
 
-    Every reader may read every partition.
+    All these members must subscribe to all these partitions.
     """
     readers_per_partition = ceil(len(readers) / len(partitions))
     total = readers_per_partition * len(partitions)

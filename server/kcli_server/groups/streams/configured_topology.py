@@ -39,7 +39,7 @@ class StreamsGroupStatus(IntEnum):
 
 
 class ConfiguredTopology(NamedTuple):
-    """A topology, compared with the topics of the cluster.
+    """The result of checking a Kafka Streams topology against the topics that exist in the cluster.
 
     task_counts           the number of tasks of each subtopology; empty if they cannot be computed
     internal_topic_sizes  partition counts by topic name
@@ -62,9 +62,9 @@ class _MismatchedTopics(Exception):
 
 
 def configure(topology: records.TopologyValue, existing: PartitionCountOf) -> ConfiguredTopology:
-    """Fit a topology to the topics that exist.
+    """Compute a Streams topology's task counts and internal topics from the topics that exist.
 
-    Raises Rejected(STREAMS_INVALID_TOPOLOGY) if no topics could ever fit it.
+    Raises Rejected(STREAMS_INVALID_TOPOLOGY) if the topology is invalid regardless of which topics exist.
     """
     subtopologies = sorted(topology.subtopologies, key=lambda subtopology: subtopology.subtopology_id)
     sources = {name for subtopology in subtopologies for name in subtopology.source_topics}

@@ -60,9 +60,9 @@ def assign_tasks(
 
 
 class _TaskAssignment:
-    """A task assignment under construction.
+    """An assignment of Streams tasks to members while it is being computed.
 
-    copies             the copies of tasks that each member has got
+    copies             each member's tasks so far, each with its role: active, standby or warm-up
     processes          the processes that have a copy of each task
     previous_member_ids  the members that had each copy so far; state on a member's disk counts as a warm-up
     """

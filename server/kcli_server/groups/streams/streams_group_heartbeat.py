@@ -194,7 +194,7 @@ def _joining_member(update: StreamsGroupUpdate, member_id: str, instance_id: str
 def _updated_member(
     member: StreamsGroupMember, request: messages.StreamsGroupHeartbeatRequest, caller: HeartbeatCaller
 ) -> StreamsGroupMember:
-    """The member with the new values of the request; a field that the request leaves out is unchanged."""
+    """Return a copy of `member` updated from a heartbeat request; fields that the request omits are unchanged."""
     timeout_ms, endpoint = request.rebalance_timeout_ms, request.user_endpoint
     # A joining member sends all of its fields.
     previous_endpoint = None if request.member_epoch == JOIN_EPOCH else member.endpoint

@@ -45,7 +45,7 @@ class StreamsGroupMember(ReconcilingMember[TaskCopy]):
     tags: tuple[records.Pair, ...] = ()
 
     def with_description(self, value: records.StreamsMemberValue) -> "StreamsGroupMember":
-        """Return a copy of this member with the metadata from a member record."""
+        """Return a copy of this member with the client and process details from a __consumer_offsets record."""
         return replace(
             self,
             instance_id=value.instance_id,
@@ -73,7 +73,7 @@ class StreamsGroupMember(ReconcilingMember[TaskCopy]):
         )
 
     def with_assignment(self, value: records.StreamsCurrentValue) -> "StreamsGroupMember":
-        """The member with the epoch and assignment that a record contains."""
+        """Return a copy of this member with the epoch and task assignment from a __consumer_offsets record."""
         assigned = (value.active_tasks, value.standby_tasks, value.warmup_tasks)
         revoking = (
             value.active_tasks_pending_revocation,
@@ -137,7 +137,10 @@ def _current_tasks(epochs: Mapping[TaskCopy, int], role: Role) -> list[records.C
 def _assignment_epochs(
     entries_by_role: Iterable[Sequence[records.CurrentTasks]], default_epoch: int
 ) -> dict[TaskCopy, int]:
-    """The epoch in which the member got each task. Tasks without an epoch in the record get `default_epoch`."""
+    """Map each of a streams member's tasks to the member epoch in which it was assigned.
+
+    Tasks stored without an epoch get `default_epoch`.
+    """
     assignment_epochs = {}
     for role, entries in zip(Role, entries_by_role, strict=True):
         for entry in entries:

@@ -124,7 +124,9 @@ class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):
         return True
 
     def refresh_topics(self, *, member_changed: bool) -> ConfiguredTopology:
-        """Compare the topology with the existing topics, and start a new epoch if they, a member, or configs changed.
+        """Check the topology against current topic metadata, and bump the group epoch if anything changed.
+
+        A change of the topics, of a member or of the assignment configs counts.
 
         Raises Rejected(STREAMS_INVALID_TOPOLOGY).
         """

@@ -22,7 +22,7 @@ class TaskOffsets(NamedTuple):
         offsets: Iterable[heartbeat_messages.TaskOffset] | None,
         end_offsets: Iterable[heartbeat_messages.TaskOffset] | None,
     ) -> "TaskOffsets":
-        """Return these offsets updated from a heartbeat, in which None means unchanged.
+        """Return a copy with the task changelog offsets from a heartbeat; an argument of None changes nothing.
 
         Raises Rejected(INVALID_REQUEST).
         """

@@ -248,9 +248,10 @@ def prepare_unfencing(
 def prepare_fencing(
     image: Image, static: StaticConfigs, broker_id: NodeId
 ) -> list[Callable[[Image], ControllerResult[None]]]:
-    """Remove a broker from its ISRs, in several decisions.
+    """Return batched controller operations that remove a broker from all ISRs before it is fenced.
 
-    If the controller stops in between, the next one continues: the broker is still to be fenced, or shutting down.
+    If the controller fails midway, the next controller continues, since the broker is still due to be fenced, or is
+    shutting down.
     """
 
     def update(image: Image, entries: Iterable[PartitionEntry]) -> Iterable[PartitionChangeRecord]:

@@ -63,7 +63,10 @@ def _to_java_text(entity: Entity) -> str:
 
 
 def _quota_records(image: Image, entity: Entity, entry: RequestEntryData) -> Iterator[ClientQuotaRecord]:
-    """The records of one entity's changes. Raises Rejected before the first record."""
+    """Yield the ClientQuotaRecords that apply one AlterClientQuotas entry.
+
+    Raises Rejected before yielding anything if the entry is invalid.
+    """
     quota_types = _quota_types(entity)
     current = image.quotas.get(frozenset(entity), {})
     for op in entry.ops:

@@ -84,7 +84,7 @@ Resource = TypeVar("Resource", alter_configs.AlterConfigsResource, incremental_a
 def _alter_resources(
     image: Image, static: StaticConfigs, resources: Sequence[Resource], changes_of: Callable[[Resource], Changes]
 ) -> tuple[tuple[Record, ...], list[tuple[int, str | None]]]:
-    """The records of all valid changes, and the (error code, message) of each resource."""
+    """Validate config changes; return their metadata records, and each resource's (error code, message)."""
     records: list[Record] = []
     results: list[tuple[int, str | None]] = []
     counts = Counter((resource.resource_type, resource.resource_name) for resource in resources)

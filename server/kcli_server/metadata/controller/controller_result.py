@@ -26,4 +26,7 @@ class ControllerResult(Generic[R_co]):
 
 
 def no_quota(partitions: int) -> None:
-    """Charge no quota; used for partitions that nodes create themselves."""
+    """Do nothing: the `charge_quota` callback for partitions that are exempt from the mutation quota.
+
+    It is used for the partitions that nodes create themselves.
+    """

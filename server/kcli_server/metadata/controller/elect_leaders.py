@@ -143,9 +143,9 @@ def elect_unclean_leaders(image: Image, static: StaticConfigs) -> ControllerResu
 
 
 def elect_next_leaders(image: Image, static: StaticConfigs, name: str) -> ControllerResult[int]:
-    """Move the leadership of a topic's partitions (one batch) to the next in-sync replica.
+    """Move the leadership of a topic's partitions to the in-sync replica with the next broker id.
 
-    The response is the count.
+    At most ELECTIONS_PER_BATCH partitions are considered. The result's response is the number of leaders moved.
     """
     if name not in image.topics:
         return ControllerResult((), 0)

@@ -183,7 +183,7 @@ def _check_metadata_downgrade(current: int, level: int, *, is_unsafe: bool) -> N
 
 
 def _missing_dependency(feature: str, level: int, levels: Mapping[str, int]) -> str | None:
-    """An error message if another feature must be upgraded first."""
+    """Return an error message if this feature level requires a higher level of another feature, else None."""
     dependencies = FEATURES[feature].needs.get(level, {}) if feature in FEATURES else {}
     for dependency, min_level in dependencies.items():
         if levels.get(dependency, 0) < min_level:

@@ -217,7 +217,10 @@ def _isr_change(partition: Partition, result: _ElectionResult, rules: ElectionRu
 def _last_known_leader_change(
     partition: Partition, result: _ElectionResult, rules: ElectionRules
 ) -> tuple[NodeId, ...] | None:
-    """The new value of the last known leader, which is stored while a partition has no leader; None if unchanged."""
+    """Return the partition's LastKnownElr field after an election, or None if the field is unchanged.
+
+    The field holds the previous leader while the partition has no leader, and is empty otherwise.
+    """
     if result.leader != NO_LEADER:
         return _if_changed((), partition.last_known_elr)
     if not rules.elr_enabled or partition.leader == NO_LEADER:

@@ -18,7 +18,10 @@ LARGEST_ID = (1 << 63) - 1
 def allocate_producer_ids(
     image: Image, request: AllocateProducerIdsRequest
 ) -> ControllerResult[AllocateProducerIdsResponse]:
-    """Give a broker the next block of ids. Raises Rejected: BROKER_ID_NOT_REGISTERED, STALE_BROKER_EPOCH."""
+    """Handle AllocateProducerIds: assign the next block of producer ids to a broker.
+
+    Raises Rejected: BROKER_ID_NOT_REGISTERED, STALE_BROKER_EPOCH.
+    """
     require_broker(image, NodeId(request.broker_id), request.broker_epoch)
     first = FIRST_PRODUCER_ID if image.next_producer_id is None else image.next_producer_id
     if first > LARGEST_ID - BLOCK_SIZE:

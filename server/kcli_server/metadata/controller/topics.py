@@ -119,7 +119,7 @@ def check_new_topic_name(image: Image, name: str, colliding_topic: str | None) -
 
 
 def _config_records(image: Image, static: StaticConfigs, topic: CreatableTopic) -> tuple[Record, ...]:
-    """Check the configs of a new topic, and return their records. Raises Rejected."""
+    """Validate a new topic's configs, and return the ConfigRecords that store them. Raises Rejected."""
     null_names = [config.name for config in topic.configs if config.value is None]
     if null_names:
         raise Rejected(ErrorCode.INVALID_CONFIG, f"Null value not supported for topic configs: {','.join(null_names)}")

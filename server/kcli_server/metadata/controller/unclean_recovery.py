@@ -81,9 +81,10 @@ def is_last_leader_live(image: Image, partition: Partition) -> bool:
 
 
 def is_comparison_due(image: Image, partition: Partition, waited_ms: int | None, timeout_ms: int) -> bool:
-    """Return whether unclean recovery should compare a lost partition's logs now.
+    """Return whether unclean recovery should now pick a leader by comparing the replicas' log ends.
 
-    `waited_ms` is the time since the last known leader came back, or None if it has not.
+    It should once all replicas are live, or `timeout_ms` after the last known leader came back. `waited_ms` is the time
+    since that leader came back, or None if it has not.
     """
     if len(live_replicas(image, partition)) == len(partition.replicas):
         return True

@@ -29,7 +29,7 @@ class ResourceType(IntEnum):
 
 
 class Type(IntEnum):
-    """The type of a config's value, with the numbers in DescribeConfigs."""
+    """The data type of a config. The enum values are the ConfigType codes in DescribeConfigs responses."""
 
     BOOLEAN = 1
     STRING = 2
@@ -66,7 +66,7 @@ class Validator(Protocol):
 
 @value_class
 class ConfigDefinition:
-    """One config.
+    """The definition of a Kafka config: its name, type, default, documentation and validator.
 
     default   the value if nothing is set; REQUIRED: there is none
     honoured  whether it has an effect here; other configs are accepted and reported
@@ -130,7 +130,7 @@ def _unreadable(name: str, text: str, complaint: str) -> Rejected:
 
 
 def text_of(value: Value) -> str | None:
-    """A value as Kafka prints it; `parse` reads it back."""
+    """Format a parsed config value as a string, as Kafka prints it. This is the inverse of `parse`."""
     if value is None or isinstance(value, str):
         return value
     if isinstance(value, bool):

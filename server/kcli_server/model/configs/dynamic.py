@@ -60,7 +60,10 @@ def rejection(values: Mapping[str, str], *, one_broker: bool) -> str | None:
 
 
 def applicable(values: Mapping[str, str], *, one_broker: bool) -> Mapping[str, str]:
-    """Return only the valid dynamic configs from the metadata, since another controller may have validated less."""
+    """Return the dynamic broker configs in `values` that are valid for this broker, dropping the rest.
+
+    The metadata may hold invalid configs that a less strict controller has stored.
+    """
     if rejection(values, one_broker=one_broker) is None:
         return values
     return {name: text for name, text in values.items() if rejection({name: text}, one_broker=one_broker) is None}

@@ -16,7 +16,7 @@ from kcli_server.model.log_configs import LogConfig
 
 
 class Source(IntEnum):
-    """Where a value comes from, with the numbers in DescribeConfigs."""
+    """The origin of a config's value. The enum values are the ConfigSource codes in DescribeConfigs."""
 
     UNKNOWN = 0
     TOPIC = 1
@@ -63,7 +63,7 @@ class BrokerConfig:
 
 
 def default_of(config: ConfigDefinition) -> Value:
-    """The default of a config; asserts that there is one."""
+    """Return a config's default value. The config must not be REQUIRED, which has no default."""
     assert config.default is None or isinstance(config.default, bool | int | float | str | tuple), config.name
     return config.default
 
@@ -94,7 +94,7 @@ def log_defaults(broker: BrokerConfig) -> LogConfig:
 
 
 def overridden(defaults: LogConfig, overrides: Mapping[str, str]) -> LogConfig:
-    """The configs of a log whose topic sets `overrides`. Configs that logs do not use are ignored."""
+    """Return `defaults` with a topic's config overrides applied, ignoring configs that logs do not use."""
     changes = {
         field_: _log_value(name, parse(TOPIC[name], overrides[name]))
         for field_, name in _TOPIC_FIELDS.items()

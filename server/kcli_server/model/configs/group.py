@@ -191,7 +191,10 @@ def _number(values: Mapping[str, Value], config: ConfigDefinition) -> int:
 
 
 def check_client_metrics(values: Mapping[str, str]) -> None:
-    """Check the configs of a subscription. Raises Rejected(INVALID_REQUEST or INVALID_CONFIG)."""
+    """Validate the configs of a client metrics subscription (KIP-714).
+
+    Raises Rejected(INVALID_REQUEST or INVALID_CONFIG).
+    """
     for name, value in values.items():
         if name not in CLIENT_METRICS:
             raise Rejected(ErrorCode.INVALID_REQUEST, f"Unknown client metrics configuration: {name}")

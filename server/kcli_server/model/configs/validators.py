@@ -8,7 +8,7 @@ from kcli_server.model.configs.definition import Value, invalid_value_message, j
 
 @value_class
 class Range:
-    """Accepts a number from `least` to `most`, both inclusive."""
+    """A config validator that accepts numbers from `least` to `most` inclusive; None means no upper bound."""
 
     least: int | float
     most: int | float | None = None

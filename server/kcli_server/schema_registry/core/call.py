@@ -54,9 +54,9 @@ class Call:
     max_schema_bytes: int = MAX_INT
 
     def findings(self, examinations: Sequence[Examination]) -> list[Finding]:
-        """Return the cached result of each schema check.
+        """Return the cached result of each schema operation (validation, rewrite or compatibility check).
 
-        Raises NeedsExamination, listing the checks that have not run yet.
+        Raises NeedsExamination, listing the operations that have not run yet.
         """
         findings = {examination: self.known_finding(examination) for examination in examinations}
         if missing := [examination for examination, finding in findings.items() if finding is None]:
@@ -65,7 +65,7 @@ class Call:
 
     @property
     def scope(self) -> str:
-        """The subject or context of the path; empty if it has none."""
+        """Return the subject or registry context in the request's URL path, or "" if there is none."""
         return subject_names.normalize(self.path.get("subject", ""))
 
     @property

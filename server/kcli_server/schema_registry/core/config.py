@@ -21,7 +21,10 @@ Value = str | bool | Metadata | RuleSet
 
 @dataclass(frozen=True)
 class Config:
-    """The values of a configuration that are set, by their names in records."""
+    """The schema registry configs, such as the compatibility level, set on a subject, a context or globally.
+
+    `values` is keyed by the names used in `_schemas` records.
+    """
 
     values: Mapping[str, Value] = field(default_factory=dict)
 

@@ -36,7 +36,7 @@ class Metadata:
         return Metadata({**self.tags, **other.tags}, {**self.properties, **other.properties}, sensitive)
 
     def with_version(self, version: int | None) -> "Metadata":
-        """A copy with this version among its properties, or without one if it is None."""
+        """Return a copy of the schema metadata with its version property set to `version`, or removed if None."""
         properties = {name: value for name, value in self.properties.items() if name != VERSION_PROPERTY}
         return replace(self, properties=properties | ({} if version is None else {VERSION_PROPERTY: str(version)}))
 

@@ -54,7 +54,10 @@ def set_mode(call: Call) -> Decision:
 
 
 def _clearing(state: RegistryState, scope: str) -> list[Entry]:
-    """Return the records that remove soft-deleted versions, as an import needs an empty scope. Raises RegistryError."""
+    """Return the records that purge the soft-deleted versions of a subject or context, to enter IMPORT mode.
+
+    Raises RegistryError if versions are still active or referenced.
+    """
     subjects = [subject for subject in state.subjects() if subject_names.is_in_scope(subject, scope)]
     if any(state.has_subject(subject) for subject in subjects):
         raise RegistryError(Code.NOT_PERMITTED, "Cannot import since found existing subjects")

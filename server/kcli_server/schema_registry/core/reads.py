@@ -96,7 +96,10 @@ def get_version(call: Call) -> Decision:
 
 
 def _as_requested(call: Call, version: Version) -> Version:
-    """Return `version` in the requested format. With `referenceFormat=qualified`, references include their contexts."""
+    """Return a schema version formatted according to the request's `format` and `referenceFormat` parameters.
+
+    With `referenceFormat=qualified`, references include their contexts.
+    """
     call.reject_parameters("tags API", "findTags")
     version = in_requested_format(call, version)
     if call.parameter("referenceFormat") != "qualified":

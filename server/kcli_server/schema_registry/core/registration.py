@@ -108,7 +108,7 @@ def check_compatibility(call: Call) -> Decision:
 
 
 def _canonical(call: Call, schema: Schema, *, deleted_references: bool) -> Schema:
-    """The schema as it would be stored; a reference to the latest version gets its number."""
+    """Return `schema` as the registry would store it: canonical text, and references to numbered versions."""
     if not schema.text.strip():
         raise RegistryError(Code.INVALID_SCHEMA, "Empty schema")
     references = [

@@ -52,7 +52,10 @@ def source_of(state: RegistryState, subject: str, schema: Schema) -> Source:
 
 
 def rewrite(call: Call, source: Source, style: Style) -> str:
-    """The text of a schema in this style. Raises NeedsExamination, or RegistryError if the schema is invalid."""
+    """Return a schema's text reformatted in `style`, such as canonical or normalized.
+
+    Raises NeedsExamination if the result is not cached yet, or RegistryError if the schema is invalid.
+    """
     (finding,) = call.findings([Rewrite(source, style)])
     if finding.error is not None:
         raise invalid_schema(source.type, finding.error)

@@ -57,7 +57,7 @@ class RegistryState:
         return version if version is not None and (deleted or not version.deleted) else None
 
     def versions_with_id(self, context: str, schema_id: int) -> list[Version]:
-        """Return the versions that use a schema id, including soft-deleted versions (as do the next two methods)."""
+        """Return the subject versions that use a schema id in `context`, including soft-deleted versions."""
         return self._listed(self._by_id, (context, schema_id))
 
     def versions_with_guid(self, guid: str) -> list[Version]:
@@ -188,7 +188,7 @@ class RegistryState:
 
 
 def _scopes_around(scope: str) -> tuple[str, ...]:
-    """The scopes whose config and mode apply, the closest first."""
+    """Return where to look up a subject's config and mode, in order: the subject, its context, then globally."""
     return scope, subject_names.join(subject_names.context_of(scope), ""), GLOBAL_SCOPE
 
 

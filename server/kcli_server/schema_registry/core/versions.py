@@ -84,10 +84,10 @@ class Schema:
 
 @value_class
 class Version:
-    """One version of a subject.
+    """One registered version of a schema registry subject.
 
     deleted       whether it is soft-deleted; it can still be read by its id
-    timestamp_ms  the timestamp of its record, or None if it is not written yet
+    timestamp_ms  the timestamp of its `_schemas` record, or None if that is not written yet
     """
 
     subject: str

@@ -42,5 +42,5 @@ class Incompatibility(NamedTuple):
 
 
 def is_descriptor(text: str) -> bool:
-    """Whether a Protobuf schema is in base64."""
+    """Return whether a Protobuf schema is a base64-encoded descriptor rather than .proto source text."""
     return _BASE64.fullmatch(text) is not None

@@ -39,10 +39,7 @@ class Compare(NamedTuple):
 
 
 class Finding(NamedTuple):
-    """The result of a schema operation.
-
-    The result is the rewritten schema text, the incompatibilities found, or why the schema is invalid.
-    """
+    """The result of rewriting, validating or comparing schemas: the new text, incompatibilities, or an error."""
 
     text: str = ""
     incompatibilities: tuple[Incompatibility, ...] = ()
@@ -53,7 +50,7 @@ Examination = Rewrite | Validate | Compare
 
 
 class Format(Protocol):
-    """The module of a format. Its functions raise InvalidSchema."""
+    """The interface of the modules for Avro, JSON Schema and Protobuf. Its functions raise InvalidSchema."""
 
     def write(self, source: Source, style: Style) -> str:
         """Return the schema's text in a style. A style that the format does not support is treated as CANONICAL."""
@@ -73,7 +70,7 @@ class Format(Protocol):
 
 @dataclass(frozen=True)
 class Examine:
-    """A ProcessJob that runs schema examinations, and yields the list of their findings."""
+    """A worker process job that validates, rewrites or compares schemas, and yields the list of results."""
 
     examinations: Sequence[Examination]
 

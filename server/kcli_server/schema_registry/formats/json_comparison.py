@@ -55,7 +55,10 @@ def _below(path: tuple[str, ...], conflicts: Iterable[Conflict]) -> Iterator[Con
 
 
 class Comparison:
-    """Compares constraints. If `lenient`, properties may be added and removed whatever the content model is."""
+    """Checks the compatibility of a reader's and a writer's JSON schema, constraint by constraint.
+
+    If `lenient`, properties may be added and removed whether the content model is open or closed.
+    """
 
     def __init__(self, *, lenient: bool) -> None:
         self._lenient = lenient
@@ -277,7 +280,7 @@ def _listed_items(constraint: Constraint) -> list[Constraint]:
 
 
 def _values(reader: Constraint, writer: Constraint) -> Iterator[Conflict]:
-    """Compare two constraints of the same kind that have no subschemas."""
+    """Yield the incompatibilities between two JSON schemas' bounds, patterns, `const` or `enum` values."""
     yield from _bounds(reader, writer)
     if reader.kind == "string" and reader.keywords.get("pattern") not in (None, writer.keywords.get("pattern")):
         yield Conflict(f"PATTERN_{'CHANGED' if 'pattern' in writer.keywords else 'ADDED'}", ("pattern",), ONLY_READER)

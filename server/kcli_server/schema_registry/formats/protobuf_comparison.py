@@ -42,7 +42,7 @@ def _conflict(kind: str, path: str) -> Incompatibility:
 
 
 class _Side:
-    """The reader's or the writer's schema.
+    """The reader's or the writer's Protobuf schema in a compatibility check.
 
     Messages are indexed by full name with a leading dot, as fields refer to them.
     """

@@ -9,4 +9,4 @@ Response = dict[str, Any]
 
 
 class Rejection(Exception):
-    """A request cannot be carried out. The message is shown to the user."""
+    """Raised when kcli's agent on a remote host cannot carry out a request. The user sees the message."""

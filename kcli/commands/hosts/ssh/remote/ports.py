@@ -14,13 +14,16 @@ BACKLOG = 64
 
 
 class OpenPorts:
-    """Ports that are open while other hosts connect to them. Each client gets the name of this host."""
+    """Temporary TCP listeners on the cluster's ports, used to test connectivity between hosts.
+
+    Each client that connects is sent the name of this host.
+    """
 
     def __init__(self) -> None:
         self._sockets: list[socket.socket] = []
 
     def open(self, request: Request) -> Response:
-        """Listen on `ports`, unless a node is starting: the node would exit if its port were in use.
+        """Listen on the request's `ports` for a connectivity test, unless a starting Kafka node needs them.
 
         greeting  the string to send to each client
         serves    whether a node was running when this host was queried. If not, any node counts as starting
@@ -45,7 +48,7 @@ class OpenPorts:
         return {"taken": taken, "closed": []}
 
     def close(self, request: Request) -> Response:
-        """Close the ports, since nodes need them."""
+        """Close the connectivity test's listeners, so that the Kafka nodes can bind their ports."""
         for listener in self._sockets:
             listener.shutdown(socket.SHUT_RDWR)  # ends `accept`
             listener.close()

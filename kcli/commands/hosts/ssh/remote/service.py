@@ -40,7 +40,10 @@ _started: list[tuple[str, dict[str, Any], int]] = []
 
 
 def call(request: Request) -> Response:
-    """Run a command of the program installed on this host, and return its output. Raises Rejection if it fails."""
+    """Run the command line in the request's `words` on this host, and return its standard output.
+
+    Raises Rejection if the command fails.
+    """
     with locked(request["home"]):
         return {"output": _run(request["words"])}
 
@@ -95,7 +98,10 @@ def retire(request: Request) -> Response:
 
 
 def failure(request: Request) -> Response:
-    """Return {"reason": ...} with the reason why a Kafka node started in this session has exited, or with None."""
+    """Report why a Kafka node that this SSH session started has failed, as {"reason": message}.
+
+    The reason is None if no node has failed.
+    """
     for home, node, log_end in _started:
         if any(line.startswith(FAILED) for line in _log_lines(_log(node), log_end)):
             return {"reason": _exit_reason(home, node, log_end)}

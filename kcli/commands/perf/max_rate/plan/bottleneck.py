@@ -27,7 +27,7 @@ ABOUT_CONSUMERS = (Outcome.LAGGING, Outcome.LATE)
 
 
 def find_bottleneck(missed: Step, steps: Sequence[Step], *, runs_here: bool, lacks_producers: bool) -> Bottleneck:
-    """Return the bottleneck that made the step `missed` miss the limit.
+    """Diagnose why the benchmark step `missed` failed: a quota, the CPUs, the network or the cluster.
 
     runs_here        whether the brokers are on this machine
     lacks_producers  whether more producers might have achieved more
@@ -51,7 +51,10 @@ def _bottleneck(cause: Cause, rate: int, symptom: str) -> Bottleneck:
 
 
 def _local_cause(missed: Step, runs_here: bool, *, depends_on_rate: bool) -> tuple[Cause, str] | None:
-    """Return the cause and symptom of a miss if this machine or its network may be responsible; otherwise None."""
+    """Return (cause, symptom) if the client machine's CPUs or network may explain a failed benchmark step.
+
+    Otherwise return None.
+    """
     evidence = missed.measurement.evidence
     is_about_latency = missed.outcome not in ABOUT_CONSUMERS
     p99_ms = missed.measurement.latencies.p99_ms or 0.0

@@ -88,7 +88,7 @@ class Search:
 
     @property
     def fitting_rate(self) -> float:
-        """The highest rate at which a step fits on the disks."""
+        """Return the highest rate, in records per second, at which a benchmark step fits on the brokers' disks."""
         return 1000 * self.goal.max_records / (self.goal.step_ms * (1 + WARMUP_SHARE))
 
     def run(self) -> None:
@@ -116,9 +116,9 @@ class Search:
         return False
 
     def _has_become_faster(self) -> bool:
-        """Run a step well above the lowest rate that missed the latency limit.
+        """Return whether the cluster now meets the latency limit at a rate well above one that failed earlier.
 
-        Return whether this step meets the limit.
+        This runs one more benchmark step.
         """
         if self.missed is None or self.missed.outcome is Outcome.THROTTLED:
             return False
@@ -129,7 +129,10 @@ class Search:
         return True
 
     def _narrow(self) -> int | None:
-        """Return the highest rate that meets the limit in a short step; None if no rate does."""
+        """Search with short benchmark steps for the highest produce rate that meets the latency limit.
+
+        Return that rate, or None if no rate meets the limit.
+        """
         while rate := self._next_rate():
             self._record_step(self._try_rate(rate))
         return self.highest_met
@@ -163,7 +166,10 @@ class Search:
             self._ceiling = ceiling
 
     def _try_rate(self, rate: int) -> Step:
-        """Try a rate, with more producers or a repetition if needed, and return the step that decides it."""
+        """Run a benchmark step at `rate` records per second, and return its result.
+
+        A failed step may be repeated, possibly with more producers; the conclusive attempt is returned.
+        """
         phase = Phase.NARROW if self.missed else Phase.RAISE
         step = self._outlast_lag(self._run_step(phase, rate, self._producers))
         while not self._has_enough_producers and _may_need_producers(step):
@@ -235,7 +241,10 @@ class Search:
 
 
 def _may_need_producers(step: Step) -> bool:
-    """Whether more producers may help a step: one producer is limited by its CPU and its in-flight requests."""
+    """Return whether a failed benchmark step might reach its target rate with more producer processes.
+
+    Each producer is limited by one CPU core and by its in-flight requests.
+    """
     evidence = step.measurement.evidence
     lacks_processors = (evidence.machine_busy or 0) >= BUSY_MACHINE and evidence.process_busy >= WAITING_PROCESS
     if step.outcome in (Outcome.MET, Outcome.THROTTLED) or lacks_processors:

@@ -37,7 +37,7 @@ class Arrivals:
         self.records += count
 
     def totals(self) -> list[int]:
-        """Return the cumulative record count at each lag sample."""
+        """Return the cumulative number of records at each point in time at which consumer lag is sampled."""
         return [*accumulate(self._counts)][1:-1]
 
 
@@ -57,7 +57,10 @@ class Timeline:
         self.unacknowledged = 0
 
     def overdue_ms(self, elapsed_ms: float) -> float:
-        """How long the oldest record has waited, if records are acknowledged in their order."""
+        """Return how many ms ago the oldest unacknowledged record was scheduled to be sent.
+
+        This assumes that records are acknowledged in order.
+        """
         return elapsed_ms - self.pace.moment_ms(self.arrivals.records)
 
     def acknowledge(self, first: int, indexes: Sequence[int], elapsed_ms: float) -> None:
