@@ -24,7 +24,9 @@ class Rules:
 
     def after_round(self, partitions):
         """Note that a throttled run has rechecked its moves of `partitions`, and all its requests got responses."""
-        self._lifted.difference_update(partitions)
+        # The throttle of a dead broker cannot be set again before the broker is back.
+        moves = filter(None, map(self._cluster.moving.get, partitions))
+        self._lifted -= {move.topic_partition for move in moves if self._cluster.alive.issuperset(move.replicas)}
 
     def before_request(self, actor, name, arguments):
         self._actors.add(actor)

@@ -75,11 +75,10 @@ def test_the_throttle_stays_after_an_interruption_until_the_moves_are_stopped(st
     assert (story.replicas("t"), story.configs(), story.ann.entries()[0].outcome) == ([(2, 0)], {}, "stopped")
 
 
-@pytest.mark.parametrize("standing_list", [None, "*", "7:1"])
-def test_a_throttle_that_kafkas_tool_has_cleared_is_set_again(standing_list, story):
+@pytest.mark.parametrize(("standing_list", "final_list"), [(None, None), ("*", "*"), ("7:1", None)])
+def test_a_throttle_that_kafkas_tool_has_cleared_is_set_again(standing_list, final_list, story):
     story.topic("t", (0,))
     story.cluster.configs["topic", "t"] |= {FOLLOWERS: standing_list} if standing_list else {}
-    standing = story.configs()
     story.ann.apply(plan(t=[(1,)]), options(1))
     story.play(2, story.ann)
     story.cluster.clear_throttles(["t"])
@@ -87,7 +86,7 @@ def test_a_throttle_that_kafkas_tool_has_cleared_is_set_again(standing_list, sto
     assert rate(story, "t", 1) == 1
     assert story.ann.output[-1].endswith("was set to 1.0 MB/s again. To change it: kcli reassign throttle RATE")
     story.finish(story.ann)
-    assert story.configs() == standing
+    assert story.configs() == ({"t": {FOLLOWERS: final_list}} if final_list else {})
 
 
 @pytest.mark.parametrize(("others_rate", "resulting_rate"), [(50, 2), (1, 1)])

@@ -81,14 +81,12 @@ class Throttle(NamedTuple):
 class OtherThrottles(NamedTuple):
     """The replication throttles that belong to ongoing reassignments started by other users or tools.
 
-    keys        the rates that limit those moves
-    rates       the values that were set for those moves, and are not a permanent throttle
-    partitions  the moving partitions, whose throttled replicas are not permanent either
+    keys   the rates that limit those moves
+    rates  the values that were set for those moves, and are not a permanent throttle
     """
 
     keys: frozenset[ConfigKey] = frozenset()
     rates: frozenset[str] = frozenset()
-    partitions: frozenset[TopicPartition] = frozenset()
 
 
 def other_throttles(
@@ -99,8 +97,7 @@ def other_throttles(
     listed = throttles.listed_routes(routes, configs)
     throttled = throttles.listed_routes(routes, configs, wildcard=True)
     rates = {value for key in ThrottleUse(listed).rate_keys if (value := configs.get(key))}
-    keys = ThrottleUse(throttled, frozenset(relocating)).rate_keys
-    return OtherThrottles(frozenset(keys), frozenset(rates), frozenset(routes))
+    return OtherThrottles(frozenset(ThrottleUse(throttled, frozenset(relocating)).rate_keys), frozenset(rates))
 
 
 def claim_throttles(
@@ -122,11 +119,12 @@ def claim_throttles(
     previously_needed = throttle.use.config_keys
     for key in sorted((needed.keys() | {key for key in claims if key.kind == "topic"}) & configs.keys()):
         listed = throttles.parse_list(configs[key])
-        claim = claims.get(key) or throttle.inherited.get(key) or _list_claim(key, configs[key], others)
+        claim = claims.get(key) or throttle.inherited.get(key) or ThrottleClaim(configs[key])
         stale = _own_replicas(key, claim, listed, idle) - needed.get(key, set())
         missing = set() if ALL_REPLICAS in listed else needed.get(key, set()) - listed
-        if configs[key] is None and key in previously_needed:  # another client has deleted the whole list
-            missing |= throttles.parse_list(claim.former)
+        # Of a list that another client has deleted, only a wildcard returns: single items may be those of ended moves.
+        if configs[key] is None and key in previously_needed and claim.former == ALL_REPLICAS:
+            missing = {ALL_REPLICAS}
         text = ALL_REPLICAS if ALL_REPLICAS in missing else throttles.list_text((listed - stale) | missing) or ""
         if len(text) > MAX_LIST_BYTES:
             claim = ThrottleClaim(claim.former, ALL_REPLICAS)
@@ -153,13 +151,6 @@ def claim_throttles(
             was_lifted |= key in previously_needed and claim.value is not None and not is_own
     throttle = throttle._replace(claims=claims, use=use, listed=listed_moves, was_lifted=was_lifted)
     return throttle, (removals, changes)
-
-
-def _list_claim(key: ConfigKey, value: str | None, others: OtherThrottles) -> ThrottleClaim:
-    """Return the first claim of a list of throttled replicas, which records the permanent part of the list."""
-    listed = throttles.parse_list(value)
-    temporary = _own_replicas(key, ThrottleClaim(None), listed, others.partitions)
-    return ThrottleClaim(throttles.list_text(listed - temporary) if temporary else value)
 
 
 def _rate_claim(throttle: Throttle, key: ConfigKey, value: str | None, others: OtherThrottles) -> ThrottleClaim:
