@@ -78,5 +78,5 @@ COMMON_GUESSES = {
 
 
 def current_option(name: str, options: Container[str]) -> str | None:
-    """Return the `--option` that replaced the renamed option `name`, or None if the replacement is not in `options`."""
+    """Return the option that replaced the renamed option `name`, or None if the replacement is not in `options`."""
     return next((f"--{new}" for new in RENAMED.get(name, ()) if f"--{new}" in options), None)

@@ -208,7 +208,7 @@ def assert_same(
     topics: RandomTopics, clone: str, starts: Mapping[Key, int], end_offsets: Mapping[Key, int], isolation_level: str
 ) -> int:
     """Assert that the clone behaves like the source between these offsets. Returns the clone's record count."""
-    partitions = topics.keys
+    partitions = topics.topic_partitions
     for level in ("read_committed", "read_uncommitted"):
         source_level = "read_committed" if "read_committed" in (level, isolation_level) else level
         expected = {
