@@ -89,6 +89,17 @@ def test_a_throttle_that_kafkas_tool_has_cleared_is_set_again(standing_list, fin
     assert story.configs() == ({"t": {FOLLOWERS: final_list}} if final_list else {})
 
 
+def test_a_recreated_topic_does_not_get_the_wildcard_list_of_its_predecessor(story):
+    story.topic("t", (0,))
+    story.cluster.configs["topic", "t"][FOLLOWERS] = "*"
+    story.ann.apply(plan(t=[(1,)]), options(1))
+    story.play(2, story.ann)
+    story.cluster.delete_topic("t")
+    story.topic("t", (0,))
+    story.finish(story.ann)
+    assert story.configs() == {}
+
+
 @pytest.mark.parametrize(("others_rate", "resulting_rate"), [(50, 2), (1, 1)])
 def test_reassignment_lowers_a_raised_throttle_but_keeps_a_lower_one(others_rate, resulting_rate, story):
     story.topic("t", (0,))

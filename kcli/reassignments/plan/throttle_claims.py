@@ -123,7 +123,7 @@ def claim_throttles(
         stale = _own_replicas(key, claim, listed, idle) - needed.get(key, set())
         missing = set() if ALL_REPLICAS in listed else needed.get(key, set()) - listed
         # Of a list that another client has deleted, only a wildcard returns: single items may be those of ended moves.
-        if configs[key] is None and key in previously_needed and claim.former == ALL_REPLICAS:
+        if missing and configs[key] is None and claim.former == ALL_REPLICAS:
             missing = {ALL_REPLICAS}
         text = ALL_REPLICAS if ALL_REPLICAS in missing else throttles.list_text((listed - stale) | missing) or ""
         if len(text) > MAX_LIST_BYTES:
