@@ -135,7 +135,10 @@ def test_registry_outage_is_reported_once_and_retried_later(schemas):
 @given(st.integers(1, 6), st.binary(max_size=12))
 def test_decoder_never_raises_on_arbitrary_bytes(schema_id, body):
     decoder = RecordDecoder(all_kinds)
-    assert (decoder.value(framing.prefix(schema_id) + body) is None) == bool(decoder.problems())
+    decoded = decoder.value(framing.prefix(schema_id) + body)
+    # A string that is not valid UTF-8 is both shown and reported.
+    problems = [problem for problem in decoder.problems() if "not valid UTF-8" not in problem]
+    assert (decoded is None) == bool(problems)
 
 
 @pytest.mark.parametrize(
