@@ -28,7 +28,7 @@ def words_for(keys: int, load_factor: float) -> int:
 class KeyTable:
     def __init__(self, load_factor: float) -> None:
         """Create an empty table, which doubles in size when its load would exceed `load_factor` (below 1)."""
-        self._full = load_factor
+        self._load_factor = load_factor
         self._words = array("q", [0, 0])
         self._keys = 0
 
@@ -64,7 +64,7 @@ class KeyTable:
         return numbered_values
 
     def _make_room(self, keys: int) -> None:
-        previous, size = self._words, words_for(keys, self._full)
+        previous, size = self._words, words_for(keys, self._load_factor)
         if size > len(previous):
             self._words = array("q", [0]) * size
             self._store(_contents(previous))

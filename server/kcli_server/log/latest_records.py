@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 SUPERSEDED, STAYS, TOMBSTONE = range(3)  # what is known of a record; a tombstone stays, too
 CELL_BYTES = 16
 LEAST_CELLS = 64
-FULL = 3 / 5  # of the cells
+MAX_LOAD_FACTOR = 3 / 5
 KEPT_BYTES = 160  # memory for a key in the dictionary, besides its own bytes, while the dictionary grows
 DICTIONARY_BYTES = 16 << 20
 AT_ONCE = 8192  # the number of keys that are stored or looked up together
@@ -39,7 +39,7 @@ class LatestRecords:
         self._table: _KeyDictionary | KeyTable | NumpyKeyTable = _KeyDictionary()
         self._dictionary_bytes = min(buffer_bytes, DICTIONARY_BYTES)
         cells = 1 << max(buffer_bytes // CELL_BYTES, LEAST_CELLS).bit_length() - 1
-        self._most_keys = int(cells * FULL)
+        self._max_keys = int(cells * MAX_LOAD_FACTOR)
         self._most_records = min(max(buffer_bytes // 8, LEAST_CELLS), _MOST_RECORDS)
         self._waiting: list[bytes | None] = []  # the keys of the last records, which are not in the table yet
         self._waiting_lists = 0
@@ -50,9 +50,9 @@ class LatestRecords:
             return True
         if len(self.marks) + records > self._most_records:
             return False
-        if len(self._table) + len(self._waiting) + records > self._most_keys:
+        if len(self._table) + len(self._waiting) + records > self._max_keys:
             self._put_waiting()
-        return len(self._table) + len(self._waiting) + records <= self._most_keys
+        return len(self._table) + len(self._waiting) + records <= self._max_keys
 
     def skip(self, records: int) -> None:
         """Mark the next `records` records as dropped by compaction, without looking at their keys."""
@@ -149,8 +149,8 @@ def new_key_table() -> "KeyTable | NumpyKeyTable":
     try:
         from kcli_server.log.numpy_key_table import NumpyKeyTable
     except ImportError:
-        return KeyTable(FULL)
-    return NumpyKeyTable(FULL)
+        return KeyTable(MAX_LOAD_FACTOR)
+    return NumpyKeyTable(MAX_LOAD_FACTOR)
 
 
 def _has_key(keys: Keys) -> bytes:

@@ -18,9 +18,9 @@ _SLICE_WORDS = 1 << 16  # slice size for scans of the whole table: larger copies
 
 
 class NumpyKeyTable:
-    def __init__(self, full: float) -> None:
-        """`full` is the maximum load factor (below 1): the table doubles in size rather than exceed it."""
-        self._full = full
+    def __init__(self, load_factor: float) -> None:
+        """Create an empty table, which doubles in size when its load would exceed `load_factor` (below 1)."""
+        self._load_factor = load_factor
         self._words: Words = np.zeros(2, np.int64)
         self._keys = 0
 
@@ -58,7 +58,7 @@ class NumpyKeyTable:
         return numbered_values
 
     def _make_room(self, keys: int) -> None:
-        previous, size = self._words, words_for(keys, self._full)
+        previous, size = self._words, words_for(keys, self._load_factor)
         if size > len(previous):
             self._words = np.zeros(size, np.int64)
             for hashes, entries in _contents(previous):

@@ -22,7 +22,7 @@ def numbers_in(table: KeyTable, below: int) -> set[int]:
 
 
 def test_key_table_keeps_the_highest_record_number_of_each_key(table_class: type[KeyTable]) -> None:
-    table = table_class(full=0.6)
+    table = table_class(load_factor=0.6)
     table.put([b"a", b"", b"a", b"b"], range(4))
     table.put([b"b", b"c", b"c"], [4, 7, 5])
     assert len(table) == 4
@@ -31,16 +31,16 @@ def test_key_table_keeps_the_highest_record_number_of_each_key(table_class: type
 
 
 def test_empty_compaction_key_table_reports_every_key_as_missing(table_class: type[KeyTable]) -> None:
-    table = table_class(full=0.6)
+    table = table_class(load_factor=0.6)
     table.put([], [])
     assert (len(table), table.lacks([b"", b"a"]), table.lacks([])) == (0, b"\1\1", b"")
 
 
-@pytest.mark.parametrize("full", [0.6, 0.99])
+@pytest.mark.parametrize("load_factor", [0.6, 0.99])
 @pytest.mark.slow
-def test_compaction_key_table_loses_no_keys_when_it_is_resized(table_class: type[KeyTable], full: float) -> None:
+def test_compaction_key_table_loses_no_keys_when_it_is_resized(table_class: type[KeyTable], load_factor: float) -> None:
     for seed in seeds(7, thorough=20):
-        rng, table, expected, next_number = Random(seed), table_class(full), {}, 0
+        rng, table, expected, next_number = Random(seed), table_class(load_factor), {}, 0
         all_keys = [b"%d" % number for number in range(rng.choice([10, 300, 50_000]))]
         for _ in range(8):
             keys = rng.choices(all_keys, k=rng.choice([1, 50, 5_000]))
@@ -59,7 +59,7 @@ class SameHash(bytes):
 
 def test_keys_that_share_one_of_their_two_hashes_are_different_keys(table_class: type[KeyTable]) -> None:
     assert crc32(b"plumless") == crc32(b"buckeroo")
-    table = table_class(full=0.6)
+    table = table_class(load_factor=0.6)
     table.put([b"plumless", SameHash(b"a"), SameHash(b"b"), SameHash(b"a")], range(4))
     assert list(table.lacks([b"buckeroo", SameHash(b"b"), SameHash(b"c")])) == [1, 0, 1]
     table.put([b"buckeroo", SameHash(b"c")], range(4, 6))
