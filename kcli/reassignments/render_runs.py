@@ -151,7 +151,7 @@ def newly_demoted(brokers: Sequence[int]) -> str:
 
 def below_min_isr(partitions: Sequence[TopicPartition]) -> str:
     return (
-        f"cancelling discards new replicas that are in sync. {names(partitions)} would have fewer than "
+        f"cancelling discards new replicas that are in sync. {names(partitions)} may then have fewer than "
         "min.insync.replicas, and reject writes with acks=all."
     )
 

@@ -82,12 +82,15 @@ def decide_cancellations(
 def below_min_isr_if_cancelled(
     moves: Iterable[Reassignment], partitions: Mapping[TopicPartition, Partition], min_isr: Mapping[str, int]
 ) -> list[TopicPartition]:
-    """Return the partitions that meet min.insync.replicas only thanks to the replicas that are being added."""
+    """Return the partitions that meet min.insync.replicas only thanks to the replicas that are being added.
+
+    Where min.insync.replicas is unknown, the whole ISR counts as required.
+    """
     described = [(move, partitions[move.topic_partition]) for move in moves if move.topic_partition in partitions]
     return [
         move.topic_partition
         for move, partition in described
-        if len(_isr_if_cancelled(partition, move)) < min_isr.get(move.topic, 0) <= len(partition.isr)
+        if len(_isr_if_cancelled(partition, move)) < min_isr.get(move.topic, len(partition.isr)) <= len(partition.isr)
     ]
 
 
@@ -97,9 +100,9 @@ def _isr_if_cancelled(partition: Partition, move: Reassignment | None) -> set[in
 
 
 def _keeps_min_isr(partition: TopicPartition, view: RoundView) -> bool:
-    """Return whether canceling keeps min.insync.replicas replicas in sync.
+    """Return whether cancelling keeps min.insync.replicas replicas in sync.
 
-    If that is unknown, return whether canceling keeps the whole ISR.
+    If that is unknown, return whether cancelling keeps the whole ISR.
     """
     if partition.topic not in view.goal.min_isr or partition not in view.cluster.moves:
         return _keeps_isr(partition, view)

@@ -29,7 +29,7 @@ def preview(
     """The effects of moves on the brokers, and warnings.
 
     throttle  bytes per second that each broker may send, and receive; None: no limit
-    min_isr   min.insync.replicas of topics
+    min_isr   min.insync.replicas of the topics for which it is known
     """
     before = BrokerLoads(layout)
     after = BrokerLoads(layout.after(moves))
@@ -97,11 +97,17 @@ def _load(loads: BrokerLoads, broker: int) -> BrokerLoad:
 def too_few_replicas(
     partitions: Mapping[TopicPartition, Replicas], moves: Mapping[TopicPartition, Replicas], min_isr: Mapping[str, int]
 ) -> Iterator[str]:
-    """Warnings about topics whose new replication factor leaves no replica to spare."""
+    """Warnings about topics whose new replication factor leaves no replica to spare, or may not."""
     topics = defaultdict[tuple[int, int], set[str]](set)
+    unknown = set[str]()
     for partition, replicas in moves.items():
-        if len(replicas) != len(partitions[partition]):
-            topics[len(replicas), min_isr.get(partition.topic, 1)].add(partition.topic)
+        if partition.topic not in min_isr:
+            if len(replicas) < len(partitions[partition]):
+                unknown.add(partition.topic)
+        elif len(replicas) != len(partitions[partition]):
+            topics[len(replicas), min_isr[partition.topic]].add(partition.topic)
+    if unknown:
+        yield f"{few_of(sorted(unknown), most=MAX_NAMED)} would have fewer replicas, and min.insync.replicas is unknown"
     for (factor, required), names in sorted(topics.items()):
         subject = f"{few_of(sorted(names), most=MAX_NAMED)} would have {count_of(factor, 'replica')}"
         if factor < required:

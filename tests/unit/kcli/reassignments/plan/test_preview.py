@@ -65,6 +65,13 @@ def test_preview_warns_if_replication_factor_drops_below_min_isr() -> None:
     assert preview(LAYOUT, {TopicPartition("t", 1): (2, 1)}, min_isr={"t": 2}).warnings == ()
 
 
+def test_preview_warns_if_replication_factor_drops_and_min_isr_is_unknown() -> None:
+    assert preview(LAYOUT, {TopicPartition("t", 0): (1,)}).warnings == (
+        "t would have fewer replicas, and min.insync.replicas is unknown",
+    )
+    assert preview(LAYOUT, {TopicPartition("t", 0): (1, 2, 3)}).warnings == ()
+
+
 def test_min_isr_warning_for_many_topics_is_combined() -> None:
     layout = LAYOUT._replace(partitions={TopicPartition(topic, 0): (1, 2, 3) for topic in "abcdefg"})
     moves = dict.fromkeys(layout.partitions, (1, 2))
