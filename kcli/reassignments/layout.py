@@ -1,17 +1,20 @@
 """Where the replicas of a cluster are, how large and how busy they are, and how full the disks."""
 
 from collections.abc import Iterable, Mapping, Set
+from contextlib import suppress
 
 from kcli.access.hidden import has_hidden_topics
 from kcli.brokers.offered import require_replicas
 from kcli.brokers.plan.features import METADATA_VERSION
 from kcli.client.admin import Admin
 from kcli.client.model import Broker, Partition, TopicPartition
+from kcli.errors import Unreachable
 from kcli.reassignments import queries
 from kcli.reassignments.model import ClusterLayout, Release, ReplicaLayout
 from kcli.reassignments.plan import broker_health
 from kcli.reassignments.plan.controller_rules import release_of
 from kcli.reassignments.plan.directories import broker_disks, cordoned_brokers
+from kcli.reassignments.plan.end_state import partitions_of
 from kcli.reassignments.plan.partition_status import LogDirs
 from kcli.reassignments.plan.rates import WriteRates
 from kcli.reassignments.rates import WINDOW_MS, write_rates
@@ -26,9 +29,7 @@ def query_layout(admin: Admin, *, window_ms: int | None = WINDOW_MS) -> ClusterL
     topics = admin.describe_topics()
     require_replicas(topics, "kcli cannot plan a reassignment")
     log_dirs = queries.describe_log_dirs(admin, [broker.id for broker in cluster.brokers])
-    partitions = {
-        TopicPartition(topic.name, partition.id): partition for topic in topics for partition in topic.partitions
-    }
+    partitions = partitions_of(topics)
     leaders = {tp: partition.leader for tp, partition in partitions.items()}
     responsive = {tp: leader for tp, leader in leaders.items() if leader is not None and log_dirs.get(leader)}
     layout = build_layout(cluster.brokers, partitions, log_dirs)
@@ -44,6 +45,29 @@ def query_layout(admin: Admin, *, window_ms: int | None = WINDOW_MS) -> ClusterL
     topic_ids = {topic.name: topic.id for topic in topics}
     directories = [directory for broker_directories in log_dirs.values() for directory in broker_directories or ()]
     return ClusterLayout(cluster.id, layout, leaderless, topic_ids, has_hidden_topics(admin, directories, topic_ids))
+
+
+def disputed_partitions(admin: Admin, layout: ReplicaLayout) -> set[TopicPartition]:
+    """Return the under-replicated partitions for which another broker lists other replicas than `layout` has.
+
+    Stale metadata may show a reassignment that has ended, and a plan would keep both its old and its new replicas.
+    """
+    lagging = broker_health.lagging_replicas(layout)
+    partitions = {replica.topic_partition for replica in lagging} - layout.moving
+    if not partitions:
+        return set()
+    lagging_brokers = {replica.broker for replica in lagging}
+    disputed = set[TopicPartition]()
+    # Two brokers are queried, because one of them may be the source of the layout.
+    for broker in sorted(layout.brokers, key=lambda broker: (broker in lagging_brokers, broker))[:2]:
+        with suppress(Unreachable), admin.within(queries.QUERY_TIMEOUT_MS):
+            described = partitions_of(admin.describe_topics_at(broker, sorted({topic for topic, _ in partitions})))
+            disputed |= {
+                partition
+                for partition in partitions & described.keys()
+                if {*described[partition].replicas} != {*layout.partitions[partition]}
+            }
+    return disputed
 
 
 def query_release(admin: Admin) -> Release:

@@ -24,7 +24,7 @@ from kcli.printing import print_message, print_result
 from kcli.reassignments import cordons, journal, live_entry, policy, render, render_preview, render_runs
 from kcli.reassignments.apply_options import ApplyOptions, Task
 from kcli.reassignments.applying import apply_plan
-from kcli.reassignments.layout import query_layout
+from kcli.reassignments.layout import disputed_partitions, query_layout
 from kcli.reassignments.model import ClusterLayout, Moves, ReplicaLayout
 from kcli.reassignments.options import with_apply_options
 from kcli.reassignments.plan import obstacles, replica_placement
@@ -215,7 +215,13 @@ def query_cluster(admin: Admin, window_ms: int | None, *, allows_moves: bool = F
         print_message(f"Warning: these results are incomplete. {HIDDEN_TOPICS}.")
     if allows_moves:
         moving |= _moving_partitions(admin)
-    layout = policy.with_maintenance(cluster.layout._replace(moving=moving), cluster.cluster_id)
+    disputed = disputed_partitions(admin, cluster.layout._replace(moving=moving))
+    if disputed and not allows_moves:
+        raise Failure(
+            f"The brokers disagree about the replicas of {render_runs.names(sorted(disputed))}",
+            "A reassignment has just changed them. Repeat the command in a few seconds.",
+        )
+    layout = policy.with_maintenance(cluster.layout._replace(moving=moving | disputed), cluster.cluster_id)
     min_isr = min_in_sync_replicas(admin, {topic for topic, _ in layout.partitions})
     return PlanInput(cluster._replace(layout=layout), min_isr)
 
@@ -314,7 +320,9 @@ def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOp
     data = {"action": planner.action, "preview": render_preview.preview_data(effects, comparison, notes)}
     elections = set[TopicPartition]()
     if admin is not None and plan_options.apply_options.elect:
-        elections = _pending_elections(admin, planner, planned_layout) - moves.keys()
+        # The run itself elects a preferred leader that the plan changes.
+        new_leaders = {partition for partition, replicas in moves.items() if replicas[:1] != previous[partition][:1]}
+        elections = _pending_elections(admin, planner, planned_layout) - new_leaders
     return write_and_execute(
         admin,
         plan.for_topics(current.topic_ids),
@@ -343,7 +351,7 @@ def write_and_execute(
 ) -> Report:
     """Save a previewed reassignment plan to a file and execute it, each only if `plan_options` requests it.
 
-    elections  the partitions outside the plan whose preferred replica must be elected
+    elections  the partitions whose preferred replica must be elected, although the plan does not change it
     """
     new_cordons = cordons.additions(admin, plan.cordons) if admin else []
     for change in new_cordons:
