@@ -146,7 +146,7 @@ def run_command(command: click.Command, name: str, words: Sequence[str]) -> int:
     """Run another command of kcli in this process, and return its exit code."""
     command.name = name
     with command.make_context(name, [*words], click.get_current_context().find_root()) as context:
-        exit_code: int | None = command.invoke(context)
+        exit_code: int | None = context.command.invoke(context)  # which may be a subcommand
     return exit_code or 0
 
 
@@ -159,7 +159,7 @@ def run_for_report(command: click.Command, name: str, words: Sequence[str]) -> R
     reports = context.meta[REPORTS] = list[Report]()
     try:
         with command.make_context(name, [*words, *passed_on], context.parent) as other_context:
-            command.invoke(other_context)
+            other_context.command.invoke(other_context)
     finally:
         del context.meta[REPORTS]
     return reports[0]

@@ -214,3 +214,17 @@ def test_current_context_is_used_when_no_connection_options_are_given(
     (tmp_path / "kcli-kafka" / "config.toml").write_text(f'current = "prod"\n{contexts}')
     assert options.connect_to(None, None) == Connection((("prod", 1),), {"client.id": "prod"}, "prod", pin=ANY)
     assert options.connect_to("other:2", None) == Connection((("other", 2),), {}, pin=ANY)
+
+
+def test_run_command_runs_the_subcommand_that_the_first_word_names() -> None:
+    @click.command(cls=options.Tool)
+    @click.argument("exit_code", type=int)
+    def drain(exit_code: int) -> int:
+        return exit_code
+
+    @click.command(cls=options.ToolWithSubcommands, subcommands={"drain": drain})
+    def reassign() -> int:
+        return 0
+
+    with click.Context(click.Group("kcli")):
+        assert options.run_command(reassign, "reassign", ["drain", "3"]) == 3
