@@ -4,7 +4,10 @@ import asyncio
 import os
 import signal
 from collections.abc import Callable, Iterator
+from pathlib import Path
 from typing import Any, NamedTuple
+
+import pytest
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records.batch import Record, RecordsRejected
@@ -16,6 +19,12 @@ from kcli_server.log.os_disk import OsDisk
 from kcli_server.ports import Disk, ProcessJob, WorkerDied
 
 SAME = BatchRequirements(False, None, None, None)
+
+
+@pytest.fixture(autouse=True)
+def importable_tests(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Let worker processes import the job below, even if kcli is not installed from this directory."""
+    monkeypatch.setenv("PYTHONPATH", str(Path(__file__).parents[4]), prepend=os.pathsep)
 
 
 class Counting(NamedTuple):
