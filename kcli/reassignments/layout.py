@@ -32,7 +32,7 @@ def query_layout(admin: Admin, *, window_ms: int | None = WINDOW_MS) -> ClusterL
     partitions = partitions_of(topics)
     leaders = {tp: partition.leader for tp, partition in partitions.items()}
     responsive = {tp: leader for tp, leader in leaders.items() if leader is not None and log_dirs.get(leader)}
-    layout = build_layout(cluster.brokers, partitions, log_dirs)
+    layout = _with_confirmed_health(admin, build_layout(cluster.brokers, partitions, log_dirs))
     release = query_release(admin)
     rates = WriteRates() if window_ms is None else write_rates(admin, responsive, window_ms)
     layout = layout._replace(
@@ -45,6 +45,20 @@ def query_layout(admin: Admin, *, window_ms: int | None = WINDOW_MS) -> ClusterL
     topic_ids = {topic.name: topic.id for topic in topics}
     directories = [directory for broker_directories in log_dirs.values() for directory in broker_directories or ()]
     return ClusterLayout(cluster.id, layout, leaderless, topic_ids, has_hidden_topics(admin, directories, topic_ids))
+
+
+def _with_confirmed_health(admin: Admin, layout: ReplicaLayout) -> ReplicaLayout:
+    """Do not blame a broker for omitting a replica that was reassigned or deleted between two requests."""
+    if not broker_health.brokers_with_unlisted_replicas(layout):
+        return layout
+    current = partitions_of(admin.describe_topics())
+    still_in_sync = {
+        partition: tuple(broker for broker in isr if broker in current[partition].isr)
+        for partition, isr in layout.isr.items()
+        if partition in current
+    }
+    with_unlisted_replicas = broker_health.brokers_with_unlisted_replicas(layout._replace(isr=still_in_sync))
+    return layout._replace(unhealthy=broker_health.unhealthy_brokers(layout, with_unlisted_replicas))
 
 
 def disputed_partitions(admin: Admin, layout: ReplicaLayout) -> set[TopicPartition]:

@@ -268,7 +268,10 @@ class Run:
             print_message(render_runs.submitted(partitions, len(self.decision.waiting) - len(partitions)))
         had_changed_replicas = self.has_changed_replicas
         self.has_changed_replicas = True
-        sent = {start.copy.topic_partition: Submission(start.copy.relocating, is_confirmed=False) for start in starts}
+        sent = {
+            start.copy.topic_partition: Submission(start.copy.relocating, is_confirmed=False, replicas=start.replicas)
+            for start in starts
+        }
         self.state = self.state.after_sending(sent)
         responses = self._request_directories(starts)
         is_relocating = any(start.copy.relocating and not responses[start.copy.topic_partition] for start in starts)

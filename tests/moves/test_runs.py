@@ -199,6 +199,16 @@ def test_a_partition_that_another_operator_moved_to_the_same_brokers_keeps_their
     assert (report.failed, story.replicas("t")) == (True, [(1, 2)])
 
 
+def test_order_that_another_operator_sets_during_a_move_is_kept_and_reported(story):
+    story.topic("t", (0, 1))
+    story.ann.apply(plan(t=[(2, 1)]), options(10))
+    story.play(2, story.ann)
+    story.cluster.reassign(story.cluster.partition(("t", 0)), (1, 2))
+    report = story.finish(story.ann)
+    assert report.failures == ("t-0: Somebody else has changed the replicas or is reassigning them.",)
+    assert story.replicas("t") == [(1, 2)]
+
+
 def test_reassignment_starts_no_further_batch_after_another_operator_cancels_it(story):
     story.topic("t", (0,), (0,))
     story.ann.apply(plan(t=[(1,), (1,)]), options(1, batch_size=1))

@@ -53,10 +53,10 @@ def free_port() -> int:
             return port
 
 
-def free_ports(count: int) -> int:
+def free_ports(count: int, *, below: int = 32_000) -> int:
     """The first of `count` free ports in a row, none of which the system uses for outgoing connections."""
     while True:
-        first = random.randrange(10_000, 32_000)
+        first = random.randrange(10_000, below)
         with contextlib.ExitStack() as probes, contextlib.suppress(OSError):
             for port in range(first, first + count):
                 probes.enter_context(socket.socket()).bind(("127.0.0.1", port))

@@ -134,12 +134,8 @@ def _after_stages(view: RoundView, statuses: Mapping[TopicPartition, Status], st
     # A partition that is done counts as submitted, so it is not moved again if another client moves it back.
     submitted = {**state.submitted, **dict.fromkeys(done, Submission())}
     for target in stages[Stage.MOVING]:
-        relocating = (
-            submitted[target.topic_partition].relocating
-            if target.topic_partition in submitted
-            else view.copy(target).relocating
-        )
-        submitted[target.topic_partition] = Submission(relocating)
+        submission = submitted.get(target.topic_partition) or Submission(view.copy(target).relocating)
+        submitted[target.topic_partition] = submission._replace(is_confirmed=True)
     for target in stages[Stage.PENDING]:
         if statuses[target.topic_partition].reason != ONLY_ORDER_LEFT:
             submitted.pop(target.topic_partition, None)

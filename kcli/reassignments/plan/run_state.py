@@ -45,10 +45,12 @@ class Submission(NamedTuple):
 
     relocating    the brokers that were requested to move their replica to another log directory
     is_confirmed  whether the controller has accepted the move, or listed it
+    replicas      the replicas that this run has sent, in their order; None if it has sent none
     """
 
     relocating: frozenset[int] = frozenset()
     is_confirmed: bool = True
+    replicas: tuple[int, ...] | None = None
 
 
 class Contradiction(NamedTuple):

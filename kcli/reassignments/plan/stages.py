@@ -137,9 +137,14 @@ def _status_at_rest(target: TargetReplicas, view: RoundView) -> Status:
     if not goal.may_copy and (view.misplaced(target) or not has_target_brokers):
         return Status(Stage.SKIPPED, MOVE_HAD_ENDED)
     is_demoted = not goal.demoted.isdisjoint(replicas)
-    is_own_move = partition in view.state.submitted and {*replicas} != {*origin}
-    if has_target_brokers and replicas != target.replicas and (is_demoted or is_own_move):
-        return Status(Stage.PENDING, ONLY_ORDER_LEFT)
+    submission = view.state.submitted.get(partition)
+    if has_target_brokers and replicas != target.replicas:
+        if is_demoted:
+            return Status(Stage.PENDING, ONLY_ORDER_LEFT)
+        if submission is not None and {*replicas} != {*origin}:
+            if submission.replicas and submission.replicas != replicas:
+                return _once_settled(partition, Status(Stage.FAILED, MOVED_BY_OTHERS), view)
+            return Status(Stage.PENDING, ONLY_ORDER_LEFT)
     if _has_vanished(target, view):
         return _once_settled(partition, Status(Stage.FAILED, MOVE_VANISHED), view)
     # A demotion and a cancellation both change the order of the replicas.

@@ -102,7 +102,8 @@ def test_daemon_start_returns_without_a_majority_of_controllers(work: Work) -> N
 
 
 def test_following_the_advice_for_zookeeper_configs_yields_a_working_kraft_cluster(work: Work) -> None:
-    first_port = free_ports(3)
+    # The suggested controller ports are 10,000 higher, and must not be ports of outgoing connections either.
+    first_port = free_ports(3, below=22_000)
     configs = {}
     for node in range(3):
         path = work.directory / f"{node}.properties"
