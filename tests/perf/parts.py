@@ -93,7 +93,7 @@ ALL: dict[str, Section] = OF_THE_PAGE | {
 def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--rounds", type=int, default=3, help="How often each side is measured.")
     parser.add_argument("--scale", type=float, default=1.0, help="Below 1: fewer records, and shorter runs.")
-    parser.add_argument("--folder", type=Path, help="For the data of both systems. Default: that for temporary files.")
+    parser.add_argument("--directory", type=Path, help="For the data of both systems. Default: a temporary one.")
 
 
 def measure(name: str, rounds: int, scale: float, data_directory: Path | None) -> list[Row]:
