@@ -29,6 +29,10 @@ def query_layout(admin: Admin, *, window_ms: int | None = WINDOW_MS) -> ClusterL
     topics = admin.describe_topics()
     require_replicas(topics, "kcli cannot plan a reassignment")
     log_dirs = queries.describe_log_dirs(admin, [broker.id for broker in cluster.brokers])
+    # One lost response must not exclude a broker from the plan.
+    if silent_brokers := [broker for broker, directories in log_dirs.items() if directories is None]:
+        with admin.within(queries.QUERY_TIMEOUT_MS):
+            log_dirs = {**log_dirs, **queries.describe_log_dirs(admin, silent_brokers)}
     partitions = partitions_of(topics)
     leaders = {tp: partition.leader for tp, partition in partitions.items()}
     responsive = {tp: leader for tp, leader in leaders.items() if leader is not None and log_dirs.get(leader)}

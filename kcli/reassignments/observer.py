@@ -16,6 +16,7 @@ from kcli.reassignments.plan.controller_rules import Controller
 from kcli.reassignments.plan.copies_in_flight import partition_sizes
 from kcli.reassignments.plan.directories import cordoned_brokers
 from kcli.reassignments.plan.disk_order import replica_places
+from kcli.reassignments.plan.end_state import partitions_of
 from kcli.reassignments.plan.observation import Observation
 from kcli.reassignments.plan.partition_status import LogDirs, future_replica_sizes, replicas_if_cancelled
 
@@ -75,9 +76,7 @@ class Observer:
         # Skipping a topic counts as success, so a single response does not decide that it is gone.
         if missing := sorted({*self._topic_names}.difference(topic.name for topic in topics)):
             topics += self._admin.describe_topics(missing)
-        partitions = {
-            TopicPartition(topic.name, partition.id): partition for topic in topics for partition in topic.partitions
-        }
+        partitions = partitions_of(topics)
         if is_survey:
             self._surveyed_lagging = {
                 replica: leader

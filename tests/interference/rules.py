@@ -2,16 +2,7 @@
 
 import re
 
-from tests.interference.runs import (
-    BEFORE_START,
-    ERROR,
-    LOST_RESPONSE,
-    OTHER_CLUSTER,
-    PROMPT,
-    REPLACED_TOPIC,
-    TIMEOUT,
-    changed_keys,
-)
+from tests.interference.runs import BEFORE_START, ERROR, OTHER_CLUSTER, PROMPT, REPLACED_TOPIC, TIMEOUT, changed_keys
 from tests.interference.site import CRASHED
 
 # A command that overwrites a change which it has seen must say so.
@@ -45,7 +36,7 @@ class Judge:
             yield "a traceback"
         if observed.result.code > 0 and not observed.result.output.strip():
             yield "a failure without a message"
-        if case.interference in (ERROR, TIMEOUT, LOST_RESPONSE) and OTHER_PLAN in observed.result.output:
+        if case.interference in (ERROR, TIMEOUT) and OTHER_PLAN in observed.result.output:
             return
         if case.interference in (ERROR, TIMEOUT) and LEFT_OUT.search(observed.result.output):
             yield from self._check_scope(observed)

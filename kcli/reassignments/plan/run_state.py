@@ -50,7 +50,7 @@ class Submission(NamedTuple):
 
     relocating: frozenset[int] = frozenset()
     is_confirmed: bool = True
-    replicas: tuple[int, ...] | None = None
+    replicas: Replicas | None = None
 
 
 class Contradiction(NamedTuple):
