@@ -15,6 +15,10 @@ import functools
 from collections.abc import Callable
 from typing import Any, NamedTuple, TypeVar
 
+import click
+
+from kcli.command_line.jopt_simple import PRESENTATION
+
 Result = TypeVar("Result")
 # The attribute of a decorated function that holds its classes. A test uses it to compare all fields with their options.
 GATHERED = "gathered_classes"
@@ -25,6 +29,7 @@ def gathered(**classes: type[NamedTuple]) -> Callable[[Callable[..., Result]], C
 
     The instances are made in order, so a field of a later class may be the keyword of an earlier one. A field with
     a default needs no option, so commands can share a class even if some of them lack one of its options.
+    A field `is_short_form` says whether the line is in kcli's syntax, for a value whose meaning depends on that.
     """
 
     def decorate(body: Callable[..., Result]) -> Callable[..., Result]:
@@ -34,6 +39,7 @@ def gathered(**classes: type[NamedTuple]) -> Callable[[Callable[..., Result]], C
                 values = class_._field_defaults | {
                     name: arguments.pop(name) for name in class_._fields if name in arguments
                 }
+                values["is_short_form"] = click.get_current_context().meta[PRESENTATION].is_short_form
                 arguments[keyword] = class_._make(values[name] for name in class_._fields)
             return body(**arguments)
 
@@ -41,3 +47,13 @@ def gathered(**classes: type[NamedTuple]) -> Callable[[Callable[..., Result]], C
         return with_instances
 
     return decorate
+
+
+def presented(body: Callable[..., Result]) -> Callable[..., Result]:
+    """Pass the command line's Presentation to the body, as `presentation`."""
+
+    @functools.wraps(body)
+    def with_presentation(**arguments: Any) -> Result:
+        return body(presentation=click.get_current_context().meta[PRESENTATION], **arguments)
+
+    return with_presentation

@@ -20,6 +20,7 @@ from kcli.command_line import conventions, suggestions
 from kcli.command_line.kafka_scripts import is_script_call
 from kcli.command_line.seconds import Seconds
 from kcli.errors import ConfigurationError, Failure, UsageError
+from kcli.presentation import Presentation
 from kcli.printing import print_message, print_result, table_layout
 from kcli.text import spelling
 
@@ -41,6 +42,7 @@ DRY_RUN = "kcli.dry_run"
 YES = "kcli.yes"
 # The key for whether the command line uses a short form.
 SHORT_FORM = "kcli.short_form"
+PRESENTATION = "kcli.presentation"
 # The key for the command line's action, if it has exactly one, as it was typed: create or --create.
 ACTION = "kcli.action"
 # The options that print information instead of running the command.
@@ -76,6 +78,8 @@ class GivenOptions:
         self.action_words: list[str] = []
         # Whether a name was typed as a plain word, or an option in a short spelling.
         self.has_short_form = False
+        # The parser sets this before it checks the usage rules.
+        self.presentation = Presentation()
 
     def add(self, name: str, value: str) -> None:
         self._values.setdefault(name, []).append(value)
@@ -251,6 +255,12 @@ class KafkaCommand(click.Command):
             self._remember_action(ctx, parsed)
             if parsed.action_words or parsed.has_short_form or ctx.info_name in conventions.ALIASES:
                 ctx.meta[SHORT_FORM] = True
+            parsed.presentation = ctx.meta[PRESENTATION] = Presentation(
+                output=(parsed.values("output") or ["text"])[-1],
+                is_short_form=SHORT_FORM in ctx.meta,
+                is_terminal=sys.stdout.isatty(),
+                is_script=is_script_call(),
+            )
             if parsed.has("help") or parsed.has("help-all"):
                 normalized = ["--help-all" if parsed.has("help-all") else "--help"]
             elif not parsed.has("version"):

@@ -32,7 +32,7 @@ from kcli.command_line.connecting import (
     open_admin,
     together,
 )
-from kcli.command_line.gathering import gathered
+from kcli.command_line.gathering import gathered, presented
 from kcli.command_line.jopt_simple import (
     DRY_RUN,
     INT,
@@ -80,6 +80,7 @@ __all__ = [
     "open_admin",
     "output",
     "output_format",
+    "presented",
     "run_command",
     "run_for_report",
     "shows_terminal_view",
