@@ -47,19 +47,19 @@ MISSING_PLAN = {
 WAITING_ADVICE = "Wait with kcli reassign verify PLAN --wait, or do both with kcli reassign apply PLAN."
 BROKERS = "bootstrap-server"
 CONTROLLERS = "bootstrap-controller"
-ALWAYS = {"command-config", "command-property", "output", "debug", "explain"}
 CHANGE = {"dry-run", "yes"}
-PERMITTED = {
+# An option that no action lists, such as --context, applies to all of them.
+OPTIONS_BY_ACTION = {
     "generate": {
-        BROKERS, "topic", "topics-to-move-json-file", "broker-list", "disable-rack-aware", "seed", "plan-file",
+        "topic", "topics-to-move-json-file", "broker-list", "disable-rack-aware", "seed", "plan-file",
     },
     "execute": {
-        BROKERS, "reassignment-json-file", "additional", "throttle", "replica-alter-log-dirs-throttle", "timeout",
+        "reassignment-json-file", "additional", "throttle", "replica-alter-log-dirs-throttle", "timeout",
         "disallow-replication-factor-change", "force", *CHANGE,
     },
-    "verify": {BROKERS, "reassignment-json-file", "preserve-throttles", "strict", "wait", "watch", "timeout", *CHANGE},
-    "cancel": {BROKERS, CONTROLLERS, "reassignment-json-file", "preserve-throttles", "timeout", *CHANGE},
-    "list": {BROKERS, CONTROLLERS, "watch"},
+    "verify": {"reassignment-json-file", "preserve-throttles", "strict", "wait", "watch", "timeout", *CHANGE},
+    "cancel": {CONTROLLERS, "reassignment-json-file", "preserve-throttles", "timeout", *CHANGE},
+    "list": {CONTROLLERS, "watch"},
 }  # fmt: skip
 TIMEOUT_MS = 10_000
 
@@ -101,7 +101,7 @@ def check_options(given: GivenOptions) -> None:
     if action in MISSING_PLAN:
         given.need("reassignment-json-file", advice=MISSING_PLAN[action])
     for name in given.names():
-        if name != action and name not in ALWAYS and name not in PERMITTED[action]:
+        if name not in OPTIONS_BY_ACTION[action] and any(name in names for names in OPTIONS_BY_ACTION.values()):
             advice = WAITING_ADVICE if action == "execute" and name in ("wait", "watch") else None
             raise UsageError(f'Option "[{name}]" can\'t be used with action "[{action}]"', advice)
     given.forbid("topic", "topics-to-move-json-file")
@@ -114,7 +114,7 @@ def check_options(given: GivenOptions) -> None:
 @click.command(
     cls=options.ToolWithSubcommands,
     actions=ACTIONS,
-    options_by_action=PERMITTED,
+    options_by_action=OPTIONS_BY_ACTION,
     joint=", ",
     check=check_options,
     subcommands=SUBCOMMANDS,
