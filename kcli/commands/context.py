@@ -152,7 +152,10 @@ def _checked_throttle(text: str) -> str:
 
     Raises Failure: the value is invalid.
     """
-    from kcli.reassignments.apply_options import NO_THROTTLE, parse_throttle  # only this option needs reassignments
+    from kcli.reassignments.runs.apply_options import (  # only this option needs reassignments
+        NO_THROTTLE,
+        parse_throttle,
+    )
 
     return "" if not text.strip() or parse_throttle(text) == NO_THROTTLE else text.strip()
 

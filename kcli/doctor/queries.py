@@ -25,11 +25,11 @@ from kcli.doctor.plan.partitions import REPLICATION_OF_INTERNAL_TOPICS
 from kcli.doctor.plan.unused_topics import UNUSED_MS
 from kcli.doctor.topic_use import topic_use
 from kcli.errors import BrokerError, Failure
-from kcli.reassignments import journal
 from kcli.reassignments.layout import query_release
 from kcli.reassignments.model import Release
-from kcli.reassignments.plan import throttles
 from kcli.reassignments.rates import write_rates
+from kcli.reassignments.runs import journal
+from kcli.reassignments.throttles import throttle_configs
 from kcli.topics.plan import transactions
 from kcli.topics.plan.selection import MIN_ISR, combine_descriptions
 from kcli_protocol.errors import ErrorCode
@@ -61,7 +61,7 @@ def no_update(snapshot: Snapshot) -> Snapshot:
 
 def topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
     topics = admin.describe_topics()
-    names = (MIN_ISR, *TOPIC_CONFIGS, *full_retention.TOPIC_CONFIGS, *throttles.TOPIC_CONFIGS)
+    names = (MIN_ISR, *TOPIC_CONFIGS, *full_retention.TOPIC_CONFIGS, *throttle_configs.TOPIC_CONFIGS)
     resources = [ConfigResource("topic", topic.name) for topic in topics]
     results = admin.describe_configs(resources, names) if topics else {}
     configs = _successful({resource.name: result for resource, result in results.items()}, failed)
@@ -120,7 +120,7 @@ def configs(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
     names = (
         *BROKER_CONFIGS,
         *REPLICATION_OF_INTERNAL_TOPICS.values(),
-        *throttles.BROKER_CONFIGS,
+        *throttle_configs.BROKER_CONFIGS,
         *dead_letters.BROKER_CONFIGS,
     )
     results = admin.describe_configs([ConfigResource("broker", str(broker)) for broker in snapshot.reachable], names)

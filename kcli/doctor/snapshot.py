@@ -23,7 +23,7 @@ from kcli.doctor import local_faults, plan, queries, reachability
 from kcli.doctor.model import NO_EARLIER_SNAPSHOTS, EarlierSnapshots, Snapshot
 from kcli.doctor.plan.layout import replica_layout
 from kcli.errors import BrokerError, Failure
-from kcli.reassignments.policy import standing_policy
+from kcli.reassignments.runs.policy import standing_policy
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 

@@ -25,7 +25,7 @@ from kcli.manifests.plan.pruning import Authentication
 from kcli.manifests.plan.undo import NOT_RESTORED
 from kcli.polling import Polling
 from kcli.printing import is_text_output, print_message
-from kcli.reassignments.apply_options import ApplyOptions
+from kcli.reassignments.runs.apply_options import ApplyOptions
 from kcli.report import Report
 
 # How long and how often to plan again while the brokers' metadata lags behind the controller's.

@@ -24,8 +24,8 @@ from kcli.manifests.kinds.kind import Batch, Credentials, Rejections
 from kcli.manifests.model import ID, Change, Edits, Manifest, Plan, Resource, State, Step
 from kcli.manifests.plan import diff, undo
 from kcli.printing import print_message
-from kcli.reassignments.apply_options import ApplyOptions
-from kcli.reassignments.stop_requests import Stopped, StopRequests
+from kcli.reassignments.runs.apply_options import ApplyOptions
+from kcli.reassignments.runs.stop_requests import Stopped, StopRequests
 from kcli_protocol.special_timestamps import LATEST
 
 # A batch has about this many values. The client splits it into requests that controllers accept.

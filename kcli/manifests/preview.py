@@ -24,7 +24,7 @@ from kcli.manifests.model import ACLS, REPLICAS, TOPICS, Change, Cost, Plan, Res
 from kcli.manifests.notation import values
 from kcli.manifests.plan import access, costs, diff
 from kcli.manifests.plan.access import Use
-from kcli.reassignments.plan.preview import copy_warnings, preview
+from kcli.reassignments.planner.preview import copy_warnings, preview
 from kcli.topics.plan import internal_topics
 from kcli.topics.plan.selection import MIN_ISR
 from kcli_protocol.errors import ErrorCode

@@ -9,14 +9,14 @@ from kcli.errors import Failure
 from kcli.manifests.kinds.topics import moves_in_progress
 from kcli.manifests.model import REPLICAS, Change, Step
 from kcli.printing import print_message
-from kcli.reassignments import journal, throttles
-from kcli.reassignments.apply_options import ApplyOptions, Task
-from kcli.reassignments.applying import apply_plan
 from kcli.reassignments.layout import query_layout
 from kcli.reassignments.model import ClusterLayout, Moves, Placement
-from kcli.reassignments.plan.replica_placement import place_replicas
-from kcli.reassignments.policy import standing_policy
-from kcli.reassignments.render_runs import names as partition_names
+from kcli.reassignments.planner.replica_placement import place_replicas
+from kcli.reassignments.runs import journal, throttles
+from kcli.reassignments.runs.apply_options import ApplyOptions, Task
+from kcli.reassignments.runs.applying import apply_plan
+from kcli.reassignments.runs.policy import standing_policy
+from kcli.reassignments.runs.render_runs import names as partition_names
 from kcli.report import Report
 
 STEPS = (Step.ADD_REPLICAS, Step.REMOVE_REPLICAS)

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from kcli.doctor.model import Snapshot
 from kcli.doctor.plan.layout import are_sizes_known, replica_layout
 from kcli.monitor.json_output import Row
-from kcli.reassignments.plan.comparison import broker_weights
+from kcli.reassignments.planner.comparison import broker_weights
 
 
 def balance_rows(snapshot: Snapshot) -> list[Row]:

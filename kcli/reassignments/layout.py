@@ -11,12 +11,12 @@ from kcli.client.model import Broker, Partition, TopicPartition
 from kcli.errors import Unreachable
 from kcli.reassignments import queries
 from kcli.reassignments.model import ClusterLayout, Release, ReplicaLayout
-from kcli.reassignments.plan import broker_health
-from kcli.reassignments.plan.controller_rules import release_of
-from kcli.reassignments.plan.directories import broker_disks, cordoned_brokers
-from kcli.reassignments.plan.end_state import partitions_of
-from kcli.reassignments.plan.partition_status import LogDirs
-from kcli.reassignments.plan.rates import WriteRates
+from kcli.reassignments.plans import broker_health
+from kcli.reassignments.plans.controller_rules import release_of
+from kcli.reassignments.plans.directories import broker_disks, cordoned_brokers
+from kcli.reassignments.plans.end_state import partitions_of
+from kcli.reassignments.plans.partition_status import LogDirs
+from kcli.reassignments.plans.rates import WriteRates
 from kcli.reassignments.rates import WINDOW_MS, write_rates
 
 

@@ -88,7 +88,7 @@ class ReplicaLayout(NamedTuple):
     release       the release of the controller
     unregistered  the brokers that have replicas, but are known to have no registration
     moving        the partitions that are being reassigned
-    unhealthy     the result of `plan/broker_health.py` for the cluster before any planned move
+    unhealthy     the result of `plans/broker_health.py` for the cluster before any planned move
     """
 
     brokers: Mapping[int, Broker]

@@ -9,7 +9,7 @@ from kcli.client.model.moves import CopyProgress, LogDirectory, ReassignmentPlan
 from kcli.client.model.uncertain_errors import UNCERTAIN
 from kcli.errors import AuthenticationUnavailable, BrokerError, Failure, Unreachable, few_of
 from kcli.reassignments.model import Replicas
-from kcli.reassignments.plan.partition_status import LogDirs, copy_progress, replicas_by_partition
+from kcli.reassignments.plans.partition_status import LogDirs, copy_progress, replicas_by_partition
 from kcli.text import spelling
 from kcli.topics.plan.selection import MIN_ISR
 from kcli_protocol.errors import ErrorCode

@@ -16,7 +16,7 @@ from kcli.client.model.moves import (
 )
 from kcli.errors import BrokerError, few_of
 from kcli.reassignments.model import Replicas
-from kcli.reassignments.plan.documents import cordons_document
+from kcli.reassignments.plans.documents import cordons_document
 from kcli.text.java import number_order, set_order
 
 VERSION = 1

@@ -26,7 +26,7 @@ from kcli.client.admin.kafka_admin import KafkaAdmin
 from kcli.client.connection import Connection
 from kcli.client.model import TopicPartition
 from kcli.errors import Failure
-from kcli.reassignments.throttles import NOWHERE, find_throttles
+from kcli.reassignments.runs.throttles import NOWHERE, find_throttles
 from tests.chaos.campaign import TOPIC, Campaign, Plan, Report
 from tests.chaos.faults import Fault
 from tests.support.broker import kcli

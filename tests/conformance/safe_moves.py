@@ -10,7 +10,7 @@ from pathlib import Path
 from subprocess import CompletedProcess
 from typing import Any
 
-from kcli.reassignments.plan.throttles import FOLLOWER_RATE
+from kcli.reassignments.throttles.throttle_configs import FOLLOWER_RATE
 from tests.conformance.checks import Bench
 from tests.support.broker import RunningKcli, kcli
 from tests.support.clients import consume, produce

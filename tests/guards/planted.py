@@ -26,9 +26,9 @@ PRUNE_TESTS = "tests/unit/kcli/commands/manifest/test_pruning.py"
 CHANGE_TESTS = "tests/unit/kcli/changes/test_execution.py"
 LOSS_TESTS = "tests/unit/kcli/changes/test_losses.py"
 OUTAGE_TESTS = "tests/unit/kcli/brokers/plan/test_outages.py"
-DEMOTION_TESTS = "tests/unit/kcli/reassignments/plan/test_demotion.py"
-HARD_RULE_TESTS = "tests/unit/kcli/reassignments/plan/test_hard_rules.py"
-ECONOMY_TESTS = "tests/unit/kcli/reassignments/plan/test_economy.py"
+DEMOTION_TESTS = "tests/unit/kcli/reassignments/planner/test_demotion.py"
+HARD_RULE_TESTS = "tests/unit/kcli/reassignments/planner/test_hard_rules.py"
+ECONOMY_TESTS = "tests/unit/kcli/reassignments/planner/test_economy.py"
 
 PINNED_CLUSTER = (
     GuardBug(
@@ -421,7 +421,7 @@ PLANNING = (
     ),
     GuardBug(
         name="demote-ignores-the-isr",
-        file="kcli/reassignments/plan/demotion.py",
+        file="kcli/reassignments/planner/demotion.py",
         old="broker in layout.isr.get(partition, replicas) and ",
         new="",
         harm="a replica that is out of sync becomes the preferred leader",
@@ -429,7 +429,7 @@ PLANNING = (
     ),
     GuardBug(
         name="demote-reorders-moving-partitions",
-        file="kcli/reassignments/plan/demotion.py",
+        file="kcli/reassignments/planner/demotion.py",
         old="if partition in layout.moving:",
         new="if False:",
         harm="demote replaces somebody else's reassignment",
@@ -437,7 +437,7 @@ PLANNING = (
     ),
     GuardBug(
         name="demote-forgets-earlier-demotions",
-        file="kcli/reassignments/plan/demotion.py",
+        file="kcli/reassignments/planner/demotion.py",
         old="if broker not in layout.policy.demoted] or",
         new="if True] or",
         harm="a demoted broker leads again",
@@ -445,7 +445,7 @@ PLANNING = (
     ),
     GuardBug(
         name="a-repair-ignores-max-bytes",
-        file="kcli/reassignments/plan/balancing/replicas.py",
+        file="kcli/reassignments/planner/balancing/replicas.py",
         old=" and self.sizes[partition] <= self.spare_bytes:",
         new=":",
         harm="the plan copies more than allowed",
@@ -453,7 +453,7 @@ PLANNING = (
     ),
     GuardBug(
         name="a-closed-broker-takes-over",
-        file="kcli/reassignments/plan/balancing/leaders.py",
+        file="kcli/reassignments/planner/balancing/leaders.py",
         old="if candidate in open_brokers and ",
         new="if ",
         harm="a dead or cordoned broker becomes the second replica",
@@ -461,7 +461,7 @@ PLANNING = (
     ),
     GuardBug(
         name="a-move-counts-only-racks",
-        file="kcli/reassignments/plan/balancing/replicas.py",
+        file="kcli/reassignments/planner/balancing/replicas.py",
         old="others.count(rack) > others.count(rack_bits[source])",
         new="False",
         harm="three of four replicas are in one of two racks",
@@ -472,7 +472,7 @@ PLANNING = (
     ),
     GuardBug(
         name="a-plan-ignores-placement-rules",
-        file="kcli/reassignments/plan/balancing/replicas.py",
+        file="kcli/reassignments/planner/balancing/replicas.py",
         old="sorted(broker for broker in allowed & self.open if",
         new="sorted(broker for broker in self.open if",
         harm="a topic leaves the brokers of its rule",
@@ -480,7 +480,7 @@ PLANNING = (
     ),
     GuardBug(
         name="a-balance-ends-a-demotion",
-        file="kcli/reassignments/plan/balancing/numbered.py",
+        file="kcli/reassignments/planner/balancing/numbered.py",
         old="        if self.demoted:",
         new="        if False:",
         harm="a demoted broker leads again",
@@ -488,7 +488,7 @@ PLANNING = (
     ),
     GuardBug(
         name="directories-are-added-up",
-        file="kcli/reassignments/plan/balancing/room.py",
+        file="kcli/reassignments/planner/balancing/room.py",
         old="max(room.values(), default=0)",
         new="sum(room.values())",
         harm="a partition is planned for a broker whose disks are each too small",
@@ -496,7 +496,7 @@ PLANNING = (
     ),
     GuardBug(
         name="a-balance-needs-no-safe-order",
-        file="kcli/reassignments/plan/balancing/__init__.py",
+        file="kcli/reassignments/planner/balancing/__init__.py",
         old="if not order.blocked:",
         new="if True:",
         harm="balance makes a plan that is rejected",
@@ -504,7 +504,7 @@ PLANNING = (
     ),
     GuardBug(
         name="a-balance-moves-partitions-with-dead-replicas",
-        file="kcli/reassignments/plan/balancing/__init__.py",
+        file="kcli/reassignments/planner/balancing/__init__.py",
         old=" if alive.issuperset(layout.partitions[tp]))",
         new=")",
         harm="the moves never end",
@@ -512,7 +512,7 @@ PLANNING = (
     ),
     GuardBug(
         name="a-plan-may-keep-a-cordoned-broker",
-        file="kcli/reassignments/plan/controller_rules.py",
+        file="kcli/reassignments/plans/controller_rules.py",
         old="if broker in controller.cordoned and",
         new="if broker in controller.cordoned and broker not in replicas and",
         harm="the controller rejects half of a drain",
@@ -520,7 +520,7 @@ PLANNING = (
     ),
     GuardBug(
         name="every-gain-is-worth-copies",
-        file="kcli/reassignments/plan/balancing/__init__.py",
+        file="kcli/reassignments/planner/balancing/__init__.py",
         old="    if copied_bytes(layout, moves) < worth:",
         new="    if True:",
         harm="every run copies data again",
@@ -535,7 +535,7 @@ RUN_TESTS = "tests/moves/test_runs.py"
 MOVING = (
     GuardBug(
         name="an-unsafe-plan-is-started",
-        file="kcli/reassignments/plan/first_look.py",
+        file="kcli/reassignments/runs/plan/first_look.py",
         old="order.check(goal.max_disk)",
         new="pass",
         harm="a plan stops halfway, for lack of room",
@@ -543,7 +543,7 @@ MOVING = (
     ),
     GuardBug(
         name="every-move-may-begin",
-        file="kcli/reassignments/plan/disk_order.py",
+        file="kcli/reassignments/plans/disk_order.py",
         old="        if _fits(use, room):\n            startable",
         new="        if True:\n            startable",
         harm="a copy fills a disk before its room is free",
@@ -551,7 +551,7 @@ MOVING = (
     ),
     GuardBug(
         name="copies-in-flight-take-no-room",
-        file="kcli/reassignments/plan/copies_in_flight.py",
+        file="kcli/reassignments/runs/plan/copies_in_flight.py",
         old="space.used + sum(lacking.get(directory, {}).values())",
         new="space.used",
         harm="two operators fill one disk together",
@@ -559,7 +559,7 @@ MOVING = (
     ),
     GuardBug(
         name="a-copy-is-never-cancelled-for-room",
-        file="kcli/reassignments/plan/copies_in_flight.py",
+        file="kcli/reassignments/runs/plan/copies_in_flight.py",
         old="if excess > 0 and",
         new="if False and",
         harm="a copy and producers fill a disk together",
@@ -567,7 +567,7 @@ MOVING = (
     ),
     GuardBug(
         name="the-broker-chooses-the-directory",
-        file="kcli/reassignments/run.py",
+        file="kcli/reassignments/runs/run.py",
         old="paths[broker][start.copy.topic_partition] = path",
         new="pass",
         harm="a new replica fills the fuller of two disks",
@@ -575,7 +575,7 @@ MOVING = (
     ),
     GuardBug(
         name="rates-are-cleared-under-other-moves",
-        file="kcli/reassignments/plan/throttle_claims.py",
+        file="kcli/reassignments/throttles/throttle_claims.py",
         old="is_needed = key in others.keys",
         new="is_needed = False",
         harm="apply clears the throttle of somebody else's moves",
@@ -583,7 +583,7 @@ MOVING = (
     ),
     GuardBug(
         name="the-higher-rate-wins",
-        file="kcli/reassignments/plan/throttle_claims.py",
+        file="kcli/reassignments/throttles/throttle_claims.py",
         old="if value is not None and int(value) < (throttle.rate or 0) and not is_own:",
         new="if False:",
         harm="a second run raises the throttle of the first",
@@ -591,7 +591,7 @@ MOVING = (
     ),
     GuardBug(
         name="standing-rates-are-deleted",
-        file="kcli/reassignments/plan/throttle_claims.py",
+        file="kcli/reassignments/throttles/throttle_claims.py",
         old="return _config_change(key, claim.former) if value != claim.former",
         new="return _config_change(key, None) if value != claim.former",
         harm="a run deletes the operator's own throttle",
@@ -599,7 +599,7 @@ MOVING = (
     ),
     GuardBug(
         name="claims-are-not-recorded",
-        file="kcli/reassignments/run.py",
+        file="kcli/reassignments/runs/run.py",
         old="self._entry.record_claims(self.state.throttle.claims)",
         new="pass",
         harm="a killed run forgets the throttles that it has replaced",
@@ -607,7 +607,7 @@ MOVING = (
     ),
     GuardBug(
         name="a-move-begins-without-its-throttle",
-        file="kcli/reassignments/run.py",
+        file="kcli/reassignments/runs/run.py",
         old="            raise throttles.rejected_throttle(self._admin, next(iter(rejected.values())))",
         new="            return",
         harm="partitions are copied at full speed in spite of --throttle",
@@ -615,7 +615,7 @@ MOVING = (
     ),
     GuardBug(
         name="a-replaced-topic-is-moved",
-        file="kcli/reassignments/plan/stages.py",
+        file="kcli/reassignments/runs/plan/stages.py",
         old="        return TOPIC_REPLACED",
         new="        return None",
         harm="a rollback changes the replicas of a new topic with the old name",
@@ -623,7 +623,7 @@ MOVING = (
     ),
     GuardBug(
         name="a-rollback-does-not-cancel",
-        file="kcli/reassignments/plan/stages.py",
+        file="kcli/reassignments/runs/plan/stages.py",
         old="return Status(Stage.TURNING)",
         new="return Status(Stage.PENDING)",
         harm="a rollback waits for ever for the replica that was being added",
@@ -631,7 +631,7 @@ MOVING = (
     ),
     GuardBug(
         name="moves-of-others-are-overwritten",
-        file="kcli/reassignments/plan/stages.py",
+        file="kcli/reassignments/runs/plan/stages.py",
         old="if replicas not in (target.replicas, origin) and not may_be_reordered:",
         new="if False:",
         harm="a run takes back what somebody else has changed",
@@ -639,7 +639,7 @@ MOVING = (
     ),
     GuardBug(
         name="a-cancellation-ignores-min-insync-replicas",
-        file="kcli/reassignments/plan/cancellations.py",
+        file="kcli/reassignments/runs/plan/cancellations.py",
         old="            if _keeps_min_isr(partition, view):",
         new="            if True:",
         harm="a run stops the writes to a partition",
@@ -647,7 +647,7 @@ MOVING = (
     ),
     GuardBug(
         name="an-empty-list-is-appended-to",
-        file="kcli/reassignments/plan/throttle_claims.py",
+        file="kcli/reassignments/throttles/throttle_claims.py",
         old="elif (missing and listed == stale) or",
         new="elif False or",
         harm="no broker of Kafka 2.8 can start",
@@ -655,7 +655,7 @@ MOVING = (
     ),
     GuardBug(
         name="requests-follow-at-another-cluster",
-        file="kcli/reassignments/run.py",
+        file="kcli/reassignments/runs/run.py",
         old="if isinstance(cause, ClusterChanged):",
         new="if False:",
         harm="a run goes on to query another cluster",

@@ -9,10 +9,10 @@ from random import Random
 
 from kcli.client.model import TopicPartition
 from kcli.errors import BrokerError, Failure, Unreachable
-from kcli.reassignments.apply_options import ApplyOptions
-from kcli.reassignments.observer import ROUNDS_PER_FULL_LISTING, SURVEYED_PARTITIONS_PER_ROUND
-from kcli.reassignments.plan.next_batch import NEVER, UNDER_REPLICATED
-from kcli.reassignments.stopping import Stop
+from kcli.reassignments.runs.apply_options import ApplyOptions
+from kcli.reassignments.runs.observer import ROUNDS_PER_FULL_LISTING, SURVEYED_PARTITIONS_PER_ROUND
+from kcli.reassignments.runs.plan.next_batch import NEVER, UNDER_REPLICATED
+from kcli.reassignments.runs.stopping import Stop
 from kcli_protocol.errors import ErrorCode
 from tests.moves.admin import ModelAdmin
 from tests.moves.cluster import CORDONS, DELETE_DELAY_S, MIN_ISR

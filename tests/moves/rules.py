@@ -2,7 +2,7 @@
 
 import math
 
-from kcli.reassignments.observer import ROUNDS_PER_FULL_LISTING
+from kcli.reassignments.runs.observer import ROUNDS_PER_FULL_LISTING
 from tests.moves.cluster import CORDONS, DIRECTORY_RATE, MIN_ISR
 from tests.moves.disturbances import TOOL_RATES
 

@@ -2,7 +2,7 @@
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
-from kcli.reassignments.apply_options import ApplyOptions
+from kcli.reassignments.runs.apply_options import ApplyOptions
 from tests.moves.admin import ModelAdmin
 from tests.moves.cluster import Disk, ModelCluster, ModelPartition
 from tests.moves.layouts import MB

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcli.reassignments import stopping
+from kcli.reassignments.runs import stopping
 from tests.moves.stories import options, plan
 
 

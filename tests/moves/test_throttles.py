@@ -3,7 +3,7 @@
 import pytest
 
 from kcli.errors import BrokerError
-from kcli.reassignments.throttles import unthrottle_cluster
+from kcli.reassignments.runs.throttles import unthrottle_cluster
 from kcli_protocol.errors import ErrorCode
 from tests.moves.cluster import FOLLOWER_RATE, FOLLOWERS, LEADER_RATE, LEADERS
 from tests.moves.layouts import MB

@@ -6,7 +6,7 @@ Kafka has no such planner, so the rows have no comparison.
 from collections.abc import Iterator, Mapping
 from time import process_time
 
-from kcli.reassignments.plan.balancing import balance
+from kcli.reassignments.planner.balancing import balance
 from tests.perf.bench import Bench, Row, Table
 from tests.support.uneven_clusters import GOAL, MIXED_DISKS_GOAL, balance_of, copied_share, uneven_cluster
 

@@ -19,12 +19,12 @@ from kcli.client.model import Partition
 from kcli.client.model.moves import TargetReplicas
 from kcli.commands.reassign_partitions.plan.equal_counts import balance, balance_leaders
 from kcli.reassignments.model import Moves, Release, ReplicaLayout
-from kcli.reassignments.plan.controller_rules import Controller
-from kcli.reassignments.plan.observation import Observation
-from kcli.reassignments.plan.preview import preview
-from kcli.reassignments.plan.reconcile import decide
-from kcli.reassignments.plan.replica_placement import drain, set_replication_factor
-from kcli.reassignments.plan.run_state import Goal, RunState
+from kcli.reassignments.planner.preview import preview
+from kcli.reassignments.planner.replica_placement import drain, set_replication_factor
+from kcli.reassignments.plans.controller_rules import Controller
+from kcli.reassignments.runs.plan.observation import Observation
+from kcli.reassignments.runs.plan.reconcile import decide
+from kcli.reassignments.runs.plan.run_state import Goal, RunState
 from tests.perf.bench import Bench, Row, in_turn, processes
 from tests.perf.measures import process
 from tests.perf.trio import NODES, Trio

@@ -19,7 +19,7 @@ from time import process_time
 
 from kcli.commands.reassign_partitions.planning import read_snapshot
 from kcli.reassignments.model import ReplicaLayout
-from kcli.reassignments.plan.balancing import balance
+from kcli.reassignments.planner.balancing import balance
 from kcli.text.tables import table_text
 from tests.support.uneven_clusters import balance_of, carried_out, copied_share, uneven_cluster, with_noise
 

@@ -9,9 +9,9 @@ import pytest
 from kcli.client.model import ConfigChange, ConfigResource, NewTopic
 from kcli.client.model.moves import ReassignmentPlan, TargetReplicas
 from kcli.errors import Failure
-from kcli.reassignments.apply_options import ApplyOptions
-from kcli.reassignments.plan.throttles import FOLLOWER_RATE, FOLLOWERS
-from kcli.reassignments.throttles import read_throttles
+from kcli.reassignments.runs.apply_options import ApplyOptions
+from kcli.reassignments.runs.throttles import read_throttles
+from kcli.reassignments.throttles.throttle_configs import FOLLOWER_RATE, FOLLOWERS
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages import produce
 from kcli_protocol.records import batch, build

@@ -12,12 +12,12 @@ import click
 
 from kcli.commands.reassign_partitions.rollback import plan_rollback
 from kcli.errors import Failure
-from kcli.reassignments import journal, stopping, throttles
-from kcli.reassignments.apply_options import ApplyOptions, Task
-from kcli.reassignments.applying import Job
-from kcli.reassignments.log_dir_moves import log_dir_moves_in_progress
-from kcli.reassignments.preparation import prepare
-from kcli.reassignments.stop_requests import Stopped
+from kcli.reassignments.runs import journal, stopping, throttles
+from kcli.reassignments.runs.apply_options import ApplyOptions, Task
+from kcli.reassignments.runs.applying import Job
+from kcli.reassignments.runs.log_dir_moves import log_dir_moves_in_progress
+from kcli.reassignments.runs.preparation import prepare
+from kcli.reassignments.runs.stop_requests import Stopped
 
 DEFAULTS = ApplyOptions()
 

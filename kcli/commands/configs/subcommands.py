@@ -17,7 +17,7 @@ from kcli.commands.configs.describe import KINDS
 from kcli.commands.configs.entities import ConfigEntities
 from kcli.commands.configs.resources import ALTER, JOURNAL, Configs, Values, entities_of, unrecorded_configs
 from kcli.errors import BrokerError, Failure, UsageError, few_of
-from kcli.reassignments.plan import throttles
+from kcli.reassignments.throttles import throttle_configs
 from kcli.report import Report
 from kcli.text.spelling import did_you_mean
 
@@ -160,7 +160,7 @@ def _own_topic_configs(admin: Admin, topic: str) -> dict[str, str]:
         for config in _configs(admin, "topics", topic)
         if config.source == plan.source("topics", topic)
         and config.value is not None
-        and config.name not in throttles.TOPIC_CONFIGS
+        and config.name not in throttle_configs.TOPIC_CONFIGS
     }
 
 

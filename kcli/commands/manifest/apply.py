@@ -9,8 +9,8 @@ from kcli.errors import SUCCESS, ConfigurationError
 from kcli.manifests import applying, files, render
 from kcli.manifests.applying import Mode
 from kcli.manifests.model import Severity
-from kcli.reassignments.apply_options import ApplyOptions
-from kcli.reassignments.options import with_pace_options
+from kcli.reassignments.runs.apply_options import ApplyOptions
+from kcli.reassignments.runs.options import with_pace_options
 from kcli.report import Report
 
 # The exit code of `diff` if the cluster differs from the files.

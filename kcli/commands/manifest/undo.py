@@ -19,8 +19,8 @@ from kcli.manifests.kinds.topics import moves_in_progress
 from kcli.manifests.model import REPLICAS, TOPICS, Plan, Resource
 from kcli.manifests.plan.undo import moved_topics, plan_undo, without_losses
 from kcli.printing import print_message
-from kcli.reassignments.apply_options import ApplyOptions
-from kcli.reassignments.options import with_pace_options
+from kcli.reassignments.runs.apply_options import ApplyOptions
+from kcli.reassignments.runs.options import with_pace_options
 from kcli.report import Report
 
 

@@ -18,8 +18,8 @@ from kcli.commands.reassign_partitions.generate import generate
 from kcli.commands.reassign_partitions.plan_files import read_plan
 from kcli.commands.reassign_partitions.subcommands import SUBCOMMANDS
 from kcli.errors import Failure, UsageError
-from kcli.reassignments.apply_options import parse_rate_option
-from kcli.reassignments.output import with_kafka_errors
+from kcli.reassignments.runs.apply_options import parse_rate_option
+from kcli.reassignments.runs.output import with_kafka_errors
 from kcli.report import Report
 
 EXAMPLES = """

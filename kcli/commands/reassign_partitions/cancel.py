@@ -10,16 +10,17 @@ from kcli.client.model.moves import ReassignmentPlan, ReplicaKey
 from kcli.command_line import confirmation, dry_runs, options
 from kcli.errors import Failure, few_of
 from kcli.printing import print_message, print_result
-from kcli.reassignments import live_entry, queries, render, render_runs, stopping
-from kcli.reassignments.journal import recent_entries, record_cancellation
-from kcli.reassignments.log_dir_moves import cancel_log_dir_moves, log_dir_moves_in_progress
-from kcli.reassignments.output import with_kafka_errors
-from kcli.reassignments.plan.cancellations import below_min_isr_if_cancelled
-from kcli.reassignments.plan.end_state import partitions_of
-from kcli.reassignments.plan.entries import previous_orders
-from kcli.reassignments.plan.partition_status import log_dir_statuses, replicas_if_cancelled
-from kcli.reassignments.stop_requests import Stopped, StopRequests
-from kcli.reassignments.throttles import ClearedThrottles, clear_throttles, release_entries
+from kcli.reassignments import queries, render
+from kcli.reassignments.plans.end_state import partitions_of
+from kcli.reassignments.plans.partition_status import log_dir_statuses, replicas_if_cancelled
+from kcli.reassignments.runs import live_entry, render_runs, stopping
+from kcli.reassignments.runs.journal import recent_entries, record_cancellation
+from kcli.reassignments.runs.log_dir_moves import cancel_log_dir_moves, log_dir_moves_in_progress
+from kcli.reassignments.runs.output import with_kafka_errors
+from kcli.reassignments.runs.plan.cancellations import below_min_isr_if_cancelled
+from kcli.reassignments.runs.plan.entries import previous_orders
+from kcli.reassignments.runs.stop_requests import Stopped, StopRequests
+from kcli.reassignments.runs.throttles import ClearedThrottles, clear_throttles, release_entries
 from kcli.report import Report
 from kcli.text.units import count_of
 

@@ -7,8 +7,8 @@ from kcli.command_line import options, suggestions
 from kcli.commands.reassign_partitions.end_maintenance import end_demotions
 from kcli.commands.reassign_partitions.planning import Planner, PlanOptions, planner_options, show_and_execute
 from kcli.printing import print_message
-from kcli.reassignments.plan import demotion
-from kcli.reassignments.plan.broker_health import brokers_text
+from kcli.reassignments.planner import demotion
+from kcli.reassignments.plans.broker_health import brokers_text
 from kcli.report import Report
 
 EXAMPLES = """

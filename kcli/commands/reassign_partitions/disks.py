@@ -12,14 +12,14 @@ from kcli.commands.reassign_partitions.plan.balance_scope import BalanceScope
 from kcli.commands.reassign_partitions.planning import PlanOptions, read_cluster, write_and_execute
 from kcli.errors import Failure, UsageError
 from kcli.printing import print_result
-from kcli.reassignments.apply_options import ApplyOptions
 from kcli.reassignments.model import ClusterLayout
-from kcli.reassignments.plan.copies import Copy, copy_seconds, throttle_warnings
-from kcli.reassignments.plan.disk_order import DiskSpace, disk_spaces, order_by_disks
-from kcli.reassignments.plan.disks import DiskMove, balance_directories, drain_directories
-from kcli.reassignments.plan.obstacles import left_out_brokers
-from kcli.reassignments.plan.partition_status import replica_sizes
-from kcli.reassignments.plan.preview import full_disk_warnings
+from kcli.reassignments.planner.disks import DiskMove, balance_directories, drain_directories
+from kcli.reassignments.planner.obstacles import left_out_brokers
+from kcli.reassignments.planner.preview import full_disk_warnings
+from kcli.reassignments.plans.copies import Copy, copy_seconds, throttle_warnings
+from kcli.reassignments.plans.disk_order import DiskSpace, disk_spaces, order_by_disks
+from kcli.reassignments.plans.partition_status import replica_sizes
+from kcli.reassignments.runs.apply_options import ApplyOptions
 from kcli.report import Report
 from kcli.text.tables import table_text
 from kcli.text.units import count_of, format_duration, format_size

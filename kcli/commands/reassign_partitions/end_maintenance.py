@@ -8,11 +8,13 @@ from kcli.client.model.moves import ALL_LOG_DIRS, Cordons, RecordedReassignment
 from kcli.command_line import confirmation, dry_runs, suggestions
 from kcli.commands.reassign_partitions.planning import Planner, PlanOptions, show_and_execute
 from kcli.errors import Failure, UsageError, few_of
-from kcli.reassignments import cordons, journal, live_entry, policy
+from kcli.reassignments import cordons
 from kcli.reassignments.model import ReplicaLayout
-from kcli.reassignments.plan import demotion, maintenance
-from kcli.reassignments.plan.broker_health import brokers_text
-from kcli.reassignments.plan.replica_placement import check_brokers
+from kcli.reassignments.planner import demotion
+from kcli.reassignments.planner.replica_placement import check_brokers
+from kcli.reassignments.plans.broker_health import brokers_text
+from kcli.reassignments.runs import journal, live_entry, policy
+from kcli.reassignments.runs.plan import maintenance
 from kcli.report import Report
 
 

@@ -12,16 +12,24 @@ from kcli.client.model.moves import ANY, ConfigKey, ReassignmentPlan, RecordedRe
 from kcli.command_line import dry_runs, suggestions
 from kcli.errors import Failure, few_of
 from kcli.printing import print_message, print_result
-from kcli.reassignments import journal, queries, render
-from kcli.reassignments.journal import JOURNAL
-from kcli.reassignments.log_dir_moves import move_log_dirs
+from kcli.reassignments import queries, render
 from kcli.reassignments.model import MAX_DISK, Replicas
-from kcli.reassignments.output import PlainFailure
-from kcli.reassignments.plan import checks, disk_order, throttle_claims, throttles
-from kcli.reassignments.plan.entries import continuation, resumed_entry, unreleased_claims
-from kcli.reassignments.plan.partition_status import LogDirs, current_targets, replica_sizes, replicas_if_cancelled
-from kcli.reassignments.plan.throttle_claims import Claims
-from kcli.reassignments.throttles import ClearedThrottles, read_throttles, release, set_throttles, warn_of_write_rates
+from kcli.reassignments.plans import checks, disk_order
+from kcli.reassignments.plans.partition_status import LogDirs, current_targets, replica_sizes, replicas_if_cancelled
+from kcli.reassignments.runs import journal
+from kcli.reassignments.runs.journal import JOURNAL
+from kcli.reassignments.runs.log_dir_moves import move_log_dirs
+from kcli.reassignments.runs.output import PlainFailure
+from kcli.reassignments.runs.plan.entries import continuation, resumed_entry, unreleased_claims
+from kcli.reassignments.runs.throttles import (
+    ClearedThrottles,
+    read_throttles,
+    release,
+    set_throttles,
+    warn_of_write_rates,
+)
+from kcli.reassignments.throttles import throttle_claims, throttle_configs
+from kcli.reassignments.throttles.throttle_claims import Claims
 from kcli.report import Report
 
 
@@ -73,7 +81,7 @@ def execute(admin: Admin, plan: ReassignmentPlan, options: ExecuteOptions) -> Re
     current = current_targets(plan.targets, replicas, log_dirs)
     print_result(render.before(current), nl=False, text_only=True)
     if options.throttle >= 0:
-        warn_of_write_rates(admin, throttles.replication_routes(moves, plan.targets, replicas), options.throttle)
+        warn_of_write_rates(admin, throttle_configs.replication_routes(moves, plan.targets, replicas), options.throttle)
     values = _throttle_values(plan, moves, replicas, options)
     claims = _claims(admin, cluster, moves, values)
     recorded = journal.new_entry("execute", cluster.id, plan.targets, _previous_targets(current, moves), topic_ids)
@@ -196,11 +204,15 @@ def _throttle_values(
     """
     values = dict[ConfigKey, str]()
     if options.throttle >= 0:
-        routes = throttles.replication_routes(moves, plan.targets, replicas)
-        values |= throttles.extended_lists(routes, {})
-        values |= dict.fromkeys(sorted(throttles.rate_keys(throttles.brokers_on(routes))), str(options.throttle))
+        routes = throttle_configs.replication_routes(moves, plan.targets, replicas)
+        values |= throttle_configs.extended_lists(routes, {})
+        values |= dict.fromkeys(
+            sorted(throttle_configs.rate_keys(throttle_configs.brokers_on(routes))), str(options.throttle)
+        )
     if options.log_dir_throttle >= 0:
-        keys = throttles.rate_keys({broker for _, _, broker in plan.directories}, [throttles.DIRECTORY_RATE])
+        keys = throttle_configs.rate_keys(
+            {broker for _, _, broker in plan.directories}, [throttle_configs.DIRECTORY_RATE]
+        )
         values |= dict.fromkeys(sorted(keys), str(options.log_dir_throttle))
     return values
 

@@ -10,8 +10,8 @@ from kcli.commands.reassign_partitions.plan import assignment
 from kcli.commands.reassign_partitions.plan_files import read_document, write_plan
 from kcli.printing import print_message
 from kcli.reassignments import queries, render
-from kcli.reassignments.plan.documents import is_valid_topics_document, parse_topics
-from kcli.reassignments.plan.partition_status import current_targets, replicas_by_partition
+from kcli.reassignments.plans.documents import is_valid_topics_document, parse_topics
+from kcli.reassignments.plans.partition_status import current_targets, replicas_by_partition
 from kcli.report import Report
 
 NOT_JSON = "The input string is not a valid JSON"

@@ -9,7 +9,7 @@ from kcli.errors import ConfigurationError, Failure
 from kcli.files import documents
 from kcli.printing import print_message
 from kcli.reassignments import render
-from kcli.reassignments.plan.documents import is_valid_partition, is_valid_plan, parse_plan
+from kcli.reassignments.plans.documents import is_valid_partition, is_valid_plan, parse_plan
 
 PLAN_FIELDS = ("proposed", "plan")  # the fields that hold a plan in the --output json of --generate, drain, balance ...
 

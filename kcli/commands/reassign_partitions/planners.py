@@ -18,9 +18,9 @@ from kcli.commands.reassign_partitions.planning import Planner, PlanOptions, pla
 from kcli.errors import UsageError
 from kcli.printing import print_message
 from kcli.reassignments.model import TOLERANCE, Moves, ReplicaLayout
-from kcli.reassignments.options import number_callback
-from kcli.reassignments.plan import balancing, obstacles, replica_placement
-from kcli.reassignments.plan.comparison import Comparison
+from kcli.reassignments.planner import balancing, obstacles, replica_placement
+from kcli.reassignments.planner.comparison import Comparison
+from kcli.reassignments.runs.options import number_callback
 from kcli.report import Report
 from kcli.text.quantities import parse_rate, parse_share
 

@@ -21,21 +21,22 @@ from kcli.commands.reassign_partitions.plan_files import write_plan
 from kcli.errors import BrokerError, Failure, UsageError
 from kcli.files import documents
 from kcli.printing import print_message, print_result
-from kcli.reassignments import cordons, journal, live_entry, policy, render, render_preview, render_runs
-from kcli.reassignments.apply_options import ApplyOptions, Task
-from kcli.reassignments.applying import apply_plan
+from kcli.reassignments import cordons, render
 from kcli.reassignments.layout import disputed_partitions, query_layout
 from kcli.reassignments.model import ClusterLayout, Moves, ReplicaLayout
-from kcli.reassignments.options import with_apply_options
-from kcli.reassignments.plan import obstacles, replica_placement
-from kcli.reassignments.plan.comparison import Comparison, compare
-from kcli.reassignments.plan.directories import layout_after, order_moves
-from kcli.reassignments.plan.end_state import EndState, partitions_of, with_wrong_leader
-from kcli.reassignments.plan.partition_status import leaders_by_partition
-from kcli.reassignments.plan.preview import copy_warnings, disk_limit_warnings, preview
-from kcli.reassignments.policy import RulesFile
+from kcli.reassignments.planner import obstacles, render_preview, replica_placement
+from kcli.reassignments.planner.comparison import Comparison, compare
+from kcli.reassignments.planner.preview import copy_warnings, disk_limit_warnings, preview
+from kcli.reassignments.plans.directories import layout_after, order_moves
+from kcli.reassignments.plans.end_state import EndState, partitions_of, with_wrong_leader
+from kcli.reassignments.plans.partition_status import leaders_by_partition
 from kcli.reassignments.queries import min_in_sync_replicas
 from kcli.reassignments.rates import WINDOW_MS, current_write_rates
+from kcli.reassignments.runs import journal, live_entry, policy, render_runs
+from kcli.reassignments.runs.apply_options import ApplyOptions, Task
+from kcli.reassignments.runs.applying import apply_plan
+from kcli.reassignments.runs.options import with_apply_options
+from kcli.reassignments.runs.policy import RulesFile
 from kcli.report import Report
 from kcli.text.quantities import parse_duration_ms
 from kcli.text.units import count_of

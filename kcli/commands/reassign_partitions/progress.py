@@ -6,11 +6,12 @@ from kcli.client.admin import Admin
 from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import PlanProgress
 from kcli.errors import Failure
-from kcli.reassignments import queries, throttles
-from kcli.reassignments.plan import throttle_claims
-from kcli.reassignments.plan.copies import Copy
-from kcli.reassignments.plan.partition_status import leaders_by_partition
-from kcli.reassignments.plan.progress import ProgressMeter, sizes_at
+from kcli.reassignments import queries
+from kcli.reassignments.plans.copies import Copy
+from kcli.reassignments.plans.partition_status import leaders_by_partition
+from kcli.reassignments.runs import throttles
+from kcli.reassignments.runs.plan.progress import ProgressMeter, sizes_at
+from kcli.reassignments.throttles import throttle_claims
 
 
 class MovesProgress:

@@ -9,14 +9,15 @@ from kcli.client.model import ZERO_ID
 from kcli.client.model.moves import NO_CORDONS, ReassignmentPlan
 from kcli.command_line import options
 from kcli.command_line.options import GivenOptions
-from kcli.reassignments import journal, render
-from kcli.reassignments.apply_options import ApplyOptions, Task
-from kcli.reassignments.applying import apply_plan
-from kcli.reassignments.journal import JOURNAL
-from kcli.reassignments.options import with_apply_options
-from kcli.reassignments.output import with_kafka_errors
-from kcli.reassignments.plan import entries
-from kcli.reassignments.throttles import unthrottle_cluster, unthrottle_leftovers
+from kcli.reassignments import render
+from kcli.reassignments.runs import journal
+from kcli.reassignments.runs.apply_options import ApplyOptions, Task
+from kcli.reassignments.runs.applying import apply_plan
+from kcli.reassignments.runs.journal import JOURNAL
+from kcli.reassignments.runs.options import with_apply_options
+from kcli.reassignments.runs.output import with_kafka_errors
+from kcli.reassignments.runs.plan import entries
+from kcli.reassignments.runs.throttles import unthrottle_cluster, unthrottle_leftovers
 from kcli.report import Report
 
 history = change_history.history_command(

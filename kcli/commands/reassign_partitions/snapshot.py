@@ -6,8 +6,8 @@ from kcli.client.admin import Admin
 from kcli.command_line import options
 from kcli.commands.reassign_partitions.plan.snapshots import snapshot_document, snapshot_text
 from kcli.commands.reassign_partitions.planning import query_cluster, window_option
-from kcli.reassignments.plan.broker_health import problem_sentences
-from kcli.reassignments.plan.obstacles import unknown_weights
+from kcli.reassignments.planner.obstacles import unknown_weights
+from kcli.reassignments.plans.broker_health import problem_sentences
 from kcli.report import Report
 
 EXAMPLES = """

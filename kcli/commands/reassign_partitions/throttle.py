@@ -9,12 +9,12 @@ from kcli.client.admin import Admin
 from kcli.client.model.moves import RecordedReassignment
 from kcli.command_line import dry_runs, options
 from kcli.errors import Failure
-from kcli.reassignments import journal, live_entry, throttles
-from kcli.reassignments.apply_options import RATE_ADVICE
-from kcli.reassignments.log_dir_moves import log_dir_moves_in_progress
-from kcli.reassignments.plan.entries import unreleased_claims
-from kcli.reassignments.plan.throttle_claims import OtherThrottles, claim_values
-from kcli.reassignments.plan.throttles import (
+from kcli.reassignments.runs import journal, live_entry, throttles
+from kcli.reassignments.runs.apply_options import RATE_ADVICE
+from kcli.reassignments.runs.log_dir_moves import log_dir_moves_in_progress
+from kcli.reassignments.runs.plan.entries import unreleased_claims
+from kcli.reassignments.throttles.throttle_claims import OtherThrottles, claim_values
+from kcli.reassignments.throttles.throttle_configs import (
     DIRECTORY_RATE,
     ThrottleConfigs,
     brokers_on,

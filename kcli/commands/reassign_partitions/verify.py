@@ -12,16 +12,17 @@ from kcli.commands.reassign_partitions.progress import MovesProgress
 from kcli.errors import FAILED, SUCCESS
 from kcli.polling import Polling
 from kcli.printing import print_message, print_result
-from kcli.reassignments import queries, render, render_runs
-from kcli.reassignments.output import ProgressBar
-from kcli.reassignments.plan.partition_status import (
+from kcli.reassignments import queries, render
+from kcli.reassignments.plans.partition_status import (
     leaders_by_partition,
     log_dir_statuses,
     partition_statuses,
     replicas_by_partition,
 )
-from kcli.reassignments.run import monotonic_ms
-from kcli.reassignments.throttles import ClearedThrottles, clear_throttles, find_throttles, warn_of_throttles
+from kcli.reassignments.runs import render_runs
+from kcli.reassignments.runs.output import ProgressBar
+from kcli.reassignments.runs.run import monotonic_ms
+from kcli.reassignments.runs.throttles import ClearedThrottles, clear_throttles, find_throttles, warn_of_throttles
 from kcli.report import Report
 from kcli.text.units import count_of
 

@@ -8,7 +8,7 @@ from kcli.doctor.model import NOTE, WARNING, ByteSize, Fact, Finding, Name, Snap
 from kcli.doctor.plan.layout import replica_layout
 from kcli.doctor.plan.naming import names
 from kcli.reassignments.model import ReplicaLayout
-from kcli.reassignments.plan.balancing.shares import fair_shares
+from kcli.reassignments.planner.balancing.shares import fair_shares
 
 TOPIC_CONFIGS = ("remote.storage.enable", "local.retention.ms", "local.retention.bytes")
 # The value of local.retention.ms and local.retention.bytes that stands for the topic's whole retention.

@@ -10,8 +10,8 @@ from functools import cache
 from kcli.doctor.model import NOTE, ByteSize, Fact, Finding, Snapshot
 from kcli.doctor.plan.layout import are_sizes_known, replica_layout
 from kcli.reassignments.model import ReplicaLayout
-from kcli.reassignments.plan import balancing
-from kcli.reassignments.plan.balancing.skew import Overload, Skew, measure_skew
+from kcli.reassignments.planner import balancing
+from kcli.reassignments.planner.balancing.skew import Overload, Skew, measure_skew
 
 # How much more than its share a broker may have.
 MAX_RATIO = 1.25

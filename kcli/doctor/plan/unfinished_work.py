@@ -8,10 +8,10 @@ from kcli.client.model.moves import LeftoverThrottles
 from kcli.client.model.transactions import BlockingTransaction
 from kcli.doctor.model import CRITICAL, NOTE, WARNING, Duration, Fact, Finding, Name, Snapshot
 from kcli.doctor.plan.naming import names, partition_names
-from kcli.reassignments.plan import throttle_claims
-from kcli.reassignments.plan.controller_rules import awaited_replicas
-from kcli.reassignments.plan.partition_status import replicas_if_cancelled
-from kcli.reassignments.plan.throttles import throttle_configs
+from kcli.reassignments.plans.controller_rules import awaited_replicas
+from kcli.reassignments.plans.partition_status import replicas_if_cancelled
+from kcli.reassignments.throttles import throttle_claims
+from kcli.reassignments.throttles.throttle_configs import throttle_configs
 from kcli.topics.plan.transactions import MINUTE_MS
 
 LIST = ("reassign", "--list")

@@ -12,11 +12,11 @@ from kcli.manifests.kinds.kind import Batch, Kind, Query, Rejections, rejections
 from kcli.manifests.model import ID, Catalog, Node, Path, Severity, Step, Values
 from kcli.manifests.notation import values
 from kcli.manifests.notation.node_reader import NodeReader
-from kcli.reassignments.plan import throttles
+from kcli.reassignments.throttles import throttle_configs
 from kcli.text.spelling import did_you_mean
 from kcli_protocol.errors import ErrorCode
 
-THROTTLES = frozenset({*throttles.TOPIC_CONFIGS, *throttles.BROKER_CONFIGS})
+THROTTLES = frozenset({*throttle_configs.TOPIC_CONFIGS, *throttle_configs.BROKER_CONFIGS})
 # Topic configs of older Kafka releases, and the config prefixes of other broker implementations.
 FOREIGN_CONFIGS = (
     "message.format.version",

@@ -17,10 +17,11 @@ from kcli.commands.reassign_partitions.plan import assignment, equal_counts
 from kcli.commands.reassign_partitions.plan_files import read_plan
 from kcli.errors import Failure
 from kcli.reassignments.model import PlacementRule, ReplicaLayout
-from kcli.reassignments.plan import replica_placement, throttles
-from kcli.reassignments.plan.documents import reject_duplicates
-from kcli.reassignments.plan.partition_status import current_targets
-from kcli.reassignments.plan.preview import preview
+from kcli.reassignments.planner import replica_placement
+from kcli.reassignments.planner.preview import preview
+from kcli.reassignments.plans.documents import reject_duplicates
+from kcli.reassignments.plans.partition_status import current_targets
+from kcli.reassignments.throttles import throttle_configs
 
 BROKERS = range(1, 9)
 
@@ -72,8 +73,8 @@ def executed(layout: ReplicaLayout) -> object:
     targets = [
         TargetReplicas(*partition, replicas[::-1], (ANY,) * 3) for partition, replicas in layout.partitions.items()
     ]
-    routes = throttles.replication_routes((), targets, layout.partitions)
-    return throttles.extended_lists(routes, {}), current_targets(targets, layout.partitions, {})
+    routes = throttle_configs.replication_routes((), targets, layout.partitions)
+    return throttle_configs.extended_lists(routes, {}), current_targets(targets, layout.partitions, {})
 
 
 @pytest.mark.parametrize(

@@ -19,7 +19,7 @@ from kcli.client.model import Broker, Topic
 from kcli.client.model.moves import ANY, TargetReplicas
 from kcli.errors import Failure
 from kcli.reassignments.model import Replicas
-from kcli.reassignments.plan.documents import reject_duplicates
+from kcli.reassignments.plans.documents import reject_duplicates
 
 RandomBelow = Callable[[int], int]  # returns a random number from 0 up to, not including, its argument
 NO_RACK = ""

@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from kcli.errors import Failure
 from kcli.reassignments.model import TOLERANCE, ReplicaLayout
-from kcli.reassignments.plan import replica_placement
+from kcli.reassignments.planner import replica_placement
 
 
 class BalanceScope(NamedTuple):

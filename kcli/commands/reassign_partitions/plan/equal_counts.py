@@ -20,8 +20,8 @@ from itertools import pairwise
 
 from kcli.client.model import TopicPartition
 from kcli.reassignments.model import Moves, ReplicaLayout, Replicas
-from kcli.reassignments.plan.balancing import copyable_partitions, reorderable_partitions
-from kcli.reassignments.plan.replica_placement import BrokerLoads
+from kcli.reassignments.planner.balancing import copyable_partitions, reorderable_partitions
+from kcli.reassignments.planner.replica_placement import BrokerLoads
 
 MAX_CANDIDATES = 64  # partitions of a broker that are compared for one move
 

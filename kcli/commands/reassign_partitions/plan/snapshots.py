@@ -11,10 +11,10 @@ from kcli.client.model import Broker, TopicPartition
 from kcli.client.model.moves import LogDirectory, ReplicaKey, StoredReplica
 from kcli.errors import ConfigurationError
 from kcli.reassignments.model import BrokerProblem, ClusterLayout, Disk, Policy, ReplicaLayout
-from kcli.reassignments.plan.broker_health import unhealthy_brokers
-from kcli.reassignments.plan.directories import broker_disks, cordoned_brokers
-from kcli.reassignments.plan.disk_order import is_disk
-from kcli.reassignments.plan.documents import MAX_INT
+from kcli.reassignments.plans.broker_health import unhealthy_brokers
+from kcli.reassignments.plans.directories import broker_disks, cordoned_brokers
+from kcli.reassignments.plans.disk_order import is_disk
+from kcli.reassignments.plans.documents import MAX_INT
 from kcli_protocol.errors import ErrorCode
 
 VERSION = 1

@@ -14,7 +14,7 @@ from kcli.commands.reassign_partitions.plan_files import read_plan
 from kcli.errors import Failure
 from kcli.files import documents
 from kcli.monitor import alerting
-from kcli.reassignments.policy import read_rules
+from kcli.reassignments.runs.policy import read_rules
 from kcli.topics.plan import offsets
 from tests.support.thorough import seeds
 

@@ -8,8 +8,8 @@ from typing import Any
 import jsonschema
 import pytest
 
-from kcli.reassignments.plan.throttles import DIRECTORY_RATE
-from kcli.reassignments.stop_requests import Stopped, StopRequests
+from kcli.reassignments.runs.stop_requests import Stopped, StopRequests
+from kcli.reassignments.throttles.throttle_configs import DIRECTORY_RATE
 from tests.support.terminal import TerminalText
 from tests.support.world import Script, World, run
 

@@ -1,0 +1,233 @@
+"""The assignment of replicas, and its hard rules: racks, allowed brokers, and the replication factor."""
+
+import math
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from itertools import product
+
+from kcli.errors import Failure, few_of
+from kcli.reassignments.model import BrokerProblem, Moves
+from kcli.reassignments.planner.balancing.assignment import Assignment, Problem
+from kcli.reassignments.planner.balancing.goals import MIXED_DISKS_REPLICA_LIMITS, REPLICA_LIMITS
+from kcli.reassignments.planner.balancing.numbered import NumberedLayout
+from kcli.reassignments.planner.balancing.room import Room
+from kcli.reassignments.plans.broker_health import problem_sentences
+from kcli.text.units import format_size
+
+
+class ReplicaAssignment(Assignment):
+    """A mutable assignment of replicas to brokers, which the balancing search changes one move at a time.
+
+    No move makes a partition's spread over racks less even, or breaks its placement rule.
+
+    placements  for the partitions that are being placed, the brokers that may hold them. Replicas on other brokers are
+                removed at once; `shrink` and `grow` then restore the factor
+    factors     the target replication factor of each partition whose factor may change
+    """
+
+    def __init__(
+        self,
+        layout: NumberedLayout,
+        *,
+        placements: Mapping[int, frozenset[int]] = {},
+        factors: Mapping[int, int] = {},
+        max_bytes: float = math.inf,
+        reuses_space: bool = True,
+    ) -> None:
+        self._layout = layout
+        self._allowed = {
+            partition: layout.rule_brokers[topic]
+            for partition, topic in enumerate(layout.topics)
+            if topic in layout.rule_brokers
+        } | dict(placements)
+        self._rack_bits = [1 << rack for rack in layout.racks]
+        # A broker that lacks a rack which the others have may be in any of their racks.
+        self._possible_racks = [
+            -1 if layout.source.unhealthy.get(broker_id) is BrokerProblem.NO_RACK else rack
+            for broker_id, rack in zip(layout.broker_ids, self._rack_bits, strict=True)
+        ]
+        self._last_resorts = layout.open & layout.unhealthy
+        self._known_destinations = dict[tuple[int, frozenset[int]], list[int]]()
+        room = Room(layout, reuses_space=reuses_space)
+        assigned = [[*replicas] for replicas in layout.replicas]
+        for partition, allowed in placements.items():
+            for broker in {*assigned[partition]} - allowed:
+                assigned[partition].remove(broker)
+                room.change(partition, broker, -layout.sizes[partition])
+        limits = MIXED_DISKS_REPLICA_LIMITS if layout.has_mixed_disks else REPLICA_LIMITS
+        problem = Problem(
+            original=layout.replicas,
+            assigned=assigned,
+            factors=[factors.get(partition, len(replicas)) for partition, replicas in enumerate(layout.replicas)],
+            open=layout.open,
+            destinations=self._destinations,
+            limits=limits.for_tolerance(layout.source.policy.tolerance),
+            topic_brokers=self._topic_brokers(),
+            room=room,
+        )
+        super().__init__(layout, problem, max_bytes)
+
+    def _topic_brokers(self) -> dict[int, frozenset[int]]:
+        """Return the allowed brokers of each topic whose partitions are all restricted to some brokers."""
+        topics = self._layout.topics
+        free_topics = {topic for partition, topic in enumerate(topics) if partition not in self._allowed}
+        topic_brokers = dict[int, frozenset[int]]()
+        for partition, brokers in self._allowed.items():
+            if (topic := topics[partition]) not in free_topics:
+                topic_brokers[topic] = topic_brokers.get(topic, brokers) | brokers
+        return topic_brokers
+
+    def _destinations(self, partition: int, source: int) -> Sequence[int]:
+        """The brokers to which a partition's replica can move from `source` without worsening its rack spread."""
+        rack_bits = self._rack_bits
+        other_racks = 0
+        for broker in self.assigned[partition]:
+            if broker != source:
+                other_racks |= rack_bits[broker]
+        if other_racks & rack_bits[source]:
+            others = [rack_bits[broker] for broker in self.assigned[partition] if broker != source]
+            other_racks = sum({rack for rack in others if others.count(rack) > others.count(rack_bits[source])})
+        brokers = self._brokers_outside(other_racks, partition)
+        if self._last_resorts and source not in self._last_resorts:
+            brokers = self._healthy(brokers)
+        return self._keeping_a_leader(partition, brokers, source) if self._layout.demoted else brokers
+
+    def _healthy(self, brokers: Iterable[int]) -> list[int]:
+        return [broker for broker in brokers if broker not in self._last_resorts]
+
+    def _brokers_outside(self, racks: int, partition: int) -> list[int]:
+        """Return the brokers that may get a partition, excluding the racks in the bit mask `racks`."""
+        allowed = self._allowed.get(partition, self.open)
+        if (brokers := self._known_destinations.get((racks, allowed))) is None:
+            brokers = sorted(broker for broker in allowed & self.open if not self._possible_racks[broker] & racks)
+            self._known_destinations[racks, allowed] = brokers
+        return brokers
+
+    def _keeping_a_leader(self, partition: int, brokers: list[int], source: int | None = None) -> list[int]:
+        """Filter the candidate `brokers` so that the partition keeps a replica on a broker that is not demoted."""
+        demoted = self._layout.demoted
+        if demoted.issuperset(broker for broker in self.assigned[partition] if broker != source):
+            return [broker for broker in brokers if broker not in demoted]
+        return brokers
+
+    def _brokers_in_emptiest_racks(self, partition: int, source: int | None = None) -> list[int]:
+        """Return the brokers that may get a partition, in the racks with the fewest replicas of that partition.
+
+        `source` is not counted.
+        """
+        assigned = self.assigned[partition]
+        racks = [self._rack_bits[broker] for broker in assigned if broker != source]
+        for count in range(len(racks) + 1):
+            fuller_racks = sum({rack for rack in racks if racks.count(rack) > count})
+            if brokers := [
+                broker for broker in self._brokers_outside(fuller_racks, partition) if broker not in assigned
+            ]:
+                return self._keeping_a_leader(partition, brokers, source) or brokers
+        return []
+
+    def _replicas_in_rack(self, partition: int, broker: int) -> int:
+        racks = self._layout.racks
+        return sum(racks[replica] == racks[broker] for replica in self.assigned[partition])
+
+    def _in_fullest_racks(self, partition: int, brokers: Sequence[int]) -> list[int]:
+        counts = [self._replicas_in_rack(partition, broker) for broker in brokers]
+        return [broker for broker, count in zip(brokers, counts, strict=True) if count == max(counts)]
+
+    def crowded_replicas(self, partition: int) -> list[int]:
+        """Return a partition's replicas in its fullest racks, if a replica could move to a much emptier rack.
+
+        That rack must have at least two fewer of the partition's replicas.
+        """
+        assigned = self.assigned[partition]
+        racks = self._layout.racks
+        if len({racks[broker] for broker in assigned}) == len(assigned):
+            return []
+        fullest = self._in_fullest_racks(partition, assigned)
+        emptiest = self._brokers_in_emptiest_racks(partition)
+        if (
+            emptiest
+            and self._replicas_in_rack(partition, fullest[0]) > self._replicas_in_rack(partition, emptiest[0]) + 1
+        ):
+            return fullest
+        return []
+
+    def misplaced_replicas(self, partition: int) -> list[int]:
+        """The replicas on brokers that the partition's rule does not allow."""
+        allowed = self._allowed.get(partition)
+        return [] if allowed is None else [broker for broker in self.assigned[partition] if broker not in allowed]
+
+    def faulty_replicas(self, partition: int) -> list[int]:
+        """Return the replicas of which one must move to satisfy a hard rule.
+
+        Replicas on excluded or unhealthy brokers stay.
+        """
+        brokers = self.misplaced_replicas(partition) or self.crowded_replicas(partition)
+        return brokers and [broker for broker in brokers if broker not in self._layout.unchanged]
+
+    def repair(self, partitions: Iterable[int]) -> None:
+        """Move the replicas that break a hard rule, as far as disks and the limit of bytes allow."""
+        faulty = [partition for partition in partitions if self.faulty_replicas(partition)]
+        # The largest partitions go first, while there is the most choice. Under a byte limit, smallest first repairs
+        # more.
+        if sum(self.sizes[partition] for partition in faulty) > self.spare_bytes:
+            faulty.reverse()
+        for partition in faulty:
+            while (sources := self.faulty_replicas(partition)) and self.sizes[partition] <= self.spare_bytes:
+                source = self._least_needed(partition, sources)
+                _, destination = self.cheapest(partition, self._brokers_in_emptiest_racks(partition, source))
+                if destination is None:
+                    break
+                self.move(partition, source, destination)
+
+    def move_to(self, moves: Moves) -> None:
+        """Move replicas so that each partition in `moves` is on its target brokers.
+
+        Where possible, a replica is replaced by a replica in the same rack.
+        """
+        layout = self._layout
+        racks = self._layout.racks
+        for partition in layout.partitions(moves):
+            assigned = self.assigned[partition]
+            target = {*layout.numbers(moves[layout.topic_partitions[partition]])}
+            pairs = product({*assigned} - target, target - {*assigned})
+            for source, destination in sorted(pairs, key=lambda pair: (racks[pair[0]] != racks[pair[1]], pair)):
+                if source in assigned and destination not in assigned:
+                    self.move(partition, source, destination)
+
+    def shrink(self, partition: int, factor: int, in_sync: Collection[int]) -> None:
+        """Remove the replicas beyond `factor`: first those out of sync, then those in full racks, last the leader."""
+        assigned = self.assigned[partition]
+        while len(assigned) > factor:
+            candidates = [broker for broker in assigned if broker not in in_sync] or assigned
+            candidates = self._in_fullest_racks(partition, candidates)
+            candidates = [broker for broker in candidates if broker in self._layout.demoted] or candidates
+            leader = self._layout.possible_leaders(partition, self.original[partition])[0]
+            followers = [broker for broker in candidates if broker != leader]
+            self.remove(partition, self._least_needed(partition, followers or candidates))
+
+    def _least_needed(self, partition: int, brokers: Sequence[int]) -> int:
+        return max(
+            brokers, key=lambda broker: (self.removal_gain(partition, broker), self.count.counts[broker], broker)
+        )
+
+    def grow(self, partition: int, factor: int) -> None:
+        """Add replicas up to `factor`, each in a rack with the fewest. Raises Failure if no disk there has room."""
+        while len(self.assigned[partition]) < factor:
+            destinations = self._brokers_in_emptiest_racks(partition)
+            _, destination = self.cheapest(partition, self._healthy(destinations))
+            if destination is None:
+                _, destination = self.cheapest(partition, destinations)
+            if destination is None:
+                raise self._no_room(partition, destinations)
+            self.add(partition, destination)
+
+    def _no_room(self, partition: int, destinations: Sequence[int]) -> Failure:
+        layout = self._layout.source
+        broker_ids = self._layout.ids(destinations)
+        # Lagging replicas explain why a disk that looks empty has no space, and a dead broker may have some.
+        problems = problem_sentences(layout, layout.unhealthy.keys() & {*broker_ids, *layout.dead_brokers})
+        topic_partition = self._layout.topic_partitions[partition]
+        return Failure(
+            f"{topic_partition} is {format_size(self.sizes[partition])} and would fill every disk beyond "
+            f"{100 * layout.policy.max_disk:g}% on all eligible brokers: {few_of(broker_ids)}",
+            " ".join([*problems, "Add a broker or a disk, or raise --max-disk."]),
+        )

@@ -1,0 +1,143 @@
+"""How well a cluster is balanced, by the planner's metrics, and which partitions prevent a better balance."""
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import NamedTuple
+
+from kcli.client.model import TopicPartition
+from kcli.reassignments.model import ReplicaLayout
+from kcli.reassignments.planner.balancing.assignment import Assignment
+from kcli.reassignments.planner.balancing.goals import Load, Measures
+from kcli.reassignments.planner.balancing.leaders import leader_assignment
+from kcli.reassignments.planner.balancing.numbered import NumberedLayout
+from kcli.reassignments.planner.balancing.replicas import ReplicaAssignment
+
+
+class Overload(NamedTuple):
+    """The most overloaded broker for one kind of load, and the partition that contributes most to that load.
+
+    load          "disk" in bytes; "traffic" or "leader traffic" in bytes per second
+    share         the broker's fair share of that load
+    ratio         the broker's load divided by its share
+    limit         the highest ratio of a balanced cluster
+    amount        the partition's load
+    without_room  the brokers that are further below their share than any of their directories has room for
+    """
+
+    load: str
+    broker: int
+    share: int
+    ratio: float
+    limit: float
+    partition: TopicPartition
+    amount: int
+    without_room: tuple[int, ...] = ()
+
+    @property
+    def is_caused_by_partition(self) -> bool:
+        """Whether the partition alone exceeds the limit, so that no plan can help."""
+        return self.amount > self.share * self.limit
+
+
+class UnevenLeaders(NamedTuple):
+    """The topics whose leaders are spread more unevenly than the limits allow.
+
+    partition  the busiest partition of the brokers that lead too little of these topics; None if they lead nothing
+    share      that partition's leader's fair share of leader traffic, in bytes per second like `rate`
+    """
+
+    topics: tuple[str, ...]
+    partition: TopicPartition | None = None
+    rate: int = 0
+    share: int = 0
+
+
+class Skew(NamedTuple):
+    """The balance metrics of replicas and of preferred leaders, each with its limits.
+
+    Brokers that are unhealthy, cordoned or excluded are left out. Unknown sizes and rates count as 0.
+
+    in_uneven_racks  the partitions that could be spread more evenly over the racks
+    misplaced        the partitions with a replica on a broker that their placement rule does not allow
+    """
+
+    replicas: Measures
+    replica_limits: Measures
+    leaders: Measures
+    leader_limits: Measures
+    in_uneven_racks: tuple[TopicPartition, ...]
+    misplaced: tuple[TopicPartition, ...]
+    overloads: tuple[Overload, ...]
+    uneven_leaders: UnevenLeaders | None
+
+
+def measure_skew(layout: ReplicaLayout) -> Skew:
+    """Measure the skew of a layout that has at least one broker."""
+    numbered = NumberedLayout(layout, layout.open_brokers)
+    replicas = ReplicaAssignment(numbered)
+    leaders = leader_assignment(numbered, numbered.replicas)
+
+    def partitions_with(find_faults: Callable[[int], Sequence[int]]) -> tuple[TopicPartition, ...]:
+        return tuple(sorted(tp for partition, tp in enumerate(numbered.topic_partitions) if find_faults(partition)))
+
+    return Skew(
+        replicas=replicas.measures(),
+        replica_limits=replicas.limits,
+        leaders=leaders.measures(),
+        leader_limits=leaders.limits,
+        in_uneven_racks=partitions_with(replicas.crowded_replicas),
+        misplaced=partitions_with(replicas.misplaced_replicas),
+        overloads=(
+            *_overload("disk", numbered, replicas, replicas.disk, numbered.sizes),
+            *_overload("traffic", numbered, replicas, replicas.traffic, numbered.rates),
+            *_overload("leader traffic", numbered, leaders, leaders.traffic, leaders.rates),
+        ),
+        uneven_leaders=_uneven_leaders(numbered, leaders),
+    )
+
+
+def in_uneven_racks(layout: ReplicaLayout) -> set[TopicPartition]:
+    """Return the partitions that could be spread more evenly over the racks, without computing the full Skew."""
+    numbered = NumberedLayout(layout, layout.open_brokers)
+    replicas = ReplicaAssignment(numbered)
+    return {tp for partition, tp in enumerate(numbered.topic_partitions) if replicas.crowded_replicas(partition)}
+
+
+def _uneven_leaders(layout: NumberedLayout, leaders: Assignment) -> UnevenLeaders | None:
+    if not leaders.measures().has_uneven_topics(leaders.limits):
+        return None
+    uneven = {
+        layout.topic_names[topic]: counts for topic, counts in enumerate(leaders.topic_counts) if counts.unevenness()
+    }
+    lacking = {broker for counts in uneven.values() for broker in leaders.open if counts.adding[broker] < 0}
+    led = [partition for partition, leader in enumerate(leaders.assigned) if not lacking.isdisjoint(leader)]
+    if not led:
+        return UnevenLeaders(tuple(sorted(uneven)))
+    busiest = max(led, key=leaders.rates.__getitem__)
+    share = round(leaders.traffic.shares[leaders.assigned[busiest][0]])
+    return UnevenLeaders(tuple(sorted(uneven)), layout.topic_partitions[busiest], leaders.rates[busiest], share)
+
+
+def _overload(
+    name: str, layout: NumberedLayout, assignment: Assignment, load: Load, amounts: Sequence[int]
+) -> Iterator[Overload]:
+    if (peak := load.peak()) > load.limit:
+        broker = load.ratios().index(peak)
+        partitions = (partition for partition, brokers in enumerate(assignment.assigned) if broker in brokers)
+        heaviest = max(partitions, key=amounts.__getitem__)
+        yield Overload(
+            load=name,
+            broker=layout.broker_ids[broker],
+            share=round(load.shares[broker]),
+            ratio=peak,
+            limit=load.limit,
+            partition=layout.topic_partitions[heaviest],
+            amount=amounts[heaviest],
+            without_room=layout.ids(_without_room(assignment, amounts[heaviest]) if load is assignment.disk else ()),
+        )
+
+
+def _without_room(replicas: Assignment, size: int) -> list[int]:
+    """The underloaded brokers that lack the disk space both to reach their fair share and to add `size` bytes."""
+    lacking = [(1 - ratio) * share for ratio, share in zip(replicas.disk.ratios(), replicas.disk.shares, strict=True)]
+    room = replicas.room.largest if replicas.room else []
+    return [broker for broker, largest in enumerate(room) if max(0, largest) < min(size, lacking[broker])]

@@ -1,0 +1,145 @@
+"""Take leadership away from brokers, and give it back, by changing only the order of replicas."""
+
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence, Set
+
+from kcli.client.model import TopicPartition
+from kcli.client.model.moves import RecordedReassignment
+from kcli.errors import Failure, few_of
+from kcli.reassignments.model import Moves, ReplicaLayout, Replicas
+from kcli.reassignments.plans.controller_rules import controller_of, find_obstacle
+
+
+def demote(layout: ReplicaLayout, demoted: Set[int]) -> Moves:
+    """Put these brokers last in every partition, so that they neither lead nor take over from a failed leader.
+
+    The busiest partitions get their new leaders first: the in-sync replica whose broker has the least leader load.
+    """
+    _check_brokers(layout, demoted)
+    traffic = Counter[int]()
+    counts = Counter[int]()
+    for partition, replicas in layout.partitions.items():
+        for leader in replicas[:1]:
+            traffic[leader] += layout.rates.get(partition, 0)
+            counts[leader] += 1
+    affected = [partition for partition, replicas in layout.partitions.items() if not demoted.isdisjoint(replicas)]
+    moves = Moves()
+    for partition in sorted(affected, key=lambda partition: (-layout.rates.get(partition, 0), partition)):
+        if _obstacle(layout, partition, demoted):
+            continue
+        replicas = layout.partitions[partition]
+        rate = layout.rates.get(partition, 0)
+        candidates = _successors(layout, partition, demoted)
+        leader = replicas[0]
+        if leader not in candidates:
+            leader = min(candidates, key=lambda broker: (traffic[broker] if rate else 0, counts[broker]))
+            traffic[leader] += rate
+            counts[leader] += 1
+        ranks = {broker: (broker != leader, broker in demoted, broker in layout.policy.demoted) for broker in replicas}
+        reordered = tuple(sorted(replicas, key=ranks.__getitem__))
+        if reordered != replicas:
+            moves[partition] = reordered
+    return moves
+
+
+def remaining_leaderships(before: ReplicaLayout, after: ReplicaLayout, demoted: Set[int]) -> Iterator[str]:
+    """Yield messages that explain why demoted brokers would still lead some partitions after the plan."""
+    names = defaultdict[str, list[str]](list)
+    for partition, replicas in sorted(after.partitions.items()):
+        name = str(partition)
+        if not demoted.isdisjoint(replicas[:1]) and (obstacle := _obstacle(after, partition, demoted)):
+            names[f"The leader cannot change, because {obstacle}"].append(name)
+        elif replicas[:1] != before.partitions[partition][:1] and replicas[0] in after.policy.demoted:
+            names[
+                f"Broker {replicas[0]} is demoted but becomes the leader again, because no other replica is in sync"
+            ].append(name)
+    for reason, partitions in names.items():
+        yield f"{reason}: {few_of(partitions)}."
+
+
+def with_original_orders(demotions: Iterable[RecordedReassignment]) -> list[RecordedReassignment]:
+    """Return the journal entries of demotions, with `former` set to the replica order before the earliest demotion."""
+    originals = dict[tuple[TopicPartition, Replicas], Replicas]()
+    entries = []
+    for entry in demotions:
+        previous = {
+            target.topic_partition: originals.get((target.topic_partition, target.replicas), target.replicas)
+            for target in entry.former
+        }
+        originals |= {
+            (target.topic_partition, target.replicas): previous[target.topic_partition]
+            for target in entry.plan
+            if target.topic_partition in previous
+        }
+        entries.append(
+            entry._replace(
+                former=tuple(target._replace(replicas=previous[target.topic_partition]) for target in entry.former)
+            )
+        )
+    return entries
+
+
+def restore_orders(layout: ReplicaLayout, demotions: Mapping[int, Sequence[RecordedReassignment]]) -> Moves:
+    """Return the replica reorderings that put demoted brokers back in their original positions.
+
+    Raises Failure if a broker has no recorded demotion and is not the preferred leader of any partition, or if an
+    affected partition is being reassigned.
+    """
+    positions = defaultdict[TopicPartition, dict[int, int]](dict)
+    for broker, entries in demotions.items():
+        if not entries and all(replicas[:1] != (broker,) for replicas in layout.partitions.values()):
+            message = f"Broker {broker} was not demoted from this machine"
+            raise Failure(message, "To give it leaders:", command=("reassign", "balance", "--leaders-only"))
+        for target in (target for entry in entries for target in entry.former):
+            if broker in target.replicas and broker in layout.partitions.get(target.topic_partition, ()):
+                position = target.replicas.index(broker)
+                positions[target.topic_partition][broker] = min(
+                    position, positions[target.topic_partition].get(broker, position)
+                )
+    if moving := sorted(layout.moving & positions.keys()):
+        message = f"The order of replicas cannot change while they are being reassigned: {few_of([*map(str, moving)])}"
+        raise Failure(message, "Repeat the command when they are done:", command=("reassign", "list", "--watch"))
+    moves = Moves()
+    for partition, previous in positions.items():
+        replicas = [broker for broker in layout.partitions[partition] if broker not in previous]
+        for broker in sorted(previous, key=previous.__getitem__):
+            replicas.insert(previous[broker], broker)
+        reordered = tuple(sorted(replicas, key=layout.policy.demoted.__contains__))
+        if reordered != layout.partitions[partition]:
+            moves[partition] = reordered
+    return moves
+
+
+def _check_brokers(layout: ReplicaLayout, demoted: Set[int]) -> None:
+    if missing := demoted - layout.brokers.keys():
+        alive = few_of(sorted(layout.brokers), most=20)
+        raise Failure(f"Broker {min(missing)} is not in the cluster, or not alive", f"Live brokers: {alive}.")
+    if layout.brokers.keys() <= demoted:
+        raise Failure("No broker would be left to lead", "Demote fewer brokers at a time.")
+
+
+def _successors(layout: ReplicaLayout, partition: TopicPartition, demoted: Set[int]) -> Collection[int]:
+    """Return the candidates for a partition's new leader: live in-sync replicas on brokers that are not being demoted.
+
+    Brokers that were demoted earlier are avoided, and a placement rule's preferred leader wins.
+    """
+    replicas = layout.partitions[partition]
+    in_sync = [
+        broker for broker in replicas if broker in layout.isr.get(partition, replicas) and broker in layout.brokers
+    ]
+    candidates = [broker for broker in in_sync if broker not in demoted]
+    candidates = [broker for broker in candidates if broker not in layout.policy.demoted] or candidates
+    rule = layout.policy.rules.get(partition.topic)
+    return [broker for broker in (rule.leaders if rule else ()) if broker in candidates][:1] or candidates
+
+
+def _obstacle(layout: ReplicaLayout, partition: TopicPartition, demoted: Set[int]) -> str | None:
+    """Return why a partition's replicas cannot be reordered, or None if they can."""
+    replicas = layout.partitions[partition]
+    if partition in layout.moving:
+        return "a reassignment is in progress"
+    if {*replicas} <= demoted:
+        return "no other broker has a replica"
+    if obstacle := find_obstacle(controller_of(layout), replicas, replicas):
+        return str(obstacle)
+    return None if _successors(layout, partition, demoted) else "no other replica is in sync"

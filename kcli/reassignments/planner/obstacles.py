@@ -1,0 +1,188 @@
+"""Sentences about what a plan could not know or could not reach, and what would help."""
+
+import re
+from collections import defaultdict
+from collections.abc import Collection, Iterator
+
+from kcli.client.model import TopicPartition
+from kcli.errors import few_of
+from kcli.reassignments.model import Moves, Policy, ReplicaLayout
+from kcli.reassignments.planner.balancing import copyable_partitions, reorderable_partitions
+from kcli.reassignments.planner.balancing.assignment import NEGLIGIBLE_BYTES
+from kcli.reassignments.planner.balancing.skew import Overload, UnevenLeaders
+from kcli.reassignments.planner.comparison import Balance, Comparison
+from kcli.reassignments.plans.broker_health import brokers_text, problem_sentences
+from kcli.reassignments.plans.controller_rules import controller_of, find_obstacle
+from kcli.text.units import format_size
+
+MAX_NAMED = 3
+LEADER_TRAFFIC = "leader traffic"
+# A partition with this part of a broker's share of traffic leaves its leader too little room for other topics.
+_HOT_PARTITION = 0.5
+# Brokers, Streams, Connect and MirrorMaker keep state in topics with such names, and find it by the partition count.
+_STATE_TOPIC = re.compile(
+    r"_.*|.*[-.](changelog|repartition|internal)|.*-subscription-.*-topic"
+    r"|(.*connect.*|mm2)-(offsets?|configs?|status|statuses)"
+)
+NOT_WORTH_COPIES = "No possible reassignment improves the balance enough to justify copying the data."
+
+
+def unknown_weights(layout: ReplicaLayout) -> Iterator[str]:
+    for name, amounts in (("size", layout.sizes), ("produce rate", layout.rates)):
+        if unknown := layout.partitions.keys() - amounts.keys():
+            partitions = _partitions(unknown) if amounts else "all partitions"
+            yield f"The {name} of {partitions} is unknown and was ignored for balancing."
+    if sampled := [partition for partition in layout.sampled if layout.sizes.get(partition, 0) > NEGLIGIBLE_BYTES]:
+        yield (
+            f"The produce rate of {_partitions(sampled)} was measured over less than a minute, so it affects only "
+            "the choice of leaders."
+        )
+
+
+def left_out_brokers(layout: ReplicaLayout) -> Iterator[str]:
+    states = {
+        "cordoned": layout.cordoned,
+        "excluded": layout.policy.excluded,
+        "not healthy or not fully known": layout.unhealthy.keys(),
+    }
+    for state, brokers in states.items():
+        if brokers:
+            yield f"Not included in the balance ({state}): {brokers_text(brokers)}."
+    yield from problem_sentences(layout, layout.unhealthy)
+
+
+def fixed_partitions(layout: ReplicaLayout) -> Iterator[str]:
+    if fixed := layout.partitions.keys() - copyable_partitions(layout, reorderable_partitions(layout)):
+        yield f"Not moved, because a replica is out of sync, or on a dead or cordoned broker: {_partitions(fixed)}."
+
+
+def unhealthy_destinations(comparison: Comparison, chosen: Collection[int | None] = ()) -> Iterator[str]:
+    """Yield sentences about the unhealthy brokers that a plan has avoided, and those that it has had to use.
+
+    chosen  the brokers that the user has specified to be drained, or to replace them
+    """
+    layout = comparison.before.layout
+    if not layout.unhealthy:
+        return
+    after = comparison.after.layout.partitions
+    receivers = {
+        broker
+        for partition, replicas in layout.partitions.items()
+        for broker in after[partition]
+        if broker not in replicas
+    }
+    avoided = layout.unhealthy.keys() - receivers - {*chosen}
+    used = layout.unhealthy.keys() & receivers
+    if avoided and receivers:
+        yield f"No replicas go to {brokers_text(avoided)}."
+        yield from problem_sentences(layout, avoided)
+    if needed := used.difference(chosen):
+        yield f"Some replicas go to {brokers_text(needed)}, because no healthy broker can take them."
+    yield from problem_sentences(layout, used)
+
+
+def brokers_in_maintenance(policy: Policy, demoting: Collection[int], draining: Collection[int]) -> Iterator[str]:
+    """Yield a reminder for each broker that is still demoted or drained from an earlier command."""
+    for broker in sorted(policy.demoted.difference(demoting)):
+        yield f"Broker {broker} is demoted and is assigned no leaders until 'kcli reassign demote {broker} --end'."
+    for broker in sorted(policy.drained.difference(draining)):
+        yield f"Broker {broker} is drained and is assigned no replicas until 'kcli reassign drain {broker} --end'."
+
+
+def rejected_moves(layout: ReplicaLayout, moves: Moves) -> tuple[set[TopicPartition], tuple[str, ...]]:
+    """Return the moves that the controller would reject or never finish, and a sentence for each reason."""
+    controller = controller_of(layout)
+    rejected = defaultdict[str, list[TopicPartition]](list)
+    for partition, replicas in moves.items():
+        if obstacle := find_obstacle(controller, layout.partitions[partition], replicas):
+            rejected[str(obstacle)].append(partition)
+    sentences = tuple(
+        f"Skipped because {reason}: {_partitions(partitions)}." for reason, partitions in sorted(rejected.items())
+    )
+    return {partition for partitions in rejected.values() for partition in partitions}, sentences
+
+
+def added_brokers(layout: ReplicaLayout, grown: ReplicaLayout) -> Iterator[str]:
+    if added := grown.brokers.keys() - layout.brokers.keys():
+        yield f"This plan assumes that you add {brokers_text(added)}."
+
+
+def held_by_successor(layout: ReplicaLayout, leaving: Collection[int], successor: int) -> Iterator[str]:
+    """Yield a note if the broker given by `drain --to` already hosts some of the drained partitions.
+
+    Those partitions get their new replica on other brokers.
+    """
+    shared = [
+        partition
+        for partition, replicas in layout.partitions.items()
+        if successor in replicas and not {*replicas}.isdisjoint(leaving)
+    ]
+    if shared:
+        yield f"Broker {successor} already has {_partitions(shared)}, so other brokers get these replicas."
+
+
+def missed_goals(balance: Balance, restriction: str | None, *, leaders_only: bool = False) -> Iterator[str]:
+    """Yield sentences about why a cluster remains unbalanced after a plan.
+
+    restriction  the options that have limited the plan, if there are any
+    """
+    if balance.skew is None:
+        return
+    advice = restriction and f"A plan without {restriction} may do better."
+    if unhealthy := balance.layout.unhealthy:
+        advice = f"A plan that includes {brokers_text(unhealthy)} may do better."
+    faults = {
+        "Unevenly spread across racks": balance.skew.in_uneven_racks,
+        "In violation of their placement rules": balance.skew.misplaced,
+    }
+    for fault, partitions in faults.items():
+        if partitions and not leaders_only:
+            remedy = advice or "They cannot be moved, or no eligible broker has enough disk space."
+            yield f"{fault}: {_partitions(partitions)}. {remedy}"
+    # One partition is often the cause of several overloads; the first of them is enough.
+    causes = dict[TopicPartition, Overload]()
+    for overload in balance.skew.overloads:
+        if overload.load == LEADER_TRAFFIC or not leaders_only:
+            causes.setdefault(overload.partition, overload)
+    yield from (_overload_text(overload, advice) for overload in causes.values())
+    if balance.skew.uneven_leaders and not causes:
+        yield _uneven_leaders_text(balance.skew.uneven_leaders, advice)
+
+
+def _uneven_leaders_text(uneven: UnevenLeaders, advice: str | None) -> str:
+    fact = f"The leaders of {few_of(uneven.topics, most=MAX_NAMED)} remain unbalanced."
+    if advice or uneven.partition is None or uneven.rate <= _HOT_PARTITION * uneven.share:
+        return f"{fact} {advice or 'Even disks and even traffic come first.'}"
+    topic, partition = uneven.partition
+    return (
+        f"{fact} The cause is {topic}-{partition}, which alone receives {format_size(uneven.rate)}/s; a broker's "
+        f"fair share of leader traffic is {format_size(uneven.share)}/s. {_remedy_for_heavy_partition(topic)}"
+    )
+
+
+def _remedy_for_heavy_partition(topic: str) -> str:
+    if _STATE_TOPIC.fullmatch(topic):
+        return f"{topic} is an internal topic, so do not add partitions. Find the client that causes the load."
+    return f"Add partitions to {topic}, or use keys that are distributed more evenly."
+
+
+def _overload_text(overload: Overload, advice: str | None) -> str:
+    topic, partition = overload.partition
+    is_disk = overload.load == "disk"
+    amount, share = (format_size(value) + ("" if is_disk else "/s") for value in (overload.amount, overload.share))
+    load = "data" if is_disk else overload.load
+    fact = f"Broker {overload.broker} remains at {overload.ratio:.2f} times its fair share of {load} ({share})."
+    if overload.is_caused_by_partition:
+        return (
+            f"{fact} The cause is {topic}-{partition}, which alone accounts for {amount}. "
+            f"{_remedy_for_heavy_partition(topic)}"
+        )
+    if overload.without_room:
+        return f"{fact} No log directory on {brokers_text(overload.without_room)} has enough space within --max-disk."
+    if advice:
+        return f"{fact} {advice}"
+    return fact if overload.load == LEADER_TRAFFIC else f"{fact} {NOT_WORTH_COPIES}"
+
+
+def _partitions(partitions: Collection[TopicPartition]) -> str:
+    return few_of([str(partition) for partition in sorted(partitions)], most=MAX_NAMED)

@@ -1,0 +1,280 @@
+"""Apply a reassignment plan.
+
+Prepare the run, prompt the user, write the journal entry, run the plan, and record the outcome.
+"""
+
+from kcli.client.admin import Admin
+from kcli.client.model.moves import ANY, NO_CORDONS, ReassignmentPlan, ReplicaKey, TargetReplicas
+from kcli.command_line import dry_runs, suggestions
+from kcli.command_line.protection import current_connection
+from kcli.errors import ClusterChanged, Failure
+from kcli.printing import print_message
+from kcli.reassignments import cordons, queries
+from kcli.reassignments.plans import disk_order
+from kcli.reassignments.plans.copies import busiest_writes
+from kcli.reassignments.rates import current_write_rates
+from kcli.reassignments.runs import announcement, journal, live_entry, policy, render_runs, throttles
+from kcli.reassignments.runs.apply_options import ApplyOptions, Task
+from kcli.reassignments.runs.copy_watch import CopyWatch
+from kcli.reassignments.runs.goal_check import GoalCheck
+from kcli.reassignments.runs.journal import AUTO, JOURNAL
+from kcli.reassignments.runs.live_entry import LiveEntry
+from kcli.reassignments.runs.output import ProgressBar
+from kcli.reassignments.runs.plan import entries
+from kcli.reassignments.runs.plan.progress import ProgressMeter
+from kcli.reassignments.runs.plan.run_state import RunState
+from kcli.reassignments.runs.preparation import PreparedRun, prepare
+from kcli.reassignments.runs.run import Run
+from kcli.reassignments.runs.run_report import run_report
+from kcli.reassignments.runs.stop_requests import Stopped, StoppedByCommand, StopRequests
+from kcli.reassignments.throttles.auto_throttle import AutoThrottle
+from kcli.report import Report
+
+
+def apply_plan(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task: Task) -> Report:
+    """Apply a plan, or the rest of it. Raises Failure if it does not fit the cluster, or the user declines."""
+    options = options._replace(default_throttle=policy.default_throttle(current_connection()))
+    prepared = prepare(admin, plan, options, task)
+    if task.dry_run:
+        return dry_runs.report(announcement.planned_changes(admin, prepared))
+    prepared = _with_write_rates(admin, prepared)
+    announcement.confirm_run(admin, prepared)
+    if task.undone and live_entry.is_running(task.undone.id):
+        print_message(f"Stopping the run {task.undone.id}.")
+        live_entry.stop_runs([task.undone.id])
+        task = task._replace(undone=JOURNAL.get(task.undone.id) or task.undone)
+        prepared = _with_write_rates(admin, prepare(admin, plan, options, task))
+    with StopRequests() as stop_requests:
+        job = Job(admin, prepared)
+        try:
+            job.run.complete(stop_requests, options.interval_ms)
+        except Stopped as stopped:
+            return job.end(stopped)._replace(exit_code=stopped.exit_code)
+        except Failure as failure:
+            job.end(failure)
+            raise
+        return job.end()
+
+
+def _with_write_rates(admin: Admin, prepared: PreparedRun) -> PreparedRun:
+    """Return the reassignment with its partitions' measured produce rates added.
+
+    Measuring takes time, so it is skipped unless the reassignment is throttled and copies data.
+    """
+    leaders = {partition: copy.leader for partition, copy in prepared.copies.items() if copy.receivers}
+    if leaders and prepared.state.throttle.rate is not None:
+        return prepared.with_write_rates(current_write_rates(admin, leaders))
+    return prepared
+
+
+class Job:
+    """The execution of one reassignment plan.
+
+    Creating a Job writes its journal entry, and cordons or uncordons log directories as planned. Raises Failure.
+    """
+
+    def __init__(self, admin: Admin, prepared: PreparedRun) -> None:
+        self._admin = admin
+        self._prepared = prepared
+        self._failures = list[str]()
+        self._added_cordons = NO_CORDONS
+        self._bar = ProgressBar(is_requested=prepared.options.watch)
+        self._check = GoalCheck(admin, prepared.observer, prepared.purpose)
+        announcement.describe_start(admin, prepared)
+        state = _with_first_auto_throttle(prepared)
+        new_cordons = cordons.additions(admin, prepared.plan.cordons)
+        previous_cordons = cordons.restorations(admin, prepared.task.previous_cordons)
+        self.entry = None
+        if new_cordons or previous_cordons or self._needs_entry():
+            self.entry = self._record(state, new_cordons)
+        self._change_cordons(new_cordons, previous_cordons)
+        self.run = Run(
+            admin,
+            prepared.observer,
+            prepared.goal,
+            prepared.preview._replace(state=state),
+            entry=self.entry,
+            check=self._check,
+            watch=CopyWatch(admin, ProgressMeter(prepared.copies.values(), len(state.targets)), self._bar),
+            lifts_cordon=bool(prepared.task.previous_cordons),
+        )
+
+    def _needs_entry(self) -> bool:
+        prepared = self._prepared
+        earlier = prepared.earlier
+        undone = prepared.task.undone
+        is_first_rollback = undone and not any(entry.undoes == undone.id for entry in prepared.history)
+        is_unfinished = earlier and (earlier.outcome != "done" or earlier.claims)
+        is_new_purpose = not entries.is_purpose_recorded(prepared.history, prepared.plan)
+        return bool(prepared.has_moves or is_unfinished or is_first_rollback or is_new_purpose)
+
+    def _record(self, state: RunState, new_cordons: list[cordons.CordonChange]) -> LiveEntry | None:
+        """Save the run's journal entry, including the current log directory of each replica that the plan places."""
+        prepared = self._prepared
+        task = prepared.task
+        targets = [target for target in state.targets if target.topic_partition not in prepared.preview.skipped]
+        places = disk_order.replica_places(prepared.first.log_dirs)
+        previous = []
+        for target in sorted(targets):
+            replicas = prepared.goal.former[target.topic_partition]
+            paths = {
+                broker: places.get(ReplicaKey(*target.topic_partition, broker), (ANY, 0))[0]
+                for broker in target.directories
+            }
+            previous.append(
+                TargetReplicas(*target.topic_partition, replicas, tuple(paths.get(broker, ANY) for broker in replicas))
+            )
+        entry = journal.new_entry(
+            task.action, prepared.cluster.id, targets, previous, prepared.first.topic_ids
+        )._replace(
+            undoes=task.undone.id if task.undone else None,
+            cordons=prepared.plan.cordons,
+            previous_cordons={change.broker: change.before for change in new_cordons},
+            of_manifest=task.of_manifest,
+            demoted=prepared.plan.demoted,
+            max_disk=prepared.goal.max_disk,
+            throttle=AUTO if state.throttle.auto else state.throttle.rate,
+            limits=prepared.options.limits,
+        )
+        if prepared.earlier:
+            entry = entries.continuation(prepared.earlier, entry, is_same_plan=prepared.is_resumed)
+        entry = entry._replace(claims=state.throttle.claims)
+        entry_id = journal.save(entry)
+        if entry_id is None:
+            return None
+        if task.undone and task.undone.claims:
+            journal.record_claims(task.undone.id, {})
+        return LiveEntry(entry._replace(id=entry_id))
+
+    def _change_cordons(self, new: list[cordons.CordonChange], previous: list[cordons.CordonChange]) -> None:
+        prepared = self._prepared
+        self._failures += cordons.restore_cordons(self._admin, previous)
+        for broker in sorted(prepared.task.previous_cordons.keys() - prepared.goal.alive_at_start):
+            self._failures.append(f"Cannot remove the cordon: broker {broker} is not alive.")
+        self._added_cordons = cordons.add_cordons(self._admin, new)
+        if self.entry and (rejected := {change.broker for change in new} - self._added_cordons.keys()):
+            journal.forget_cordons(self.entry.id, rejected)
+
+    def end(self, cause: Stopped | Failure | None = None) -> Report:
+        """Record and report the end of the run. `cause` is what kept the run from finishing, if anything."""
+        try:
+            return self._end(cause)
+        finally:
+            if self.entry:
+                self.entry.close()
+
+    def _end(self, cause: Stopped | Failure | None) -> Report:
+        run = self.run
+        self._bar.clear()
+        moving = sorted(run.decision.left_running) if cause is None else run.halt(cause)
+        outcome = self._outcome(cause)
+        throttle = run.state.throttle
+        if isinstance(cause, Stopped) or moving:
+            start = "Stopped by another command. " if isinstance(cause, StoppedByCommand) else "Interrupted. "
+            start = start if isinstance(cause, Stopped) else ""
+            print_message(render_runs.halted(moving, start=start, throttled=throttle.rate is not None))
+        elif run.state.health.confirmed and run.state.is_stopping and not run.cancelled:
+            print_message("No reassignments were in progress.")
+        for line in render_runs.skipped_partitions(run.decision.skipped):
+            print_message(line)
+        rejected = run.rejected_elections
+        for line in render_runs.not_elected(
+            {partition: rejected[partition].message for partition in rejected.keys() - self._check.leaders.keys()}
+        ):
+            print_message(line)
+        # `stop` records its own outcome when it has canceled the remaining moves.
+        entry_id = self._record_outcome("interrupted" if isinstance(cause, Stopped) and moving else outcome, cause)
+        if entry_id and not (self._prepared.task.of_manifest or isinstance(cause, StoppedByCommand)):
+            self._suggest_commands(entry_id, outcome, is_moving=bool(moving))
+        if run.cleared.data and not throttle.claims:
+            self._release_earlier_entries()
+        for line in () if moving else (*run.cleared.remaining, *run.cleared.notes):
+            print_message(line)
+        failures = (*self._check.failures, *self._failures)
+        return run_report(self._prepared, run, outcome, entry_id, wrong_leaders=self._check.leaders, failures=failures)
+
+    def _outcome(self, cause: Stopped | Failure | None) -> str:
+        state = self.run.state
+        if isinstance(cause, StoppedByCommand):
+            return "stopped"
+        if cause is not None:
+            # Without a rejection, it is unknown what the cluster has done.
+            is_uncertain = isinstance(cause, Stopped | ClusterChanged) or queries.is_transient(cause)
+            return "interrupted" if is_uncertain else "failed"
+        if state.is_stopping or state.given_up:
+            return "stopped"
+        has_failed = state.failed.keys() - self.run.decision.skipped.keys()
+        return "failed" if has_failed or self._failures or self._check.failures or self._check.leaders else "done"
+
+    def _record_outcome(self, outcome: str, cause: Stopped | Failure | None) -> str | None:
+        """Record the outcome and return the entry's id.
+
+        The entry of a new run that failed without changes is removed.
+        """
+        if self.entry is None:
+            return None
+        prepared = self._prepared
+        run = self.run
+        has_changes = run.has_changed_replicas or prepared.preview.moving or run.state.throttle.claims
+        is_void = prepared.has_moves and not (prepared.earlier or has_changes or prepared.task.previous_cordons)
+        # The command that has stopped the run may be about to roll its entry back.
+        if is_void and outcome != "done" and not isinstance(cause, StoppedByCommand):
+            if self._lift_added_cordons():
+                JOURNAL.forget(self.entry.id)
+                return None
+            outcome = "failed"
+        JOURNAL.complete(self.entry.id, outcome=outcome)
+        return self.entry.id
+
+    def _lift_added_cordons(self) -> bool:
+        try:
+            failures = cordons.restore_cordons(self._admin, cordons.restorations(self._admin, self._added_cordons))
+        except Failure as failure:
+            failures = [f"The cordon remains until you roll back: {failure.message}"]
+        self._failures += failures
+        return not failures
+
+    def _release_earlier_entries(self) -> None:
+        """Remove the replication throttles left by earlier reassignments, some of which this reassignment took over."""
+        try:
+            throttles.release_entries(self._admin, journal.recent_entries(self._prepared.cluster.id))
+        except Failure as failure:
+            print_message(f"Earlier runs may have left throttles behind: {failure.message}")
+
+    def _suggest_commands(self, entry_id: str, outcome: str, *, is_moving: bool) -> None:
+        """Print how to resume, cancel or roll back an unfinished run.
+
+        The commands need no limits: the entry has them.
+        """
+        if outcome == "done":
+            return
+        prepared = self._prepared
+        undone = prepared.task.undone
+        resume = prepared.task.resume or ("apply", entry_id)
+        if self._check.failures and prepared.plan.cordons and not self.run.state.failed:
+            # The plan is done, so the remaining replicas need a new plan.
+            throttle = self.run.state.throttle
+            rate = () if throttle.rate is None else ("--throttle", AUTO if throttle.auto else str(throttle.rate))
+            resume = ("drain", *cordons.place_arguments(prepared.plan.cordons), "--execute", *rate)
+        commands = {
+            "Resume with": resume if prepared.options.elect else (*resume, "--no-elections"),
+            "Cancel with": ("stop",) if is_moving else (),
+            "Roll back with": ("apply", undone.id) if undone else ("rollback", entry_id),
+        }
+        for label, words in commands.items():
+            if words:
+                print_message(f"{label}: {suggestions.suggest_command('reassign', *words)}")
+
+
+def _with_first_auto_throttle(prepared: PreparedRun) -> RunState:
+    """Return the reassignment's initial state.
+
+    With --throttle auto, the rate starts above the first moves' produce rate.
+    """
+    state = prepared.state
+    if not (state.throttle.auto and prepared.has_moves):
+        return state
+    first_copies = (*prepared.preview.moving, *(start.copy for start in prepared.preview.actions.start))
+    auto = AutoThrottle.above(busiest_writes(prepared.copies[copy.topic_partition] for copy in first_copies))
+    print_message(render_runs.auto_throttle_begins(auto.rate))
+    return state._replace(throttle=state.throttle.with_auto(auto))

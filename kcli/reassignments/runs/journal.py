@@ -1,0 +1,176 @@
+"""The journal of reassignments: what was started on which cluster, and where the replicas were before.
+
+An entry is written before the first change. It also holds the intent of its run, which reads it in every round
+(`live_entry`): other commands on this machine change the throttle or stop the run by changing the entry.
+"""
+
+from collections.abc import Collection, Iterable, Mapping
+from contextlib import suppress
+
+from kcli import guard
+from kcli.changes import journal
+from kcli.changes.journal import Document, Journal
+from kcli.client.model import TopicPartition
+from kcli.client.model.moves import ConfigKey, RecordedReassignment, TargetReplicas, ThrottleClaim
+from kcli.errors import Failure
+from kcli.reassignments import render
+from kcli.reassignments.plans.documents import cordons_document, is_valid_journal_entry, parse_cordons, parse_targets
+from kcli.reassignments.throttles.throttle_claims import Claims
+
+AUTO = "auto"
+# How many of a cluster's entries are searched for runs to resume, and for throttles and cordons. Each may be large.
+RECENT_ENTRIES = 50
+
+
+def new_entry(
+    action: str,
+    cluster_id: str | None,
+    targets: Iterable[TargetReplicas],
+    previous: Iterable[TargetReplicas],
+    topic_ids: Mapping[str, str],
+) -> RecordedReassignment:
+    """An entry that has no id until it is saved."""
+    plan = tuple(targets)
+    ids = {topic: topic_ids[topic] for topic in sorted({target.topic for target in plan})}
+    return RecordedReassignment(
+        id="",
+        cluster_id=cluster_id,
+        began=journal.timestamp(),
+        plan=plan,
+        former=tuple(previous),
+        action=action,
+        topic_ids=ids,
+    )
+
+
+def save(entry: RecordedReassignment) -> str | None:
+    """Write or update an entry and return its id, or None if it cannot be written; the reassignment still continues.
+
+    Raises ChangeNotAllowed: the guard allows no change.
+    """
+    document: Document = {
+        "cluster_id": entry.cluster_id,
+        "began": entry.began,
+        **({"action": entry.action} if entry.action else {}),
+        "undoes": entry.undoes,
+        "plan": render.document(entry.plan),
+        "former": render.document(entry.former),
+        **({"of_manifest": True} if entry.of_manifest else {}),
+        **({"demoted": [*entry.demoted]} if entry.demoted else {}),
+        "cordons": cordons_document(entry.cordons),
+        "former_cordons": cordons_document(entry.previous_cordons),
+        "topic_ids": entry.topic_ids,
+        "max_disk": entry.max_disk,
+        "throttle": entry.throttle,
+        "limits": entry.limits,
+        "stop_requested": entry.stop_requested,
+        "claims": _claims_document(entry.claims),
+    }
+    if not entry.id:
+        return JOURNAL.write(document)
+    guard.approve_change()
+    JOURNAL.complete(entry.id, **document, outcome=entry.outcome)
+    return entry.id
+
+
+def record_throttle(entry: str, bytes_per_s: int | None, claims: Claims) -> None:
+    JOURNAL.complete(entry, throttle=bytes_per_s, claims=_claims_document(claims))
+
+
+def record_claims(entry: str, claims: Claims) -> None:
+    JOURNAL.complete(entry, claims=_claims_document(claims))
+
+
+def record_end(entry: str, broker: int) -> None:
+    """Record in a journal entry that a broker is no longer drained or demoted. Raises ChangeNotAllowed."""
+    guard.approve_change()
+    JOURNAL.complete(entry, ended=sorted({*JOURNAL.read(entry).ended, broker}))
+
+
+def forget_cordons(entry: str, brokers: Collection[int]) -> None:
+    """Record that these brokers have rejected their cordons, so that a rollback leaves them alone."""
+    previous = {
+        broker: paths for broker, paths in JOURNAL.read(entry).previous_cordons.items() if broker not in brokers
+    }
+    JOURNAL.complete(entry, former_cordons=cordons_document(previous))
+
+
+def _claims_document(claims: Claims) -> list[Document]:
+    return [{**key._asdict(), **claims[key]._asdict()} for key in sorted(claims)]
+
+
+def recent_entries(cluster_id: str | None) -> list[RecordedReassignment]:
+    """Return a cluster's most recent readable entries, newest first. `history` reports corrupt entries."""
+    entries = list[RecordedReassignment]()
+    try:
+        entry_ids = JOURNAL.ids()
+    except Failure:  # a reassignment works without a journal, and says so when it writes its entry
+        return entries
+    for entry_id in reversed(entry_ids):
+        if len(entries) == RECENT_ENTRIES:
+            break
+        with suppress(Failure):
+            if (entry := JOURNAL.read(entry_id)).cluster_id == cluster_id:
+                entries.append(entry)
+    return entries
+
+
+def unfinished_entry(cluster_id: str | None, moving: Collection[TopicPartition]) -> RecordedReassignment | None:
+    """Return the newest journal entry whose plan includes a `moving` partition; None if there is none or it is done."""
+    for entry in recent_entries(cluster_id):
+        if any(target.topic_partition in moving for target in entry.plan):
+            return None if entry.outcome == "done" else entry
+    return None
+
+
+def record_cancellation(cluster_id: str | None, partitions: Collection[TopicPartition]) -> None:
+    """Record that `--cancel` has stopped the last `--execute`, if these are all of its partitions."""
+    entry = JOURNAL.newest_readable(cluster_id)
+    if (
+        entry
+        and entry.action == "execute"
+        and entry.outcome is None
+        and {target.topic_partition for target in entry.plan} <= {*partitions}
+    ):
+        JOURNAL.complete(entry.id, outcome="stopped")
+
+
+def _read(entry: str, document: Document) -> RecordedReassignment:
+    claims = {
+        ConfigKey(*map(claim.get, ConfigKey._fields)): ThrottleClaim(*map(claim.get, ThrottleClaim._fields))
+        for claim in document.get("claims", ())
+    }
+    return RecordedReassignment(
+        entry,
+        document["cluster_id"],
+        document["began"],
+        parse_targets(document["plan"]),
+        parse_targets(document["former"]),
+        action=document.get("action"),
+        undoes=document.get("undoes"),
+        outcome=document.get("outcome"),
+        cordons=parse_cordons(document.get("cordons", {})),
+        previous_cordons=parse_cordons(document.get("former_cordons", {})),
+        of_manifest=bool(document.get("of_manifest")),
+        topic_ids=document.get("topic_ids"),
+        max_disk=document.get("max_disk"),
+        throttle=document.get("throttle"),
+        limits=document.get("limits", {}),
+        stop_requested=document.get("stop_requested", False),
+        claims=claims,
+        demoted=tuple(document.get("demoted", ())),
+        ended=tuple(document.get("ended", ())),
+    )
+
+
+JOURNAL = Journal(
+    "reassign-partitions",
+    "journal",
+    _read,
+    command="reassign",
+    missing="The journal has no entry",
+    noun="entry",
+    elsewhere="Check --bootstrap-server.",
+    quick_check=is_valid_journal_entry,
+    indent=None,
+)

@@ -1,0 +1,251 @@
+"""Read the part of a cluster that a plan affects, once in each round of a run."""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
+
+from kcli.brokers.offered import is_not_offered
+from kcli.client.admin import Admin
+from kcli.client.model import Partition, Reassignment, Topic, TopicPartition
+from kcli.client.model.moves import LogDirectory, ReplicaKey, TargetReplicas
+from kcli.errors import Failure, Unreachable
+from kcli.reassignments import queries
+from kcli.reassignments.layout import query_release, unregistered_brokers
+from kcli.reassignments.plans.broker_health import after_catching_up
+from kcli.reassignments.plans.controller_rules import Controller
+from kcli.reassignments.plans.directories import cordoned_brokers
+from kcli.reassignments.plans.disk_order import replica_places
+from kcli.reassignments.plans.end_state import partitions_of
+from kcli.reassignments.plans.partition_status import LogDirs, future_replica_sizes, replicas_if_cancelled
+from kcli.reassignments.runs import throttles
+from kcli.reassignments.runs.plan.copies_in_flight import partition_sizes
+from kcli.reassignments.runs.plan.observation import Observation
+
+# On average, a round spends one page of DescribeTopicPartitions on surveying the rest of the cluster.
+SURVEYED_PARTITIONS_PER_ROUND = 2_000
+ROUNDS_PER_FULL_LISTING = 30
+
+
+class Observer:
+    """Polls the cluster's state during a reassignment.
+
+    The plan's partitions are read in every round. All other partitions are read in an occasional *survey*, which is
+    rarer in larger clusters.
+
+    surveyed_topics  all topics, as of the last survey; empty without `surveys`
+    """
+
+    def __init__(self, admin: Admin, partitions: Collection[TopicPartition], *, surveys: bool) -> None:
+        self._admin = admin
+        self._surveys = surveys
+        self._topic_partitions = {*partitions}
+        self._topic_names = sorted({topic for topic, _ in partitions})
+        self._release = query_release(admin)
+        self._alive = frozenset[int]()
+        self._rounds_to_survey = 0
+        self._rounds = 0
+        self._metadata_source: int | None = None  # None: any broker
+        # For each broker with several log directories, the replicas that it was last seen to move between them.
+        self._relocating = dict[int, set[TopicPartition]]()
+        self._paths = defaultdict[int, set[str]](set)  # all log directories that each broker has ever described
+        self._surveyed_lagging = dict[ReplicaKey, int]()  # outside the plan
+        self.surveyed_topics: tuple[Topic, ...] = ()
+
+    def observe(
+        self,
+        targets: Sequence[TargetReplicas],
+        finished: Collection[TopicPartition] = (),
+        *,
+        is_suspicious: bool = False,
+        is_contradicted: bool = False,
+    ) -> Observation:
+        """Read the cluster's state for one round of the run. Raises Failure.
+
+        finished         the partitions whose sizes and log directories do not matter any more
+        is_suspicious    whether the last survey found a problem, which a second survey has to confirm
+        is_contradicted  whether the last metadata may have been stale. From now on, the next broker provides it
+        """
+        moves = {move.topic_partition: move for move in self._admin.list_partition_reassignments()}
+        alive = frozenset(broker.id for broker in self._admin.describe_cluster().brokers)
+        self._rounds_to_survey -= 1
+        is_survey = self._surveys and (self._rounds_to_survey <= 0 or is_suspicious or alive != self._alive)
+        self._alive = alive
+        if is_contradicted:
+            later = [broker for broker in alive if self._metadata_source is not None and broker > self._metadata_source]
+            self._metadata_source = min(later or alive, default=None)
+        topics = self._survey() if is_survey else self.describe_topics(self._topic_names)
+        # Skipping a topic counts as success, so a single response does not decide that it is gone.
+        if missing := sorted({*self._topic_names}.difference(topic.name for topic in topics)):
+            topics += self._admin.describe_topics(missing)
+        partitions = partitions_of(topics)
+        if is_survey:
+            self._surveyed_lagging = {
+                replica: leader
+                for replica, leader in _lagging_replicas(partitions, moves).items()
+                if replica.topic_partition not in self._topic_partitions
+            }
+        cluster = Observation(
+            Controller(self._release, alive),
+            partitions={tp: partitions[tp] for tp in self._topic_partitions & partitions.keys()},
+            topic_ids={topic.name: topic.id for topic in topics},
+            moves=moves,
+            log_dirs={},
+            configs={},
+            under_replicated=frozenset(_under_replicated(topics, moves) - self._topic_partitions)
+            if is_survey
+            else None,
+        )
+        unfinished = [
+            target
+            for target in targets
+            if target.topic_partition in cluster.partitions and target.topic_partition not in finished
+        ]
+        replicas = _replicas_to_measure(unfinished, cluster)
+        log_dirs = self._read_log_dirs_after_catching_up(replicas, unfinished, cluster)
+        # A rate that is set for a move just before its end is meant for the following ones.
+        brokers = {broker for target in targets for broker in target.replicas} | replicas.keys()
+        configs, unresponsive = throttles.read_throttles(
+            self._admin, brokers & alive, {*self._topic_names, *(topic for topic, _ in moves)}
+        )
+        dead = {broker for target in unfinished for broker in target.replicas} - alive
+        unregistered = unregistered_brokers(self._admin, self._release, dead)
+        return cluster._replace(
+            controller=Controller(self._release, alive, cordoned_brokers(log_dirs), unregistered),
+            log_dirs=log_dirs,
+            configs=configs,
+            silent=frozenset(unresponsive).union(broker for broker in log_dirs if log_dirs[broker] is None),
+        )
+
+    def describe_topics(self, names: Sequence[str] | None) -> tuple[Topic, ...]:
+        """Describe these topics (None: all) at the broker whose metadata last agreed with the controller."""
+        if self._metadata_source is not None and self._metadata_source in self._alive:
+            with suppress(Unreachable), self._admin.within(queries.QUERY_TIMEOUT_MS):
+                return self._admin.describe_topics_at(self._metadata_source, names)
+        self._metadata_source = None
+        return self._admin.describe_topics(names)
+
+    def _survey(self) -> tuple[Topic, ...]:
+        self.surveyed_topics = self.describe_topics(None)
+        count = sum(len(topic.partitions) for topic in self.surveyed_topics)
+        self._rounds_to_survey = count // max(SURVEYED_PARTITIONS_PER_ROUND, len(self._topic_partitions))
+        return self.surveyed_topics
+
+    def _read_log_dirs_after_catching_up(
+        self, replicas: Mapping[int, set[TopicPartition]], targets: Collection[TargetReplicas], cluster: Observation
+    ) -> LogDirs:
+        """Read the log directories, counting lagging replicas on the receiving brokers at their leaders' sizes."""
+        receivers = _receivers(targets, cluster)
+        lagging = self._surveyed_lagging | _lagging_replicas(cluster.partitions, cluster.moves)
+        lagging = {replica: leader for replica, leader in lagging.items() if replica.broker in receivers}
+        if not lagging:
+            return self._read_log_dirs(replicas, targets, cluster)
+        measured = defaultdict(set, {broker: {*partitions} for broker, partitions in replicas.items()})
+        for replica, leader in lagging.items():
+            measured[replica.broker].add(replica.topic_partition)
+            measured[leader].add(replica.topic_partition)
+        log_dirs = self._read_log_dirs(measured, targets, cluster)
+        # A replica that its broker does not list has been removed since the metadata was read.
+        listed = lagging.keys() & replica_places(log_dirs).keys()
+        return after_catching_up(log_dirs, listed, partition_sizes(cluster._replace(log_dirs=log_dirs)))
+
+    def _read_log_dirs(
+        self, replicas: Mapping[int, set[TopicPartition]], targets: Iterable[TargetReplicas], cluster: Observation
+    ) -> LogDirs:
+        """Read the log directories of the live brokers in `replicas`.
+
+        No request lists moves between log directories, so finding other clients' moves requires listing all replicas.
+        """
+        own = {
+            broker
+            for target in targets
+            for broker in target.directories
+            if broker in cluster.replicas(target.topic_partition)
+        }
+        is_due = self._rounds % ROUNDS_PER_FULL_LISTING == 0
+        log_dirs = {}
+        for broker in sorted(replicas.keys() & self._alive):
+            relocating = self._relocating.get(broker)
+            is_full = relocating is not None and (is_due or broker in own)
+            directories = self.log_dirs(broker, None if is_full else replicas[broker].union(relocating or ()))
+            if directories and len(directories) > 1:
+                if relocating is None:
+                    directories = self.log_dirs(broker, None)
+                if directories:
+                    self._relocating[broker] = {
+                        replica.topic_partition for replica in future_replica_sizes({broker: directories})
+                    }
+            log_dirs[broker] = directories
+        self._rounds += 1
+        if any(self._paths.values()):  # this cluster describes its log directories, so no broker can have none
+            return {broker: directories or None for broker, directories in log_dirs.items()}
+        return log_dirs
+
+    def log_dirs(self, broker: int, partitions: Collection[TopicPartition] | None) -> tuple[LogDirectory, ...] | None:
+        """Describe a broker's log directories.
+
+        Returns None if the broker does not respond or omits a directory, and () if the cluster does not describe them.
+        """
+        try:
+            with self._admin.within(queries.QUERY_TIMEOUT_MS):
+                directories = self._admin.describe_log_dirs(broker, partitions=partitions)
+        except Failure as failure:
+            if queries.is_transient(failure):
+                return None
+            if is_not_offered(self._admin, failure):
+                return ()
+            raise
+        self._paths[broker].update(directory.path for directory in directories)
+        return directories if len(directories) == len(self._paths[broker]) else None
+
+
+def _replicas_to_measure(targets: Iterable[TargetReplicas], cluster: Observation) -> dict[int, set[TopicPartition]]:
+    """Return the partitions to query at each broker: the plan's copies, and other reassignments on the same brokers."""
+    replicas = defaultdict[int, set[TopicPartition]](set)
+    for target in targets:
+        present = cluster.partitions[target.topic_partition].replicas
+        if target.directories or target.topic_partition in cluster.moves or not {*target.replicas} <= {*present}:
+            for broker in (*present, *target.replicas):
+                replicas[broker].add(target.topic_partition)
+        else:  # the replicas that it drops make room
+            for broker in {*present} - {*target.replicas}:
+                replicas[broker].add(target.topic_partition)
+    brokers = {*replicas}
+    for partition, move in cluster.moves.items():
+        if not brokers.isdisjoint(move.replicas):
+            for broker in move.replicas:
+                replicas[broker].add(partition)
+    return dict(replicas)
+
+
+def _receivers(targets: Iterable[TargetReplicas], cluster: Observation) -> set[int]:
+    """Return the brokers to which the reassignment may copy a replica, even between their log directories."""
+    return {
+        broker
+        for target in targets
+        for broker in target.replicas
+        if broker in target.directories or broker not in cluster.replicas(target.topic_partition)
+    }
+
+
+def _lagging_replicas(
+    partitions: Mapping[TopicPartition, Partition], moves: Mapping[TopicPartition, Reassignment]
+) -> dict[ReplicaKey, int]:
+    """Return the out-of-sync replicas, except replicas being added by a reassignment, each with its leader."""
+    return {
+        ReplicaKey(*tp, broker): partition.leader
+        for tp, partition in partitions.items()
+        if len(partition.isr) < len(partition.replicas) and partition.leader is not None
+        for broker in {*partition.replicas}.difference(partition.isr, moves[tp].adding if tp in moves else ())
+    }
+
+
+def _under_replicated(topics: Iterable[Topic], moves: Mapping[TopicPartition, Reassignment]) -> set[TopicPartition]:
+    """Return the partitions with an out-of-sync replica, ignoring replicas being added by a reassignment."""
+    under_replicated = set()
+    for topic in topics:
+        for partition in topic.partitions:
+            if len(partition.isr) < len(partition.replicas):
+                move = moves.get(TopicPartition(topic.name, partition.id))
+                if move is None or not {*replicas_if_cancelled(move)} <= {*partition.isr}:
+                    under_replicated.add(TopicPartition(topic.name, partition.id))
+    return under_replicated

@@ -1,0 +1,188 @@
+"""How a run relates to the earlier entries of the journal. The entries are those of one cluster, the newest first."""
+
+from collections.abc import Mapping, Sequence
+
+from kcli.client.model import TopicPartition
+from kcli.client.model.moves import ANY, Cordons, ReassignmentPlan, RecordedReassignment, TargetReplicas
+from kcli.reassignments.model import Replicas
+from kcli.reassignments.throttles.throttle_claims import Claims
+
+Entries = Sequence[RecordedReassignment]
+
+
+def plan_of(entry: RecordedReassignment) -> ReassignmentPlan:
+    previous = {target.topic_partition: target.replicas for target in entry.former}
+    return ReassignmentPlan(
+        entry.plan,
+        entry.cluster_id,
+        previous,
+        entry.cordons,
+        topic_ids=entry.topic_ids or {},
+        max_disk=entry.max_disk,
+        demoted=entry.demoted,
+    )
+
+
+def rollback_plan(entry: RecordedReassignment) -> ReassignmentPlan:
+    """Return the plan that restores the replica assignments from before a journal entry."""
+    targets = entry.former
+    if not any(target.directories for target in entry.plan):
+        # The plan specified no log directories, so brokers choose them again.
+        targets = tuple(target._replace(log_dirs=(ANY,) * len(target.replicas)) for target in targets)
+    planned = {target.topic_partition: target.replicas for target in entry.plan}
+    return ReassignmentPlan(
+        targets, entry.cluster_id, planned, topic_ids=entry.topic_ids or {}, max_disk=entry.max_disk
+    )
+
+
+def undone_by(rollback: RecordedReassignment) -> RecordedReassignment:
+    """Rebuild a deleted journal entry from the entry of its rollback, by swapping the old and new assignments."""
+    return rollback._replace(id=rollback.undoes or "", plan=rollback.former, former=rollback.plan, claims={})
+
+
+def _last_related_entry(entries: Entries, plan: ReassignmentPlan) -> RecordedReassignment | None:
+    """Return the newest journal entry that involves one of the plan's partitions or has the same cordons.
+
+    Return None if there is no such entry, or if it was rolled back or ended.
+    """
+    partitions = {target.topic_partition for target in plan.targets}
+    for entry in entries:
+        if any(target.topic_partition in partitions for target in entry.plan) or (
+            plan.cordons and entry.cordons == plan.cordons
+        ):
+            return None if entry.ended or any(later.undoes == entry.id for later in entries) else entry
+    return None
+
+
+def resumed_entry(entries: Entries, plan: ReassignmentPlan, undoes: str | None) -> RecordedReassignment | None:
+    """Return the entry of an earlier attempt at this plan, unless a later entry has involved its partitions."""
+    entry = _last_related_entry(entries, plan)
+    if entry is None or (undoes and entry.undoes != undoes):
+        return None
+    # A run may have specified more log directories than its plan, and has not recorded the partitions that it skipped.
+    planned = {target.topic_partition: target for target in plan.targets}
+    is_same = all(
+        target.topic_partition in planned
+        and planned[target.topic_partition].replicas == target.replicas
+        and planned[target.topic_partition].directories.items() <= target.directories.items()
+        for target in entry.plan
+    )
+    return entry if is_same else None
+
+
+def with_entry(plan: ReassignmentPlan, entry: RecordedReassignment) -> ReassignmentPlan:
+    """Return the plan with the assignments, topic IDs and disk limit added from the first attempt's journal entry."""
+    recorded = plan_of(entry)
+    return plan._replace(
+        targets=_merged(plan.targets, recorded.targets),
+        former=plan.former or recorded.former,
+        topic_ids={**recorded.topic_ids, **plan.topic_ids},
+        max_disk=recorded.max_disk or plan.max_disk,
+    )
+
+
+def continued_drain(entries: Entries, plan: ReassignmentPlan) -> RecordedReassignment | None:
+    """Return the entry of an unfinished drain that the user has rerun.
+
+    The new plan has only the remaining partitions.
+    """
+    entry = _last_related_entry(entries, plan)
+    is_same_drain = entry and plan.cordons and entry.cordons == plan.cordons and entry.outcome != "done"
+    return entry if is_same_drain else None
+
+
+def is_purpose_recorded(entries: Entries, plan: ReassignmentPlan) -> bool:
+    """Whether the journal already records the brokers that the plan drains or demotes; True if it does neither."""
+    in_effect = [entry for entry in entries if not entry.ended and all(later.undoes != entry.id for later in entries)]
+    is_drained = not plan.cordons or any(entry.cordons == plan.cordons for entry in in_effect)
+    return is_drained and {*plan.demoted} <= {broker for entry in in_effect for broker in entry.demoted}
+
+
+def continuation(
+    earlier: RecordedReassignment, entry: RecordedReassignment, *, is_same_plan: bool
+) -> RecordedReassignment:
+    """Merge the journal entry of a new attempt into `earlier`, which is reopened and keeps its original assignments."""
+    return earlier._replace(
+        outcome=None,
+        plan=earlier.plan if is_same_plan else _merged(earlier.plan, entry.plan),
+        former=tuple(sorted(_merged(entry.former, earlier.former))),
+        cordons=entry.cordons or earlier.cordons,
+        previous_cordons={**entry.previous_cordons, **earlier.previous_cordons},
+        topic_ids={**(entry.topic_ids or {}), **(earlier.topic_ids or {})},
+        max_disk=entry.max_disk,
+        throttle=entry.throttle,
+        limits=entry.limits,
+        stop_requested=False,
+    )
+
+
+def _merged(targets: Sequence[TargetReplicas], preferred: Sequence[TargetReplicas]) -> tuple[TargetReplicas, ...]:
+    """Return the union of two lists of targets; for a partition in both, `preferred` wins."""
+    partitions = {target.topic_partition for target in preferred}
+    return (*(target for target in targets if target.topic_partition not in partitions), *preferred)
+
+
+def cordons_to_restore(entries: Entries, undone: RecordedReassignment) -> Cordons:
+    """Return the cordoned log directories to set on each broker when rolling back the reassignment `undone`.
+
+    These are the values from before that journal entry. For a broker that gets replicas back, the values from before
+    other entries are used as well.
+    """
+    planned = {target.topic_partition: target.replicas for target in undone.plan}
+    receivers = {
+        broker
+        for target in undone.former
+        for broker in target.replicas
+        if broker not in planned.get(target.topic_partition, ())
+    }
+    rolled_back = {entry.undoes for entry in entries if entry.outcome == "done"}
+    cordons = {
+        broker: paths
+        for entry in reversed(entries)
+        if entry.id not in rolled_back
+        for broker, paths in entry.previous_cordons.items()
+        if broker in receivers
+    }
+    return {**cordons, **undone.previous_cordons}
+
+
+def previous_orders(entries: Entries, present: Mapping[TopicPartition, Replicas]) -> dict[TopicPartition, Replicas]:
+    """Return the replica lists in `present`, in the original order where a journaled reassignment is unfinished."""
+    last = {
+        target.topic_partition: (entry, target.replicas)
+        for entry in reversed(entries)
+        for target in entry.former
+        if target.topic_partition in present
+    }
+    orders = {
+        partition: order
+        for partition, (entry, order) in last.items()
+        if entry.outcome != "done" and {*order} == {*present[partition]}
+    }
+    return {**present, **orders}
+
+
+def orders_if_cancelled(entries: Entries) -> dict[tuple[TopicPartition, str | None], Replicas]:
+    """Return the replica order that cancelling each unfinished move would leave, where it differs from the original.
+
+    The keys are (partition, topic ID).
+    """
+    last = {target.topic_partition: (entry, target) for entry in reversed(entries) for target in entry.plan}
+    previous = {target.topic_partition: target.replicas for entry in reversed(entries) for target in entry.former}
+    orders = {}
+    for partition, (entry, target) in last.items():
+        before = previous.get(partition, ())
+        if entry.outcome in (None, "interrupted") and {*target.replicas} - {*before}:
+            # A moving partition lists its target first, and a cancellation only removes the new replicas.
+            order = tuple(broker for broker in dict.fromkeys((*target.replicas, *before)) if broker in before)
+            if order != before:
+                orders[partition, (entry.topic_ids or {}).get(target.topic)] = order
+    return orders
+
+
+def unreleased_claims(entries: Entries) -> Claims:
+    """Return the throttle configs that past reassignments changed and never restored, with their old values.
+
+    If several journal entries changed a config, the newest entry wins.
+    """
+    return {key: claim for entry in reversed(entries) for key, claim in entry.claims.items()}

@@ -1,0 +1,150 @@
+"""What every plan for a cluster has to respect: placement rules, a default throttle, and brokers in maintenance."""
+
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
+from functools import cache
+from typing import Any, NamedTuple
+
+from kcli.changes.journal import entry_order, entry_path
+from kcli.client.connection import Connection, contexts
+from kcli.client.connection.properties import parse_addresses
+from kcli.client.model.moves import RecordedReassignment
+from kcli.errors import Failure
+from kcli.files import documents
+from kcli.reassignments.model import PlacementRule, Policy, ReplicaLayout
+from kcli.reassignments.planner.replica_placement import with_rules
+from kcli.reassignments.runs.apply_options import parse_throttle
+from kcli.reassignments.runs.journal import JOURNAL
+from kcli.reassignments.runs.plan import maintenance
+from kcli.reassignments.runs.plan.maintenance import EntriesByBroker
+
+
+class RulesFile(NamedTuple):
+    """A parsed file of replica placement rules.
+
+    `context` is the kcli context that configures the file, or None if it was given on the command line.
+    """
+
+    path: str
+    context: str | None
+    rules: tuple[PlacementRule, ...]
+
+
+def placement_rules(path: str | None, connection: Connection) -> RulesFile | None:
+    """The rules of --rules, or else those of the connection's context."""
+    if path is not None:
+        return RulesFile(path, None, read_rules(path))
+    context = _context_with(contexts.PLACEMENT_RULES, connection)
+    if context is None:
+        return None
+    name, path = context
+    try:
+        return RulesFile(path, name, read_rules(path))
+    except Failure as failure:
+        failure.advice = f"These are the placement rules of the context '{name}'. {failure.advice or ''}".rstrip()
+        raise
+
+
+def _context_with(key: str, connection: Connection) -> tuple[str, str] | None:
+    """Return the name of the connection's context and its value for `key`, or None.
+
+    A context also applies if the user types its address instead of its name.
+    """
+    for name, configs in sorted(contexts.contexts_with(key).items()):
+        if name == connection.context or (connection.context is None and _has_address(configs, connection)):
+            return name, configs[key]
+    return None
+
+
+def _has_address(configs: Mapping[str, str], connection: Connection) -> bool:
+    addresses = parse_addresses(configs["bootstrap-server"]) if "bootstrap-server" in configs else ()
+    return not {*addresses}.isdisjoint(connection.bootstrap)
+
+
+def read_rules(path: str) -> tuple[PlacementRule, ...]:
+    """Read a file of placement rules. Raises ConfigurationError if it cannot be read, or does not match its schema."""
+    return tuple(map(_parse_rule, documents.load(path, "placement-rules")["rules"]))
+
+
+def _parse_rule(entry: Mapping[str, Any]) -> PlacementRule:
+    return PlacementRule(
+        topics=entry["topics"],
+        brokers=tuple(entry["brokers"]) if "brokers" in entry else None,
+        racks=tuple(entry["racks"]) if "racks" in entry else None,
+        factor=entry.get("replication_factor"),
+        leaders=tuple(entry.get("leaders", ())),
+    )
+
+
+def default_throttle(connection: Connection | None) -> int | str | None:
+    """Return the default throttle of the connection's context, or None. Raises Failure if it is not a valid rate."""
+    context = connection and _context_with(contexts.THROTTLE, connection)
+    if context is None:
+        return None
+    name, text = context
+    try:
+        return parse_throttle(text)
+    except Failure:
+        message = f"The throttle '{text}' of the context '{name}' is not a rate"
+        raise Failure(message, "To replace it:", command=("context", "set", name, "--throttle", "50MB")) from None
+
+
+def standing_policy(connection: Connection | None, cluster_id: str | None, layout: ReplicaLayout) -> Policy:
+    """Return the placement policy for commands without policy options. Raises Failure if the rules cannot be read."""
+    if rules_file := connection and placement_rules(None, connection):
+        layout = with_rules(layout, rules_file.rules)
+    return with_maintenance(layout, cluster_id).policy
+
+
+def with_maintenance(layout: ReplicaLayout, cluster_id: str | None) -> ReplicaLayout:
+    """Return `layout` with the brokers marked that the local journal records as still demoted or drained."""
+    return layout.with_policy(
+        demoted=maintenance.demoted_brokers(maintenance.demotion_entries(demotions(cluster_id)), layout),
+        drained=maintenance.drained_brokers(drain_entries(cluster_id), layout),
+    )
+
+
+def demoted_after(entry_id: str, cluster_id: str | None) -> frozenset[int]:
+    """Return the brokers that were demoted from leadership after journal entry `entry_id`, and still are."""
+    return frozenset(maintenance.demotion_entries(_entries_in_effect('"demoted"', cluster_id, after=entry_id)))
+
+
+def demotions(cluster_id: str | None) -> list[RecordedReassignment]:
+    """Return the demotions that were not rolled back, the newest last, including those that have been ended."""
+    return _entries_in_effect('"demoted"', cluster_id)
+
+
+def drain_entries(cluster_id: str | None) -> EntriesByBroker:
+    return maintenance.drain_entries(_entries_in_effect('"cordons": {"', cluster_id))
+
+
+def _entries_in_effect(word: str, cluster_id: str | None, *, after: str | None = None) -> list[RecordedReassignment]:
+    """Return the cluster's reassignment journal entries that contain `word` and were not rolled back.
+
+    The oldest entry comes first.
+    """
+    entry_ids = [entry for entry in JOURNAL.ids() if after is None or entry_order(entry) > entry_order(after)]
+    entries = [entry for entry in _entries_with(word, entry_ids) if entry.cluster_id == cluster_id]
+    undone = {rollback.undoes for rollback in _entries_with('"rollback"', entry_ids)} if entries else set()
+    return [entry for entry in entries if entry.id not in undone]
+
+
+def _entries_with(word: str, entry_ids: Iterable[str]) -> Iterator[RecordedReassignment]:
+    """Yield the readable entries whose file contains `word`; `history` reports the unreadable ones.
+
+    The text search avoids parsing a year of large entries, which would take longer than planning.
+    """
+    for entry in entry_ids:
+        with suppress(OSError, Failure):
+            if _contains(entry_path(JOURNAL.tool, entry), word):
+                yield JOURNAL.read(entry)
+
+
+@cache
+def _contains(path: str, word: str) -> bool:
+    """Return whether the journal file at `path` contains `word`.
+
+    Caching is safe, because the searched words are written when an entry is created.
+    """
+    with open(path, "rb") as file:
+        return word.encode() in file.read()

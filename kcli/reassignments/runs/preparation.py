@@ -1,0 +1,191 @@
+"""Prepare a run without changing anything: check the plan against the cluster, and find the entries it continues."""
+
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+from kcli.client.admin import Admin
+from kcli.client.model import Cluster, TopicPartition
+from kcli.client.model.moves import ReassignmentPlan, RecordedReassignment
+from kcli.reassignments import queries
+from kcli.reassignments.plans import checks
+from kcli.reassignments.plans.copies import Copy
+from kcli.reassignments.plans.end_state import EndState
+from kcli.reassignments.runs import journal
+from kcli.reassignments.runs.apply_options import ApplyOptions, Task
+from kcli.reassignments.runs.journal import AUTO
+from kcli.reassignments.runs.observer import Observer
+from kcli.reassignments.runs.plan import entries, first_look, reconcile
+from kcli.reassignments.runs.plan.copies_in_flight import partition_sizes
+from kcli.reassignments.runs.plan.observation import Observation
+from kcli.reassignments.runs.plan.run_state import ClusterHealth, Decision, Goal, RunState
+from kcli.reassignments.runs.plan.stages import is_moving_to
+from kcli.reassignments.runs.run import monotonic_ms
+from kcli.reassignments.throttles import throttle_claims
+from kcli.reassignments.throttles.auto_throttle import AutoThrottle
+from kcli.reassignments.throttles.throttle_claims import Throttle
+
+
+class PreparedRun(NamedTuple):
+    """A reassignment plan that was validated against the cluster, with the state needed to start executing it.
+
+    options     with the limits that the run inherits
+    history     the recent entries of the cluster, the newest first
+    earlier     the entry that the run continues: of the same plan, or of the same drain
+    is_resumed  whether `earlier` is of the same plan
+    first       the cluster before the run
+    preview     what the first round would decide
+    copies      the copying needed for each partition that is not yet in place
+    """
+
+    plan: ReassignmentPlan
+    options: ApplyOptions
+    task: Task
+    cluster: Cluster
+    history: Sequence[RecordedReassignment]
+    earlier: RecordedReassignment | None
+    is_resumed: bool
+    observer: Observer
+    first: Observation
+    goal: Goal
+    state: RunState
+    preview: Decision
+    copies: Mapping[TopicPartition, Copy]
+
+    @property
+    def has_moves(self) -> bool:
+        preview = self.preview
+        return len(preview.done) + len(preview.skipped) < len(self.plan.targets) or bool(preview.actions.elect)
+
+    @property
+    def purpose(self) -> EndState:
+        """Return the end state to verify after a reassignment: drained log directories, demoted brokers, leaders.
+
+        New preferred leaders are required for a rollback, or for a plan that only reorders replicas.
+        """
+        if not self.options.elect:
+            return EndState(drained=self.plan.cordons)
+        previous = self.goal.former
+        targets = [target for target in self.plan.targets if target.topic_partition in previous]
+        leaders = {
+            target.topic_partition for target in targets if target.replicas[:1] != previous[target.topic_partition][:1]
+        }
+        is_reordering = self.plan.former and all(
+            {*target.replicas} == {*previous[target.topic_partition]} for target in targets
+        )
+        required = self.task.leaders.union(leaders if self.task.undone or is_reordering else ())
+        return EndState(drained=self.plan.cordons, demoted=frozenset(self.plan.demoted), leaders=required)
+
+    def with_write_rates(self, rates: Mapping[TopicPartition, int]) -> "PreparedRun":
+        copies = {
+            partition: copy._replace(write_rate=rates.get(partition, 0)) for partition, copy in self.copies.items()
+        }
+        return self._replace(state=self.state._replace(write_rates=rates), copies=copies)
+
+
+def prepare(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task: Task) -> PreparedRun:
+    """Check a plan against the cluster, and prepare its run. Raises Failure if the plan does not fit the cluster."""
+    # A plan without moves may still have a purpose, like the drain of an empty broker.
+    if plan.targets or not (plan.cordons or plan.demoted or task.undone or task.leaders):
+        checks.check_plan(plan)
+    cluster = admin.describe_cluster()
+    if not options.force:
+        checks.check_cluster(plan, cluster.id)
+    history = journal.recent_entries(cluster.id)
+    resumed = entries.resumed_entry(history, plan, task.undone.id if task.undone else None)
+    drain = entries.continued_drain(history, plan)
+    targets = entries.with_entry(plan, resumed).targets if resumed else plan.targets
+    observer = Observer(admin, [target.topic_partition for target in targets], surveys=True)
+    first = observer.observe(targets)
+    if first.silent:  # their disks decide whether the plan is accepted
+        first = observer.observe(targets, is_suspicious=True)
+    first = first_look.with_cordons(first, task.previous_cordons)
+    if resumed and not first_look.can_resume(plan, resumed, first):
+        resumed = None
+    plan = entries.with_entry(plan, resumed) if resumed else plan
+    earlier = resumed or drain
+    options = options._replace(disk_limit=options.disk_limit or plan.max_disk)
+    options = options.inheriting(earlier).inheriting(task.undone)
+    goal = _checked_goal(admin, plan, first, options=options, task=task, resumed=resumed)
+    state = RunState(
+        # A resumed run keeps the order of its entry: the room that its last moves have made may not be free yet.
+        targets=plan.targets if resumed else first_look.safe_targets(plan, goal, first),
+        throttle=_first_throttle(plan, goal, first, options, history=history, earlier=earlier, undone=task.undone),
+        health=ClusterHealth(ignored=first.under_replicated or frozenset()),
+        sizes=partition_sizes(first),
+    )
+    preview = reconcile.decide(goal, state, first, monotonic_ms())
+    return PreparedRun(
+        plan=plan,
+        options=options,
+        task=task,
+        cluster=cluster,
+        history=history,
+        earlier=earlier,
+        is_resumed=resumed is not None,
+        observer=observer,
+        first=first,
+        goal=goal,
+        state=state,
+        preview=preview,
+        copies={copy.topic_partition: copy for copy in (*preview.moving, *preview.waiting)},
+    )
+
+
+def _checked_goal(
+    admin: Admin,
+    plan: ReassignmentPlan,
+    cluster: Observation,
+    *,
+    options: ApplyOptions,
+    task: Task,
+    resumed: RecordedReassignment | None,
+) -> Goal:
+    if not (plan.former or resumed) and not cluster.partitions and plan.targets:
+        # This raises BrokerError, with a suggestion for a mistyped topic name.
+        queries.current_replicas(plan, queries.describe_topics(admin, (target.topic for target in plan.targets)))
+    goal = first_look.goal_of(plan, cluster, force=options.force, is_begun=bool(resumed or task.undone))
+    if not {broker for target in plan.targets for broker in target.replicas} <= goal.alive_at_start:
+        registered = {broker.id for broker in admin.describe_cluster(fenced=True).brokers}
+        first_look.check_brokers(plan, goal, cluster, registered)
+    checks.check_log_dirs(plan, cluster.log_dirs)
+    # The previous replicas of a rollback's plan are the replicas that the undone entry was heading for.
+    previous = {partition: cluster.replicas(partition) for partition in goal.former} if task.undone else {}
+    previous |= entries.plan_of(resumed).former if resumed else {}
+    return goal._replace(
+        former={**goal.former, **previous},
+        pace=options.pace,
+        max_disk=options.max_disk,
+        elect=options.elect,
+        min_isr=queries.min_in_sync_replicas(admin, {topic for topic, _ in cluster.partitions}),
+    )
+
+
+def _first_throttle(
+    plan: ReassignmentPlan,
+    goal: Goal,
+    cluster: Observation,
+    options: ApplyOptions,
+    *,
+    history: Sequence[RecordedReassignment],
+    earlier: RecordedReassignment | None,
+    undone: RecordedReassignment | None,
+) -> Throttle:
+    """Return a run's initial throttle state.
+
+    The run takes over the throttle configs of the journal entries that it continues or undoes, and of its moves that
+    are already in progress.
+    """
+    claims = entries.unreleased_claims([entry for entry in (earlier, undone) if entry])
+    inherited = entries.unreleased_claims(history)
+    # Kafka's tool keeps no claims, and neither did the versions whose entries have no topic ids.
+    if earlier is None or earlier.topic_ids is None:
+        moves = [cluster.moves[target.topic_partition] for target in plan.targets if is_moving_to(target, cluster)]
+        listed_rate = throttle_claims.lowest_rate(throttle_claims.claims_of_listed_moves(moves, cluster.configs))
+        if options.throttle is None and listed_rate is not None:
+            options = options._replace(throttle=listed_rate)
+        if undone and undone.topic_ids is None:
+            moves += [cluster.moves[partition] for partition in goal.to_cancel.keys() & cluster.moves.keys()]
+        listed = throttle_claims.claims_of_listed_moves(moves, cluster.configs)
+        claims = {**{key: inherited.get(key, claim) for key, claim in listed.items()}, **claims}
+    throttle = Throttle(options.fixed_rate, claims=claims, inherited=inherited)
+    return throttle.with_auto(AutoThrottle.above(0)) if options.effective_throttle == AUTO else throttle

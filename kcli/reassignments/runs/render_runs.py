@@ -1,0 +1,218 @@
+"""Output messages of `reassign apply` and `reassign rollback`: the moves of a plan, and its progress."""
+
+from collections.abc import Iterable, Mapping, Sequence
+
+from kcli.client.model import TopicPartition
+from kcli.client.model.moves import PlanProgress
+from kcli.errors import few_of
+from kcli.reassignments.model import ReplicaMove
+from kcli.reassignments.planner.render_preview import amount_to_copy
+from kcli.reassignments.runs.plan.waits import Wait
+from kcli.text.tables import table_lines
+from kcli.text.units import count_of, format_bar, format_duration, format_size
+
+BAR_WIDTH = 30
+MIN_BAR_WIDTH = 10
+MAX_NAMED = 10  # partitions in a line
+MAX_ROWS = 20  # of a table or message with a line for each partition
+
+
+def names(partitions: Sequence[TopicPartition]) -> str:
+    """Format `partitions` as a short list for a message, counting those beyond the first MAX_NAMED."""
+    return few_of([str(partition) for partition in partitions], most=MAX_NAMED)
+
+
+def skipped(partitions: Sequence[TopicPartition]) -> tuple[str, ...]:
+    """Return a line about the partitions that a plan skips because they have no leader, if there are any."""
+    if not partitions:
+        return ()
+    return (
+        f"{names(partitions)} cannot move: {'it has' if len(partitions) == 1 else 'they have'} no leader to copy from.",
+    )
+
+
+def moves(title: str, replica_moves: Sequence[ReplicaMove]) -> str:
+    """Render a table of each partition's current and new replicas. `title` states the plan's purpose."""
+    new_replicas = sum(move.new_replicas for move in replica_moves)
+    size = sum(move.copies * (move.size or 0) for move in replica_moves)
+    unknown = sum(move.size is None and move.copies > 0 for move in replica_moves)
+    to_copy = amount_to_copy(size, unknown)
+    counts = f"{count_of(len(replica_moves), 'partition')} to change, {count_of(new_replicas, 'new replica')}"
+    summary = f"{title}: {counts}, {to_copy}."
+    cells = [
+        (
+            str(move.topic_partition),
+            _ids(move.before),
+            _places(move.after, move.log_dirs),
+            "-" if not move.copies else "?" if move.size is None else format_size(move.copies * move.size),
+        )
+        for move in replica_moves[:MAX_ROWS]
+    ]
+    return "\n".join([summary, "", *table_lines(("PARTITION", "FROM", "TO", "COPY"), cells), *_more(replica_moves), ""])
+
+
+def _more(rows: Sequence[object]) -> list[str]:
+    """Return an "and N more" line for the rows beyond MAX_ROWS, if there are any."""
+    return [f"and {len(rows) - MAX_ROWS} more"] if len(rows) > MAX_ROWS else []
+
+
+def submitted(partitions: Sequence[TopicPartition], remaining: int) -> str:
+    return f"Moving {names(partitions)}{f'; {remaining} to go after that' if remaining else ''}."
+
+
+def resumed(done: int, moving: Sequence[TopicPartition]) -> list[str]:
+    """Describe a resumed plan's progress: the partitions that are already in place or already moving."""
+    lines = []
+    if done:
+        lines.append(f"{count_of(done, 'partition')} of the plan {'is' if done == 1 else 'are'} in place already.")
+    if moving:
+        lines.append(f"Waiting for {names(moving)}, which {'is' if len(moving) == 1 else 'are'} moving already.")
+    return lines
+
+
+def progress(current: PlanProgress) -> str:
+    percentage = f" ({_percentage(current)})" if current.total else ""
+    return (
+        f"{current.partitions} of {count_of(current.of_partitions, 'partition')}, "
+        f"{format_size(current.copied)} of {format_size(current.total)} copied{percentage}{_rate(current)}"
+    )
+
+
+def _percentage(current: PlanProgress) -> str:
+    """Format the progress, capped at 99% until all partitions are in place: a caught-up replica must join the ISR."""
+    done, total = (current.copied, current.total) if current.total else (current.partitions, current.of_partitions)
+    return f"{min(100 * done // max(total, 1), 100 if current.partitions == current.of_partitions else 99)}%"
+
+
+def _rate(current: PlanProgress) -> str:
+    rate = f", {format_size(current.rate)}/s" if current.rate is not None else ""
+    if current.falling_behind:
+        return f"{rate}, falling behind"
+    return rate + (f", {format_duration(current.seconds)} left" if current.seconds else "")
+
+
+def bar(current: PlanProgress, columns: int = 120) -> str:
+    """Render a progress bar and its label in at most `columns` characters: a wrapped line could not be overwritten."""
+    done, total = (current.copied, current.total) if current.total else (current.partitions, current.of_partitions)
+    percentage = _percentage(current)
+    texts = (
+        progress(current),
+        f"{current.partitions} of {current.of_partitions}, {percentage}{_rate(current)}",
+        percentage,
+    )
+    text = next((text for text in texts if len(text) + MIN_BAR_WIDTH + 3 <= columns), percentage)
+    width = max(min(BAR_WIDTH, columns - len(text) - 3), 0)
+    return f"{format_bar(done, total, width)} {text}"[:columns]
+
+
+def falling_behind(partitions: Sequence[TopicPartition]) -> str:
+    return f"the new replicas of {names(partitions)} are falling behind: data is produced faster than it is copied."
+
+
+def stalled(partitions: Sequence[TopicPartition], window_ms: int) -> str:
+    return f"the new replicas of {names(partitions)} have copied nothing for {format_duration(window_ms // 1000)}."
+
+
+def auto_throttle_begins(rate: int) -> str:
+    return f"The initial throttle is {format_size(rate)}/s."
+
+
+def throttle_adjusted(rate: int, *, lagging: bool) -> str:
+    return f"{('Other replicas lag. ' if lagging else '')}The throttle is now {format_size(rate)}/s."
+
+
+def throttle_adopted(rate: int | None, *, was_auto: bool) -> str:
+    change = "cleared" if rate is None else f"set to {format_size(rate)}/s"
+    return f"The throttle was {change} by another command{(', and is no longer adjusted' if was_auto else '')}."
+
+
+def throttle_restored(rate: int, command: str) -> str:
+    return f"The throttle was cleared or raised, so it was set to {format_size(rate)}/s again. To change it: {command}"
+
+
+def lower_throttles(rates: Mapping[int, int], command: str) -> str:
+    brokers = f"broker{'s' if len(rates) > 1 else ''} {few_of(sorted(rates))}"
+    return f"A lower throttle of {format_size(min(rates.values()))}/s stays on {brokers}. To raise it: {command}"
+
+
+def unhealthy(under_replicated: Sequence[TopicPartition], dead: Sequence[int], *, is_stopping: bool) -> str:
+    """Explain why under-replication pauses or stops the run. `dead` lists the brokers that died since it began."""
+    cause = ""
+    if dead:
+        brokers = f"broker {dead[0]} is" if len(dead) == 1 else f"brokers {', '.join(map(str, dead))} are"
+        cause = f"{brokers} no longer alive; "
+    effect = "Stopped" if is_stopping else "Starting no more reassignments for now"
+    return f"{effect}: {cause}under-replicated outside the plan: {names(under_replicated)}."
+
+
+def newly_demoted(brokers: Sequence[int]) -> str:
+    return f"Broker {few_of(brokers)} has been demoted, so this run makes it the last replica instead of a leader."
+
+
+def below_min_isr(partitions: Sequence[TopicPartition]) -> str:
+    return (
+        f"cancelling discards new replicas that are in sync. {names(partitions)} may then have fewer than "
+        "min.insync.replicas, and reject writes with acks=all."
+    )
+
+
+def waiting(wait: Wait, partitions: Sequence[TopicPartition]) -> str:
+    timeout = format_duration(wait.limit_ms // 1000)
+    return f"Waiting for {wait.subject}: {names(sorted(partitions))}. The timeout is {timeout}."
+
+
+def retrying(message: str, limit_ms: int) -> str:
+    return f"Waiting for the cluster, for up to {format_duration(limit_ms // 1000)}: {message}"
+
+
+def overflow(partition: TopicPartition, full_disk: str) -> str:
+    return f"{names([partition])} no longer fits: {full_disk}."
+
+
+def unmeasured(brokers: Sequence[int]) -> str:
+    return f"Warning: the cluster does not report the free space of broker {few_of(brokers)}, so it is not checked."
+
+
+def halted(moving: Sequence[TopicPartition], *, start: str, throttled: bool) -> str:
+    """Describe which reassignments are still in progress after a run ended early. `start` prefixes the message."""
+    if not moving:
+        return f"{start}No reassignment from this plan is in progress."
+    return f"{start}Still moving{', with the throttle' if throttled else ''}: {names(moving)}."
+
+
+def _by_reason(reasons: Mapping[TopicPartition, str]) -> list[tuple[str, str]]:
+    """Group partitions by reason, as (reason, formatted partition list) pairs."""
+    partitions: dict[str, list[TopicPartition]] = {}
+    for partition in sorted(reasons):
+        partitions.setdefault(reasons[partition], []).append(partition)
+    return [(reason, names(partitions[reason])) for reason in partitions]
+
+
+def skipped_partitions(reasons: Mapping[TopicPartition, str]) -> list[str]:
+    return [f"Skipped {partitions}: {reason}." for reason, partitions in _by_reason(reasons)]
+
+
+def not_elected(reasons: Mapping[TopicPartition, str]) -> list[str]:
+    return [f"The leaders of {partitions} were not changed: {reason}" for reason, partitions in _by_reason(reasons)]
+
+
+def failures(reasons: Mapping[TopicPartition, str]) -> tuple[str, ...]:
+    return tuple(f"{partitions}: {reason}" for reason, partitions in _by_reason(reasons))
+
+
+def done(partitions: int, elected: int, *, throttles_cleared: bool) -> str:
+    verb, pronoun = ("is", "it") if partitions == 1 else ("are", "them")
+    lines = [f"{count_of(partitions, 'partition')} {verb} where the plan wants {pronoun}."] if partitions else []
+    if elected:
+        lines.append(f"The preferred replica leads {count_of(elected, 'more partition')}.")
+    if throttles_cleared:
+        lines.append("The throttles have been cleared.")
+    return "".join(f"{line}\n" for line in lines)
+
+
+def _ids(brokers: Iterable[int]) -> str:
+    return ",".join(map(str, brokers))
+
+
+def _places(brokers: Iterable[int], log_dirs: Mapping[int, str]) -> str:
+    return ",".join(f"{broker}:{log_dirs[broker]}" if broker in log_dirs else str(broker) for broker in brokers)

@@ -1,0 +1,379 @@
+"""The loop that reconciles a cluster with a goal: observe, decide (plan/reconcile.py), send the requests.
+
+A first run, a resumed run, a rollback and `stop` differ only in their goal. Each round reads the journal entry, and
+the claims of throttles are in that entry before the throttles change, so a run can be killed at any moment.
+"""
+
+import time
+from collections import defaultdict
+from collections.abc import Collection, Mapping, Sequence
+
+from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
+from kcli.client.model.moves import ReplicaKey
+from kcli.command_line import suggestions
+from kcli.errors import BrokerError, ClusterChanged, Failure
+from kcli.printing import print_message
+from kcli.reassignments import cordons, queries
+from kcli.reassignments.runs import render_runs, throttles
+from kcli.reassignments.runs.copy_watch import CopyWatch
+from kcli.reassignments.runs.goal_check import GoalCheck
+from kcli.reassignments.runs.journal import AUTO
+from kcli.reassignments.runs.live_entry import LiveEntry
+from kcli.reassignments.runs.log_dir_moves import cancel_log_dir_moves
+from kcli.reassignments.runs.observer import Observer
+from kcli.reassignments.runs.plan import reconcile
+from kcli.reassignments.runs.plan.next_batch import NEVER, Pace
+from kcli.reassignments.runs.plan.observation import Observation
+from kcli.reassignments.runs.plan.run_state import Decision, Goal, RunState, Start, Submission
+from kcli.reassignments.runs.plan.waits import Wait
+from kcli.reassignments.runs.stop_requests import StoppedByCommand, StopRequests
+from kcli.reassignments.throttles import throttle_claims
+from kcli.reassignments.throttles.auto_throttle import AutoThrottle
+from kcli.reassignments.throttles.throttle_claims import ConfigChanges, Throttle
+from kcli_protocol.errors import ErrorCode
+
+# How long transient failures are retried: longer than a broker restart or a controller failover takes.
+FAILING_MS = 60_000
+
+
+class Run:
+    """Executes a reassignment plan in a loop that observes the cluster and sends the next requests needed.
+
+    entry         the run's journal entry, if any
+    check         the final verification, which runs when the plan is done
+    watch         measures and reports the copy progress; without it the run prints no moves
+    lifts_cordon  whether the controller may still reject a move because of a cordon that was just lifted
+    partitions    further partitions to remove from the claimed throttled-replica lists when the run ends
+    """
+
+    def __init__(
+        self,
+        admin: Admin,
+        observer: Observer,
+        goal: Goal,
+        first: Decision,
+        *,
+        entry: LiveEntry | None = None,
+        check: GoalCheck | None = None,
+        watch: CopyWatch | None = None,
+        lifts_cordon: bool = False,
+        partitions: Collection[TopicPartition] = (),
+    ) -> None:
+        self._admin = admin
+        self._observer = observer
+        self._goal = goal
+        self._entry = entry
+        self._check = check
+        self._watch = watch
+        self._lifts_cordon = lifts_cordon
+        self._partitions = {*partitions, *(target.topic_partition for target in first.state.targets)}
+        self._failing_since_ms: int | None = None
+        self._reported_waits = set[Wait]()
+        self._reported_lower_rates = set[int]()
+        self._reported_overflows = set[TopicPartition]()
+        self.decision = first
+        self.state = first.state
+        self.has_changed_replicas = False
+        self.cancelled = set[TopicPartition]()
+        self.rejected_cancellations = dict[TopicPartition, BrokerError]()
+        self.elected = set[TopicPartition]()
+        self.rejected_elections = dict[TopicPartition, BrokerError]()
+        self.cleared = throttles.ClearedThrottles()
+
+    def complete(self, stop_requests: StopRequests, interval_ms: int) -> None:
+        """Run reconciliation rounds until the run is finished. Raises Stopped, Failure."""
+        stop_requests.check()
+        while not self.step(monotonic_ms()):
+            stop_requests.sleep(interval_ms / 1000)
+
+    def step(self, time_ms: int) -> bool:
+        """Run one reconciliation round, and return whether the run is finished.
+
+        Raises Stopped, Failure. A transient Failure is raised only once failures have lasted for FAILING_MS.
+        """
+        try:
+            self._round(time_ms)
+            is_finished = self.decision.is_finished and self._is_goal_checked(time_ms)
+        except Failure as failure:
+            if not queries.is_transient(failure):
+                raise
+            if self._failing_since_ms is None:
+                self._failing_since_ms = time_ms
+                print_message(render_runs.retrying(failure.message, FAILING_MS))
+            if time_ms - self._failing_since_ms >= FAILING_MS:
+                raise
+            return False
+        self._failing_since_ms = None
+        return is_finished
+
+    def halt(self, cause: Exception) -> list[TopicPartition]:
+        """End the run early, and return the partitions whose reassignment may still be in progress.
+
+        They stay throttled.
+        """
+        unconfirmed = [
+            partition for partition, submission in self.state.submitted.items() if not submission.is_confirmed
+        ]
+        moving = {copy.topic_partition for copy in self.decision.moving} | (
+            self.state.submitted.keys() - {*self.decision.done}
+        )
+        if isinstance(cause, ClusterChanged):
+            return sorted(moving)
+        try:
+            with self._admin.within(queries.QUERY_TIMEOUT_MS):
+                cluster = self._observer.observe(self.state.targets, self.state.placed)
+                self.decision = reconcile.decide(self._goal, self.state, cluster, monotonic_ms())
+                moving = {copy.topic_partition for copy in self.decision.moving} | (
+                    {*unconfirmed} - {*self.decision.done}
+                )
+                moving |= {*self.decision.left_running}
+                if not moving:
+                    self._release_throttles()
+        except Failure as failure:
+            print_message(f"The current state of the reassignments is unknown: {failure.message}")
+        return sorted(moving)
+
+    def _round(self, time_ms: int) -> None:
+        health = self.state.health
+        cluster = self._observer.observe(
+            self.state.targets,
+            self.state.placed,
+            is_suspicious=self._goal.pace.abort_on != NEVER and bool(health.suspected - health.confirmed),
+            is_contradicted=bool(self.state.contradictions),
+        )
+        # Commands change the entry before the cluster. So an entry that is read last explains what the cluster shows.
+        self._follow_entry()
+        previous = self.state
+        self.decision = reconcile.decide(self._goal, previous, cluster, time_ms)
+        self.state = self.decision.state
+        self._report(previous, cluster)
+        actions = self.decision.actions
+        self._record_claims()
+        self._cancel(actions.cancel, actions.cancel_relocations)
+        for changes in actions.config_changes:
+            self._change_throttles(changes, previous.throttle)
+        self._start(actions.start, cluster)
+        self._elect(actions.elect)
+        if self._watch:
+            self.state = self._watch.look(self.state, self.decision, cluster, self._observer.surveyed_topics, time_ms)
+        if self.decision.is_finished:
+            self._release_throttles()
+
+    def _follow_entry(self) -> None:
+        """Adopt the pace, throttle, demotions and stop request that other kcli commands have written to the journal.
+
+        Raises StoppedByCommand.
+        """
+        if self._entry is None:
+            return
+        demoted = self._entry.later_demotions()
+        if demoted - self._goal.demoted:
+            print_message(render_runs.newly_demoted(sorted(demoted - self._goal.demoted)))
+        self._goal = self._goal._replace(demoted=demoted)
+        entry = self._entry.read_if_changed()
+        if entry is None:
+            return
+        self._goal = self._goal._replace(pace=Pace(**entry.limits), max_disk=entry.max_disk or self._goal.max_disk)
+        previous = self.state.throttle
+        throttle = previous._replace(claims=entry.claims)
+        if entry.throttle == AUTO:
+            throttle = throttle.with_auto(previous.auto or AutoThrottle.above(0))
+        elif not isinstance(entry.throttle, str) and (previous.auto or entry.throttle != previous.rate):
+            throttle = throttle._replace(rate=entry.throttle, auto=None)
+            print_message(render_runs.throttle_adopted(throttle.rate, was_auto=bool(previous.auto)))
+        self.state = self.state._replace(throttle=throttle)
+        if entry.stop_requested:
+            raise StoppedByCommand
+
+    def _record_claims(self) -> None:
+        if self._entry:
+            self._entry.record_claims(self.state.throttle.claims)
+
+    def _is_goal_checked(self, time_ms: int) -> bool:
+        if self._check is None or self.state.is_stopping:
+            return True
+        self._elect(self._check.step(self._goal, self.decision, self.elected, self.rejected_elections, time_ms))
+        return self._check.is_finished
+
+    def _report(self, previous: RunState, cluster: Observation) -> None:
+        state = self.state
+        throttle = state.throttle
+        waits = self.decision.waits
+        lines = []
+        if state.health.confirmed and not previous.health.confirmed:
+            dead = sorted(self._goal.alive_at_start.difference(cluster.controller.alive))
+            lines.append(render_runs.unhealthy(sorted(state.health.confirmed), dead, is_stopping=state.is_stopping))
+        elif state.is_stopping and not previous.is_stopping:
+            lines.append("Stopped: somebody else has cancelled all reassignments that this run had in progress.")
+        lines += [render_runs.waiting(wait, waits[wait]) for wait in waits if wait not in self._reported_waits]
+        self._reported_waits = {*waits}
+        if throttle.was_lifted and throttle.rate is not None:
+            lines.append(render_runs.throttle_restored(throttle.rate, _throttle_command("RATE")))
+        lower_rates = throttle_claims.lower_rates(throttle, cluster.configs)
+        if {*lower_rates.values()} - self._reported_lower_rates:
+            self._reported_lower_rates.update(lower_rates.values())
+            lines.append(render_runs.lower_throttles(lower_rates, _throttle_command(str(throttle.rate))))
+        for partition, disk in self.decision.overflows.items():
+            if partition not in self._reported_overflows:
+                lines.append(render_runs.overflow(partition, disk.describe(self._goal.max_disk)))
+        self._reported_overflows = {*self.decision.overflows}
+        for line in lines:
+            print_message(line)
+
+    def _cancel(self, partitions: Sequence[TopicPartition], relocations: Mapping[ReplicaKey, str]) -> None:
+        if not (partitions or relocations):
+            return
+        self.has_changed_replicas = True
+        responses = self._admin.alter_partition_reassignments(dict.fromkeys(partitions)) if partitions else {}
+        if relocations:
+            cancel_log_dir_moves(self._admin, relocations)
+        cancelled = sorted(
+            {partition for partition in partitions if responses[partition] is None}
+            | {replica.topic_partition for replica in relocations}
+        )
+        self.cancelled.update(cancelled)
+        if cancelled and self._watch:
+            print_message(f"Cancelled the reassignments in progress: {render_runs.names(cancelled)}.")
+        rejections = _final_rejections(responses, ErrorCode.NO_REASSIGNMENT_IN_PROGRESS)
+        self.rejected_cancellations |= rejections
+        reasons = {
+            partition: f"The reassignment cannot be cancelled: {rejection.message}"
+            for partition, rejection in rejections.items()
+        }
+        self.state = self.state.after_rejection(reasons)
+        _raise_transient(responses)
+
+    def _change_throttles(self, changes: ConfigChanges, previous: Throttle) -> None:
+        """Apply throttle config changes. Raises Failure if any fails: no replica may begin to move unthrottled."""
+        rejections = throttles.change_throttles(self._admin, changes)
+        rejected = {key: rejection for key, rejection in rejections.items() if not queries.is_transient(rejection)}
+        if rejected:
+            throttle = self.state.throttle
+            claims = {key: claim for key, claim in throttle.claims.items() if key not in rejected}
+            claims |= {key: previous.claims[key] for key in rejected.keys() & previous.claims.keys()}
+            self.state = self.state._replace(throttle=throttle._replace(claims=claims))
+            self._record_claims()
+            raise throttles.rejected_throttle(self._admin, next(iter(rejected.values())))
+        for rejection in rejections.values():
+            raise rejection
+
+    def _start(self, starts: Sequence[Start], cluster: Observation) -> None:
+        if not starts:
+            return
+        unknown = self.state.throttle.use.config_keys - cluster.configs.keys()
+        if self.state.throttle.rate is not None:
+            throttles.check_readable(self._admin, unknown, cluster.controller.alive)
+        self._follow_entry()  # the requests since the journal entry was last read may have taken long
+        if self._watch:
+            partitions = [start.copy.topic_partition for start in starts]
+            print_message(render_runs.submitted(partitions, len(self.decision.waiting) - len(partitions)))
+        had_changed_replicas = self.has_changed_replicas
+        self.has_changed_replicas = True
+        sent = {
+            start.copy.topic_partition: Submission(start.copy.relocating, is_confirmed=False, replicas=start.replicas)
+            for start in starts
+        }
+        self.state = self.state.after_sending(sent)
+        responses = self._request_directories(starts)
+        is_relocating = any(start.copy.relocating and not responses[start.copy.topic_partition] for start in starts)
+        targets = {
+            start.copy.topic_partition: start.replicas
+            for start in starts
+            if start.replicas and not responses[start.copy.topic_partition]
+        }
+        rejection = None
+        try:
+            responses |= self._reassign(targets)
+        except BrokerError as error:
+            responses |= dict.fromkeys(targets, error)
+            rejection = error
+        accepted = {
+            partition: sent[partition]._replace(is_confirmed=True) for partition in sent if responses[partition] is None
+        }
+        reasons = {partition: rejection.message for partition, rejection in _final_rejections(responses).items()}
+        self.state = self.state.after_sending(accepted).after_rejection(reasons)
+        self.has_changed_replicas = had_changed_replicas or is_relocating or len(reasons) < len(starts)
+        if rejection:
+            raise rejection
+        _raise_transient(responses)
+
+    def _request_directories(self, starts: Sequence[Start]) -> dict[TopicPartition, BrokerError | None]:
+        """Send AlterReplicaLogDirs requests. A broker that does not host the replica yet remembers the directory."""
+        paths = defaultdict[int, dict[TopicPartition, str]](dict)
+        copies = {start.copy.topic_partition: start.copy for start in starts}
+        for start in starts:
+            for broker, path in start.directories.items():
+                paths[broker][start.copy.topic_partition] = path
+        responses: dict[TopicPartition, BrokerError | None] = dict.fromkeys(copies)
+        for broker in sorted(paths):
+            try:
+                results = self._admin.alter_replica_log_dirs(broker, paths[broker])
+            except BrokerError as error:
+                results = dict.fromkeys(paths[broker], error)
+            for partition, result in results.items():
+                is_new = broker in copies[partition].destinations
+                if result and not (is_new and result.code == ErrorCode.REPLICA_NOT_AVAILABLE):
+                    message = f"Broker {broker} rejected log directory {paths[broker][partition]}: {result.message}"
+                    responses[partition] = BrokerError(result.code, message)
+        return responses
+
+    def _reassign(self, targets: Mapping[TopicPartition, Sequence[int]]) -> Mapping[TopicPartition, BrokerError | None]:
+        if self._lifts_cordon and targets:
+            return cordons.reassign_after_lift(self._admin, targets)
+        return self._admin.alter_partition_reassignments(targets) if targets else {}
+
+    def _elect(self, partitions: Sequence[TopicPartition]) -> None:
+        """Elect the preferred leaders. A rejection is only recorded: `GoalCheck` decides whether it fails the run."""
+        if not partitions:
+            return
+        try:
+            responses = self._admin.elect_leaders("PREFERRED", partitions)
+        except BrokerError as rejection:
+            responses = dict.fromkeys(partitions, rejection)
+        rejections = _final_rejections(responses, ErrorCode.ELECTION_NOT_NEEDED)
+        settled = [
+            partition
+            for partition, rejection in responses.items()
+            if not (rejection and queries.is_transient(rejection))
+        ]
+        self.elected.update(partition for partition in settled if partition not in rejections)
+        self.state = self.state._replace(elections_tried=self.state.elections_tried.union(settled))
+        self.rejected_elections |= rejections
+        _raise_transient(responses)
+
+    def _release_throttles(self) -> None:
+        throttle = self.state.throttle
+        if not throttle.claims:
+            return
+        cleared = throttles.release(self._admin, throttle.claims, self._partitions)
+        self.cleared = throttles.ClearedThrottles(self.cleared.places).together_with(cleared)
+        self.state = self.state._replace(throttle=throttle._replace(claims=cleared.claims))
+        self._record_claims()
+        if cleared.transient_failure and self.decision.is_finished:
+            raise cleared.transient_failure
+
+
+def _throttle_command(rate: str) -> str:
+    return suggestions.suggest_command("reassign", "throttle", rate)
+
+
+def _final_rejections(
+    responses: Mapping[TopicPartition, BrokerError | None], harmless: ErrorCode | None = None
+) -> dict[TopicPartition, BrokerError]:
+    """Return the non-retriable errors by partition, ignoring the error code `harmless`."""
+    return {
+        partition: rejection
+        for partition, rejection in responses.items()
+        if rejection and rejection.code != harmless and not queries.is_transient(rejection)
+    }
+
+
+def _raise_transient(responses: Mapping[TopicPartition, BrokerError | None]) -> None:
+    for rejection in responses.values():
+        if rejection and queries.is_transient(rejection):
+            raise rejection
+
+
+def monotonic_ms() -> int:
+    return int(time.monotonic() * 1000)

@@ -1,0 +1,120 @@
+"""Cancels reassignments in progress, from any tool: runs the loop of run.py with the current replicas as its goal."""
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import NamedTuple
+
+from kcli.client.admin import Admin
+from kcli.client.model import Reassignment, TopicPartition
+from kcli.client.model.moves import ANY, RecordedReassignment, ReplicaKey, TargetReplicas
+from kcli.reassignments.plans.partition_status import replicas_if_cancelled
+from kcli.reassignments.runs import journal, live_entry, throttles
+from kcli.reassignments.runs.journal import JOURNAL
+from kcli.reassignments.runs.log_dir_moves import log_dir_moves_in_progress
+from kcli.reassignments.runs.observer import Observer
+from kcli.reassignments.runs.plan import entries
+from kcli.reassignments.runs.plan.run_state import Decision, Goal, RunState
+from kcli.reassignments.runs.run import Run
+from kcli.reassignments.throttles import throttle_claims
+from kcli.reassignments.throttles.throttle_claims import Throttle
+
+INTERVAL_MS = 100
+
+
+class Stop(NamedTuple):
+    """A `reassign stop` operation: the loop that cancels reassignments, and the journal entries before it."""
+
+    run: Run
+    history: Sequence[RecordedReassignment]
+    half_stopped: Collection[TopicPartition]
+
+    @property
+    def reordered(self) -> set[TopicPartition]:
+        """Return the partitions whose original replica order was restored after an interrupted `reassign stop`."""
+        return {*self.half_stopped} - {*self.run.state.failed, *self.run.decision.skipped}
+
+    def end(self, admin: Admin) -> throttles.ClearedThrottles:
+        """Mark the journal entries of the cancelled reassignments as stopped, and restore their throttles."""
+        cancelled = {*self.run.cancelled, *self.reordered}
+        for entry in self.history:
+            partitions = {target.topic_partition for target in entry.plan}
+            if entry.outcome != "done" and not cancelled.isdisjoint(partitions):
+                JOURNAL.complete(entry.id, outcome="stopped")
+            cancelled -= partitions
+        return self.run.cleared.together_with(throttles.release_entries(admin, self.history))
+
+
+def half_stopped_partitions(admin: Admin) -> list[TopicPartition]:
+    """Find the partitions whose move an interrupted stop cancelled without restoring their replica order."""
+    orders = entries.orders_if_cancelled(journal.recent_entries(admin.cluster_id()))
+    topics = admin.describe_topics(sorted({topic for (topic, _), _ in orders})) if orders else ()
+    return [
+        TopicPartition(topic.name, partition.id)
+        for topic in topics
+        for partition in topic.partitions
+        if orders.get((TopicPartition(topic.name, partition.id), topic.id)) == partition.replicas
+    ]
+
+
+def stop_runs(
+    admin: Admin,
+    runs: Collection[RecordedReassignment],
+    moves: Iterable[Reassignment],
+    relocating: Iterable[ReplicaKey],
+) -> tuple[list[Reassignment], dict[ReplicaKey, str]]:
+    """Make these journaled reassignment runs stop, and return the reassignments and log directory moves to cancel.
+
+    The result includes any that the runs started just before they stopped.
+    """
+    live_entry.stop_runs([run.id for run in runs])
+    partitions = {target.topic_partition for run in runs for target in run.plan}
+    partitions |= {move.topic_partition for move in moves} | {replica.topic_partition for replica in relocating}
+    return (
+        [move for move in active_moves(admin) if move.topic_partition in partitions],
+        {
+            replica: path
+            for replica, path in log_dir_moves_in_progress(admin).items()
+            if replica.topic_partition in partitions
+        },
+    )
+
+
+def active_moves(admin: Admin) -> list[Reassignment]:
+    return [move for move in admin.list_partition_reassignments() if move.adding or move.removing]
+
+
+def begin_stop(
+    admin: Admin,
+    moves: Sequence[Reassignment],
+    relocating: Mapping[ReplicaKey, str],
+    half_stopped: Collection[TopicPartition] = (),
+) -> Stop:
+    """Prepare a run that cancels `moves`. `relocating` maps replicas to the log directories that they are leaving."""
+    history = journal.recent_entries(admin.cluster_id())
+    if half_stopped:  # another client may have changed these partitions during the prompt
+        half_stopped = {*half_stopped} & {*half_stopped_partitions(admin)}
+    staying = {*(replica.topic_partition for replica in relocating), *half_stopped}
+    names = sorted({move.topic for move in moves} | {topic for topic, _ in staying})
+    topics = admin.describe_topics(names)
+    replicas = {
+        TopicPartition(topic.name, partition.id): partition.replicas
+        for topic in topics
+        for partition in topic.partitions
+    }
+    present = {partition: replicas[partition] for partition in staying if partition in replicas}
+    present |= {move.topic_partition: replicas_if_cancelled(move) for move in moves}
+    # A cancellation changes the order of the replicas, and with it the preferred leader.
+    targets = tuple(
+        TargetReplicas(
+            *partition, order, tuple(relocating.get(ReplicaKey(*partition, broker), ANY) for broker in order)
+        )
+        for partition, order in sorted(entries.previous_orders(history, present).items())
+    )
+    observer = Observer(admin, present.keys(), surveys=False)
+    cluster = observer.observe(targets)
+    destinations = {partition: cluster.destination(partition) or present[partition] for partition in present}
+    goal = Goal(present, topic_ids=cluster.topic_ids, to_cancel=destinations, may_copy=False, elect=False)
+    configs, _ = throttles.read_throttles(admin, cluster.controller.alive, names)
+    claims = throttle_claims.claims_of_listed_moves(moves, configs, {broker for _, _, broker in relocating})
+    foreign_claims = {key: claims[key] for key in claims.keys() - entries.unreleased_claims(history).keys()}
+    state = RunState(targets, Throttle(claims=foreign_claims))
+    return Stop(Run(admin, observer, goal, Decision(state), partitions=replicas.keys()), history, half_stopped)

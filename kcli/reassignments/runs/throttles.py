@@ -1,0 +1,390 @@
+"""Read, set, restore and clear replication throttles. throttle_claims.py decides which run owns a throttle."""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping
+from typing import NamedTuple
+
+from kcli import guard
+from kcli.brokers.offered import NOT_OFFERED, is_not_offered
+from kcli.client.admin import Admin
+from kcli.client.model import ConfigChange, ConfigEntry, ConfigResource, TopicPartition
+from kcli.client.model.moves import ConfigKey, LeftoverThrottles, ReassignmentPlan, RecordedReassignment
+from kcli.command_line import dry_runs, suggestions
+from kcli.errors import BrokerError, Failure, Unreachable, few_lines
+from kcli.printing import print_message, print_result
+from kcli.reassignments import render
+from kcli.reassignments.plans.copies import Copy, joint_throttle_warnings
+from kcli.reassignments.plans.partition_status import leaders_by_partition
+from kcli.reassignments.queries import QUERY_TIMEOUT_MS, change_configs, is_transient
+from kcli.reassignments.rates import current_write_rates
+from kcli.reassignments.runs import journal, live_entry
+from kcli.reassignments.runs.log_dir_moves import log_dir_moves_in_progress
+from kcli.reassignments.throttles import throttle_claims, throttle_configs
+from kcli.reassignments.throttles.throttle_claims import NO_CLAIMS, Claims, ConfigChanges
+from kcli.reassignments.throttles.throttle_configs import Routes, ThrottleConfigs
+from kcli.report import Report
+from kcli_protocol.errors import ErrorCode
+
+NOWHERE = LeftoverThrottles((), ())
+
+
+def read_throttles(admin: Admin, brokers: Collection[int], topics: Collection[str]) -> tuple[ThrottleConfigs, set[int]]:
+    """Return the throttles that the user may read, and the brokers that did not respond. A deleted topic has none."""
+    configs = _describe(admin, brokers, topics)
+    unresponsive = set[int]()
+    for resource, rejection in configs.items():
+        if isinstance(rejection, BrokerError) and rejection.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
+            configs[resource] = ()
+        elif isinstance(rejection, BrokerError) and is_transient(rejection):
+            if resource.kind == "topic":
+                raise rejection
+            unresponsive.add(int(resource.name))
+    return throttle_configs.throttle_configs(configs), unresponsive
+
+
+def _describe(
+    admin: Admin, brokers: Collection[int], topics: Collection[str]
+) -> dict[ConfigResource, tuple[ConfigEntry, ...] | BrokerError]:
+    resources = [ConfigResource("broker", str(broker)) for broker in sorted(brokers)]
+    resources += [ConfigResource("topic", topic) for topic in sorted(topics)]
+    if not resources:
+        return {}
+    try:
+        with admin.within(QUERY_TIMEOUT_MS):
+            return dict(
+                admin.describe_configs(resources, [*throttle_configs.BROKER_CONFIGS, *throttle_configs.TOPIC_CONFIGS])
+            )
+    except BrokerError as error:
+        return dict.fromkeys(resources, error)
+
+
+def check_readable(admin: Admin, keys: Collection[ConfigKey], alive: Collection[int]) -> None:
+    """Raise an error if the current values of the throttle configs in `keys` cannot be read.
+
+    kcli sets a throttle only if it can restore the previous value.
+
+    Dead brokers are ignored: they copy nothing, and need no throttle.
+    """
+    brokers, topics = throttle_claims.places(keys)
+    live_brokers = {*brokers} & {*alive}
+    for configs in _describe(admin, live_brokers, topics).values():
+        if isinstance(configs, BrokerError):
+            raise configs if is_transient(configs) else rejected_throttle(admin, configs)
+    if live_brokers or topics:
+        raise BrokerError(ErrorCode.REQUEST_TIMED_OUT, "The current throttles could not be read.")
+
+
+def change_throttles(admin: Admin, changes: ConfigChanges) -> dict[ConfigKey, BrokerError]:
+    """Apply throttle config changes, and return the errors by config key.
+
+    A failed change does not stop the others. Errors for deleted topics are ignored.
+    """
+    by_resource = defaultdict[ConfigResource, list[ConfigChange]](list)
+    for key, change in changes.items():
+        by_resource[ConfigResource(key.kind, key.name)].append(change)
+    try:
+        responses = admin.incremental_alter_configs(by_resource) if changes else {}
+    except BrokerError as error:
+        responses = dict.fromkeys(by_resource, error)
+    return {
+        key: response
+        for key in changes
+        if (response := responses[ConfigResource(key.kind, key.name)])
+        and response.code != ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    }
+
+
+def rejected_throttle(admin: Admin, rejection: BrokerError) -> Failure:
+    if rejection.code in (*NOT_OFFERED, ErrorCode.INVALID_CONFIG) or is_not_offered(admin, rejection):
+        return Failure(
+            f"This cluster does not support throttles: {rejection.message}", "Repeat the command without --throttle."
+        )
+    return rejection
+
+
+def set_throttles(admin: Admin, values: Mapping[ConfigKey, str], alive: Collection[int]) -> frozenset[int]:
+    """Set throttle configs, and return the brokers that were throttled. Raises Failure.
+
+    Each broker stores its own rates, so a dead broker (which copies nothing) is skipped with a message.
+    """
+    brokers = {*throttle_claims.places(values).brokers}
+    reachable = {key: value for key, value in values.items() if key.kind == "topic" or int(key.name) in alive}
+    rejections = change_throttles(admin, {key: ConfigChange(key.config, value) for key, value in reachable.items()})
+    for rejection in rejections.values():
+        raise rejection if is_transient(rejection) else rejected_throttle(admin, rejection)
+    for broker in sorted(brokers - {*alive}):
+        print_message(f"Broker {broker} is not alive, so no throttle is set on it.")
+    return frozenset(brokers & {*alive})
+
+
+def warn_of_write_rates(admin: Admin, routes: Routes, bytes_per_s: int) -> None:
+    """Warn if the moving partitions' produce rates are too high for a throttle of `bytes_per_s`."""
+    routes = {partition: route for partition, route in routes.items() if route.destinations}
+    if not routes:
+        return
+    try:
+        leaders = leaders_by_partition(admin.describe_topics(sorted({topic for topic, _ in routes})))
+        rates = current_write_rates(admin, {partition: leaders.get(partition) for partition in routes})
+    except Failure as failure:  # the throttle is set already
+        print_message(f"Warning: the throttle could not be compared with the produce rates: {failure.message}")
+        return
+    copies = [
+        Copy(
+            partition,
+            leaders.get(partition),
+            route.destinations,
+            len(route.sources) - 1,
+            write_rate=rates.get(partition, 0),
+        )
+        for partition, route in routes.items()
+    ]
+    for warning in joint_throttle_warnings(copies, bytes_per_s):
+        print_message(f"Warning: {warning}")
+
+
+class ClearedThrottles(NamedTuple):
+    """The result of clearing replication throttles: where they were cleared, and which remain.
+
+    remaining          a line for each throttle that could not be cleared
+    notes              a line about the throttles that are kept because reassignments need them
+    claims             the claims on all throttles that remain, for either reason
+    transient_failure  a retriable error among the failures, if any
+    """
+
+    places: LeftoverThrottles = NOWHERE
+    remaining: tuple[str, ...] = ()
+    notes: tuple[str, ...] = ()
+    claims: Claims = NO_CLAIMS
+    transient_failure: Failure | None = None
+
+    def together_with(self, other: "ClearedThrottles") -> "ClearedThrottles":
+        brokers = tuple(sorted({*self.places.brokers, *other.places.brokers}))
+        topics = tuple(sorted({*self.places.topics, *other.places.topics}))
+        return ClearedThrottles(
+            LeftoverThrottles(brokers, topics),
+            remaining=tuple(dict.fromkeys((*self.remaining, *other.remaining))),
+            notes=tuple(dict.fromkeys((*self.notes, *other.notes))),
+            claims={**self.claims, **other.claims},
+            transient_failure=self.transient_failure or other.transient_failure,
+        )
+
+    @property
+    def data(self) -> dict[str, object] | None:
+        """The cleared brokers and topics for --output json, or None if nothing was cleared."""
+        brokers, topics = self.places
+        return {"brokers": list(brokers), "topics": list(topics)} if brokers or topics else None
+
+
+def clear_throttles(
+    admin: Admin, plan: ReassignmentPlan, *, controllers: bool = False, replicas: Collection[int] = ()
+) -> ClearedThrottles:
+    """Clear the throttles of all brokers and of the plan's topics, and report the clearing as Kafka's tool does.
+
+    Raises BrokerError.
+
+    controllers  whether `admin` is connected to controllers. Controllers list no brokers, but can alter the configs of
+                 any broker, even a dead one. So the plan's brokers and `replicas` (the moves' sources) are cleared
+    """
+    cluster = admin.describe_cluster(controllers=controllers)
+    reachable = {node.id for node in cluster.brokers}
+    brokers = reachable | {broker for target in plan.targets for broker in target.replicas}
+    if controllers:
+        brokers = reachable = brokers | {*replicas}
+    topics = sorted({target.topic for target in plan.targets})
+    throttled = set[int]()
+    if topics and not controllers:
+        resources = [ConfigResource("topic", name) for name in topics]
+        throttled = throttle_configs.throttled_brokers(
+            admin.describe_configs(resources, throttle_configs.TOPIC_CONFIGS)
+        )
+    print_result(render.clearing_brokers(brokers), nl=False, text_only=True)
+    cleared = _clear(admin, reachable, ())
+    print_result(render.clearing_topics(topics), nl=False, text_only=True)
+    change_configs(admin, throttle_configs.clear_throttles((), topics)[1])
+    for broker in sorted((brokers | throttled) - reachable):  # its configs will be in force again when it is back
+        print_message(render.throttle_of_dead_broker(broker, _unthrottle_command()))
+    places = LeftoverThrottles(cleared.places.brokers, tuple(topics))
+    drop_claims(cluster.id, places)
+    return cleared._replace(places=places)
+
+
+def release(
+    admin: Admin, claims: Claims, partitions: Collection[TopicPartition], *, is_late: bool = False
+) -> ClearedThrottles:
+    """Restore the throttle configs that a reassignment of `partitions` changed to their previous values.
+
+    Throttles that an ongoing move still needs are kept. Raises Failure.
+
+    is_late  whether that reassignment ended earlier; values that another client has set since then are kept
+    """
+    moves = admin.list_partition_reassignments()
+    alive = {broker.id for broker in admin.describe_cluster().brokers}
+    claimed = throttle_claims.places(claims)
+    brokers = {*claimed.brokers, *(broker for move in moves for broker in move.replicas)} & alive
+    configs, unresponsive = read_throttles(admin, brokers, {*claimed.topics, *(move.topic for move in moves)})
+    has_directory_rate = any(key.config == throttle_configs.DIRECTORY_RATE for key in claims)
+    relocating = {broker for _, _, broker in log_dir_moves_in_progress(admin)} if has_directory_rate else set()
+    changes, in_use = throttle_claims.release_claims(
+        claims, partitions, configs, moves=moves, relocating=relocating, is_late=is_late
+    )
+    # A service that has rejected a throttle also rejects its deletion. Then nothing is left to clear.
+    failures: dict[ConfigKey, Failure] = {
+        key: rejection
+        for key, rejection in change_throttles(admin, changes).items()
+        if configs.get(key) is not None or is_transient(rejection)
+    }
+    for key in claims.keys() - configs.keys():
+        is_broker = key.kind == "broker"
+        if is_broker and int(key.name) in unresponsive:
+            failures[key] = Unreachable("it does not respond")
+        else:
+            failures[key] = Failure(
+                "it is not alive" if is_broker and int(key.name) not in alive else "it cannot be read"
+            )
+    command = _unthrottle_command("--leftovers")
+    reasons = {f"{key.kind} {key.name}": failures[key].message for key in sorted(failures)}
+    needed = in_use.keys() - failures.keys()
+    return ClearedThrottles(
+        places=throttle_claims.places(changes.keys() - failures.keys() - needed),
+        remaining=tuple(render.uncleared_throttle(place, reason, command) for place, reason in reasons.items()),
+        notes=(render.throttle_in_use(throttle_claims.places(needed), command),) if needed else (),
+        claims={key: claims[key] for key in in_use.keys() | failures.keys()},
+        transient_failure=next(filter(is_transient, failures.values()), None),
+    )
+
+
+def release_entries(admin: Admin, entries: Iterable[RecordedReassignment]) -> ClearedThrottles:
+    """Release the throttle claims of ended runs, newest first, as a newer run may have overwritten older throttles."""
+    total = ClearedThrottles()
+    for entry in entries:
+        if entry.claims and not live_entry.is_running(entry.id):
+            cleared = release(admin, entry.claims, {target.topic_partition for target in entry.plan}, is_late=True)
+            journal.record_claims(entry.id, cleared.claims)
+            total = total.together_with(cleared)
+    return total
+
+
+def drop_claims(cluster_id: str | None, places: LeftoverThrottles) -> None:
+    """Remove the saved throttle values of `places` (brokers and topics) from the reassignment journal.
+
+    This keeps throttles that the user has cleared from being restored later.
+
+    A running reassignment keeps its saved values, since it sets its throttle again.
+    """
+    cleared = {*(("broker", str(broker)) for broker in places.brokers), *(("topic", name) for name in places.topics)}
+    for entry in journal.recent_entries(cluster_id):
+        claims = {key: claim for key, claim in entry.claims.items() if key[:2] not in cleared}
+        if len(claims) < len(entry.claims) and not live_entry.is_running(entry.id):
+            journal.record_claims(entry.id, claims)
+
+
+def _clear(admin: Admin, brokers: Collection[int], topics: Collection[str]) -> ClearedThrottles:
+    """Clear all throttles of these brokers and topics. A failure for one resource does not stop the others."""
+    of_brokers, of_topics = throttle_configs.clear_throttles(brokers, topics)
+    responses = admin.incremental_alter_configs({**of_brokers, **of_topics}) if brokers or topics else {}
+    rejected = {resource: rejection for resource, rejection in responses.items() if rejection is not None}
+    places = LeftoverThrottles(
+        tuple(int(resource.name) for resource in of_brokers if resource not in rejected),
+        tuple(resource.name for resource in of_topics if resource not in rejected),
+    )
+    # A service that does not support throttles also rejects their deletion.
+    remaining = [
+        render.uncleared_throttle(f"{resource.kind} {resource.name}", rejection.message, _unthrottle_command())
+        for resource, rejection in rejected.items()
+        if rejection.code not in (*NOT_OFFERED, ErrorCode.INVALID_CONFIG)
+    ]
+    return ClearedThrottles(places, tuple(remaining))
+
+
+def _unthrottle_command(*options: str) -> str:
+    if "--bootstrap-controller" in suggestions.cluster_options():
+        return "kcli reassign unthrottle --bootstrap-server HOST:PORT"
+    return suggestions.suggest_command("reassign", "unthrottle", *options)
+
+
+def _all_throttles(admin: Admin) -> dict[ConfigResource, tuple[ConfigEntry, ...] | BrokerError]:
+    brokers = [ConfigResource("broker", str(broker.id)) for broker in admin.describe_cluster().brokers]
+    topics = [ConfigResource("topic", topic.name) for topic in admin.list_topics()]
+    of_topics = admin.describe_configs(topics, throttle_configs.TOPIC_CONFIGS) if topics else {}
+    return {**of_topics, **admin.describe_configs(brokers, throttle_configs.BROKER_CONFIGS)}
+
+
+def find_throttles(admin: Admin) -> LeftoverThrottles:
+    """Find the live brokers and the topics that have a throttle set, among the resources with readable configs."""
+    return throttle_configs.find_leftover(_all_throttles(admin))
+
+
+def listed_brokers(admin: Admin) -> set[int]:
+    """Return the brokers that appear in any topic's throttled replica lists."""
+    return throttle_configs.throttled_brokers(_describe(admin, (), [topic.name for topic in admin.list_topics()]))
+
+
+def warn_of_throttles(admin: Admin, cleared: LeftoverThrottles = NOWHERE) -> None:
+    """Print the throttles that are set while no reassignment runs. Suggest clearing only those that kcli left behind.
+
+    cleared  brokers and topics that were just cleared, which a broker may not know yet
+    """
+    described = _all_throttles(admin)
+    brokers, topics = throttle_configs.find_leftover(described)
+    places = LeftoverThrottles(
+        tuple(sorted({*brokers} - {*cleared.brokers})), tuple(sorted({*topics} - {*cleared.topics}))
+    )
+    if places == NOWHERE or admin.list_partition_reassignments():
+        return
+    print_message(render.idle_throttles(places))
+    ended = [entry for entry in journal.recent_entries(admin.cluster_id()) if not live_entry.is_running(entry.id)]
+    if throttle_claims.left_behind(ended, throttle_configs.throttle_configs(described)):
+        print_message(f"To clear those that kcli has left behind: {_unthrottle_command('--leftovers')}")
+
+
+def unthrottle_cluster(admin: Admin, *, force: bool, dry_run: bool = False) -> Report:
+    """Clear all throttles of the cluster. Raises Failure if reassignments are in progress, unless `force` is set."""
+    count = len(admin.list_partition_reassignments())
+    if count and not force:
+        raise Failure(
+            "1 reassignment is still in progress" if count == 1 else f"{count} reassignments are still in progress",
+            "Wait until --verify clears the throttles, or clear them now with --force.",
+        )
+    configs = _all_throttles(admin)
+    leftover = throttle_configs.find_leftover(configs)
+    if dry_run:
+        return dry_runs.report(render.planned_releases(leftover))
+    # A run in progress would set its throttle again.
+    for entry in live_entry.running_entries(admin.cluster_id()):
+        guard.approve_change()
+        journal.record_throttle(entry.id, None, {})
+    cleared = _clear(admin, leftover.brokers, leftover.topics)
+    drop_claims(admin.cluster_id(), cleared.places)
+    for broker in admin.describe_cluster(fenced=True).brokers:
+        if broker.fenced:
+            print_message(render.throttle_of_dead_broker(broker.id, _unthrottle_command()))
+    unread = [
+        f"The throttle of {resource.kind} {resource.name} is unknown: {rejection.message}"
+        for resource, rejection in configs.items()
+        if isinstance(rejection, BrokerError)
+        and rejection.code not in (*NOT_OFFERED, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+    ]
+    return _unthrottle_report(cleared._replace(remaining=(*cleared.remaining, *few_lines(unread, render.MAX_LINES))))
+
+
+def unthrottle_leftovers(admin: Admin, *, dry_run: bool) -> Report:
+    """Restore the previous values of the throttles that reassignment runs in the journal have left behind."""
+    entries = journal.recent_entries(admin.cluster_id())
+    if dry_run:
+        claimed = throttle_claims.places([key for entry in entries for key in entry.claims])
+        configs, _ = read_throttles(admin, *claimed)
+        return dry_runs.report(
+            render.planned_releases(throttle_claims.places(throttle_claims.left_behind(entries, configs)))
+        )
+    cleared = release_entries(admin, entries)
+    report = _unthrottle_report(cleared._replace(remaining=(*cleared.remaining, *cleared.notes)))
+    return (
+        report
+        if cleared.data
+        else report._replace(text="" if report.failures else "kcli has left no throttle behind.\n")
+    )
+
+
+def _unthrottle_report(cleared: ClearedThrottles) -> Report:
+    data = {"action": "unthrottle", "brokers": list(cleared.places.brokers), "topics": list(cleared.places.topics)}
+    return Report("" if cleared.remaining else render.unthrottled(cleared.places), data, cleared.remaining)

@@ -1,0 +1,321 @@
+"""The throttle of a run. A run *claims* each config before it changes it, and *releases* its claims at its end.
+
+While a partition moves, the run's rate is the upper limit on its brokers, and its replicas are in its topic's lists of
+throttled replicas. Every round restores that, even if another client has changed it. A lower rate stays.
+
+The lists are shared, so a run adds and removes only the replicas of its own partitions, and only while they move:
+Apache Kafka counts all replication of a listed partition, so writes to a waiting partition would use up the rate.
+
+A broker has one rate for all moves. A release leaves the rate in place while another throttled move needs it.
+"""
+
+from collections.abc import Collection, Iterable, Mapping
+from typing import NamedTuple
+
+from kcli.client.model import ConfigChange, Reassignment, TopicPartition
+from kcli.client.model.moves import ConfigKey, LeftoverThrottles, RecordedReassignment, ThrottleClaim
+from kcli.reassignments.throttles import throttle_configs
+from kcli.reassignments.throttles.auto_throttle import AutoThrottle
+from kcli.reassignments.throttles.throttle_configs import (
+    ALL_REPLICAS,
+    DIRECTORY_RATE,
+    MAX_LIST_BYTES,
+    ReplicationRoute,
+    ThrottleConfigs,
+)
+
+Claims = Mapping[ConfigKey, ThrottleClaim]
+NO_CLAIMS: Claims = {}
+ConfigChanges = dict[ConfigKey, ConfigChange]
+
+
+class ThrottleUse(NamedTuple):
+    """The data transfers to throttle.
+
+    These are replication between brokers, and the brokers that move replicas between log directories.
+    """
+
+    routes: Mapping[TopicPartition, ReplicationRoute] = {}
+    relocating: frozenset[int] = frozenset()
+
+    @property
+    def rate_keys(self) -> set[ConfigKey]:
+        between_brokers = throttle_configs.rate_keys(throttle_configs.brokers_on(self.routes))
+        return between_brokers | throttle_configs.rate_keys(self.relocating, [DIRECTORY_RATE])
+
+    @property
+    def config_keys(self) -> set[ConfigKey]:
+        return self.rate_keys | throttle_configs.replica_lists(self.routes).keys()
+
+
+class Throttle(NamedTuple):
+    """The replication throttle that a running reassignment maintains.
+
+    Each of its `claims` records a config that it changed, with the value to restore at the end.
+
+    rate        bytes per second; None: the run changes no throttle
+    auto        the state of --throttle auto
+    inherited   the claims that other entries of this journal have not released
+    use         the data transfers that had to be throttled in the previous iteration
+    listed      the partitions that the previous iteration found in the throttled replicas lists
+    was_lifted  whether the previous iteration found the throttle cleared or raised by another client
+    """
+
+    rate: int | None = None
+    auto: AutoThrottle | None = None
+    claims: Claims = NO_CLAIMS
+    inherited: Claims = NO_CLAIMS
+    use: ThrottleUse = ThrottleUse()
+    listed: frozenset[TopicPartition] = frozenset()
+    was_lifted: bool = False
+
+    @property
+    def fixed_rate(self) -> int | None:
+        """The rate, if the user has chosen it."""
+        return None if self.auto else self.rate
+
+    def with_auto(self, auto: AutoThrottle) -> "Throttle":
+        return self._replace(rate=auto.rate, auto=auto)
+
+
+class OtherThrottles(NamedTuple):
+    """The replication throttles that belong to ongoing reassignments started by other users or tools.
+
+    keys   the rates that limit those moves
+    rates  the values that were set for those moves, and are not a permanent throttle
+    """
+
+    keys: frozenset[ConfigKey] = frozenset()
+    rates: frozenset[str] = frozenset()
+
+
+def other_throttles(
+    moves: Iterable[Reassignment], configs: ThrottleConfigs, relocating: Collection[int] = ()
+) -> OtherThrottles:
+    """Return the throttles of other operators' moves. `relocating` has the brokers with their log directory moves."""
+    routes = throttle_configs.replication_routes(moves, (), {})
+    listed = throttle_configs.listed_routes(routes, configs)
+    throttled = throttle_configs.listed_routes(routes, configs, wildcard=True)
+    rates = {value for key in ThrottleUse(listed).rate_keys if (value := configs.get(key))}
+    return OtherThrottles(frozenset(ThrottleUse(throttled, frozenset(relocating)).rate_keys), frozenset(rates))
+
+
+def claim_throttles(
+    throttle: Throttle,
+    use: ThrottleUse,
+    configs: ThrottleConfigs,
+    others: OtherThrottles,
+    idle: Collection[TopicPartition],
+) -> tuple[Throttle, tuple[ConfigChanges, ConfigChanges]]:
+    """Compute the config changes that throttle the transfers in `use` and unthrottle the plan's `idle` partitions.
+
+    Return the updated Throttle, and the changes for two requests: first the removals, then the rest.
+    """
+    use = use if throttle.rate is not None else ThrottleUse()
+    claims = dict(throttle.claims)
+    removals = ConfigChanges()
+    changes = ConfigChanges()
+    needed = throttle_configs.replica_lists(use.routes)
+    previously_needed = throttle.use.config_keys
+    for key in sorted((needed.keys() | {key for key in claims if key.kind == "topic"}) & configs.keys()):
+        listed = throttle_configs.parse_list(configs[key])
+        claim = claims.get(key) or throttle.inherited.get(key) or ThrottleClaim(configs[key])
+        stale = _own_replicas(key, claim, listed, idle) - needed.get(key, set())
+        missing = set() if ALL_REPLICAS in listed else needed.get(key, set()) - listed
+        # Of a list that another client has deleted, only a wildcard returns: single items may be those of ended moves.
+        if missing and configs[key] is None and claim.former == ALL_REPLICAS:
+            missing = {ALL_REPLICAS}
+        text = ALL_REPLICAS if ALL_REPLICAS in missing else throttle_configs.list_text((listed - stale) | missing) or ""
+        if len(text) > MAX_LIST_BYTES:
+            claim = ThrottleClaim(claim.former, ALL_REPLICAS)
+            changes[key] = _config_change(key, ALL_REPLICAS)
+        elif (missing and listed == stale) or throttle_configs.has_empty_item(configs[key]):
+            # Up to Kafka 3.3.1, appending to an empty list stores an empty item, with which no broker can start.
+            changes[key] = _config_change(key, text)
+        else:
+            removals |= {key: ConfigChange(key.config, throttle_configs.list_text(stale), "subtract")} if stale else {}
+            changes |= {key: ConfigChange(key.config, throttle_configs.list_text(missing), "append")} if missing else {}
+        if key in needed or key in throttle.inherited:
+            claims[key] = claim
+    listed_moves = frozenset(throttle_configs.listed_routes(use.routes, configs, wildcard=True))
+    was_lifted = bool((throttle.listed & use.routes.keys()) - listed_moves)
+    for key in sorted(use.rate_keys & configs.keys()):
+        value = configs[key]
+        claim = claims[key] = _rate_claim(throttle, key, value, others)
+        is_own = value in (claim.value, claim.previous)
+        if value is not None and int(value) < (throttle.rate or 0) and not is_own:
+            continue
+        claims[key] = claim._replace(value=str(throttle.rate), previous=value)
+        if value != str(throttle.rate):
+            changes[key] = _config_change(key, str(throttle.rate))
+            was_lifted |= key in previously_needed and claim.value is not None and not is_own
+    throttle = throttle._replace(claims=claims, use=use, listed=listed_moves, was_lifted=was_lifted)
+    return throttle, (removals, changes)
+
+
+def _rate_claim(throttle: Throttle, key: ConfigKey, value: str | None, others: OtherThrottles) -> ThrottleClaim:
+    """Return a record of a broker's throttle rate config, with the value to restore after the reassignment."""
+    claim = throttle.claims.get(key)
+    if claim and (claim.borrowed is None or claim.knows(value)):
+        return claim
+    borrowed = value if value in others.rates else None
+    inherited = throttle.inherited.get(key)
+    if inherited and inherited.knows(value):
+        return ThrottleClaim(inherited.former, borrowed=value) if borrowed else inherited
+    return ThrottleClaim(None if borrowed else value, borrowed=borrowed)
+
+
+def lower_rates(throttle: Throttle, configs: ThrottleConfigs) -> dict[int, int]:
+    """Return the brokers of the run's moves on which another client has set a lower rate, with that rate."""
+    claims = throttle.claims
+    return {
+        int(key.name): int(value)
+        for key in throttle.use.rate_keys & claims.keys()
+        if (value := configs.get(key)) and value not in (claims[key].value, claims[key].previous)
+    }
+
+
+def _own_replicas(
+    key: ConfigKey, claim: ThrottleClaim, listed: set[str], partitions: Collection[TopicPartition]
+) -> set[str]:
+    """Return the `partition:broker` items that kcli added to a topic's throttled replicas for `partitions`."""
+    added = listed - throttle_configs.parse_list(claim.former) - {ALL_REPLICAS}
+    return {item for item in added if (key.name, int(item.partition(":")[0])) in partitions}
+
+
+class Release(NamedTuple):
+    """The config changes that restore throttle configs, and the throttles left in place.
+
+    A throttle is left if it is unreadable or still needed.
+    """
+
+    changes: ConfigChanges
+    remaining: Claims
+
+
+def release_claims(
+    claims: Claims,
+    partitions: Collection[TopicPartition],
+    configs: ThrottleConfigs,
+    *,
+    moves: Collection[Reassignment],
+    relocating: Collection[int] = (),
+    is_late: bool,
+) -> Release:
+    """Return the changes that restore throttle configs, except those that an ongoing reassignment still needs.
+
+    relocating  the brokers that are copying between their log directories
+    is_late     whether the run ended earlier, in which case values that others have set since then are kept
+    """
+    others = other_throttles(moves, configs, relocating)
+    idle = {*partitions} - {move.topic_partition for move in moves}
+    changes = ConfigChanges()
+    remaining = {key: claim for key, claim in claims.items() if key not in configs}
+    for key in sorted(claims.keys() & configs.keys()):
+        claim = claims[key]
+        value = configs[key]
+        if claim.borrowed and claim.value is None:  # the run has never changed this rate of another operator
+            continue
+        if key.kind == "broker":
+            is_needed = key in others.keys
+            change = _release_rate(key, claim, value, is_needed=is_needed, is_late=is_late)
+        elif claim.value is not None and value == claim.value:  # the whole list was replaced
+            is_needed = any(move.topic == key.name for move in moves)
+            change = None if is_needed or value == claim.former else _config_change(key, claim.former)
+        else:
+            listed = throttle_configs.parse_list(value)
+            stale = _own_replicas(key, claim, listed, idle)
+            is_needed = bool(_own_replicas(key, claim, listed - stale, partitions))
+            change = _release_list(key, value, stale)
+        if change:
+            changes[key] = change
+        if is_needed:
+            remaining[key] = claim
+    return Release(changes, remaining)
+
+
+def _release_rate(
+    key: ConfigKey, claim: ThrottleClaim, value: str | None, *, is_needed: bool, is_late: bool
+) -> ConfigChange | None:
+    if is_needed:
+        return (
+            _config_change(key, claim.borrowed) if claim.borrowed and claim.borrowed != value == claim.value else None
+        )
+    # Only the owner of a borrowed rate knows the permanent rate, and may have restored it already.
+    if (is_late or claim.borrowed) and not claim.knows(value):
+        return None
+    # The broker may have received the last change, and not show it yet.
+    is_unconfirmed = claim.value is not None and value == claim.previous != claim.value
+    return _config_change(key, claim.former) if value != claim.former or is_unconfirmed else None
+
+
+def _release_list(key: ConfigKey, value: str | None, stale: set[str]) -> ConfigChange | None:
+    if value is not None and throttle_configs.parse_list(value) <= stale:
+        return _config_change(key, None)
+    return ConfigChange(key.config, throttle_configs.list_text(stale), "subtract") if stale else None
+
+
+def _config_change(key: ConfigKey, value: str | None) -> ConfigChange:
+    return ConfigChange(key.config, value, "delete" if value is None else "set")
+
+
+def claims_of_listed_moves(
+    moves: Iterable[Reassignment], configs: ThrottleConfigs, relocating: Collection[int] = ()
+) -> Claims:
+    """Return the throttle configs that another tool set for these reassignments, so that kcli can clear them.
+
+    Their previous values are unknown, so restoring such a config deletes it.
+    """
+    routes = throttle_configs.listed_routes(throttle_configs.replication_routes(moves, (), {}), configs)
+    values = {configs.get(key) for key in ThrottleUse(routes).rate_keys} - {None}
+    # Such a tool sets its rate on all brokers of its plan at once.
+    rates = {key: value for key, value in configs.items() if key.kind == "broker" and value in values}
+    rates |= {key: configs[key] for key in throttle_configs.rate_keys(relocating, [DIRECTORY_RATE]) if configs.get(key)}
+    return {
+        **{key: ThrottleClaim(None, value, previous=value) for key, value in rates.items()},
+        **{key: ThrottleClaim(None) for key in throttle_configs.replica_lists(routes)},
+    }
+
+
+def lowest_rate(claims: Claims) -> int | None:
+    return min(
+        (int(claim.value) for key, claim in claims.items() if key.kind == "broker" and claim.value), default=None
+    )
+
+
+def places(keys: Collection[ConfigKey]) -> LeftoverThrottles:
+    """Return the ids of the brokers and the names of the topics that these config keys belong to."""
+    brokers = {int(key.name) for key in keys if key.kind == "broker"}
+    return LeftoverThrottles(tuple(sorted(brokers)), tuple(sorted({key.name for key in keys if key.kind == "topic"})))
+
+
+def left_behind(entries: Iterable[RecordedReassignment], configs: ThrottleConfigs) -> list[ConfigKey]:
+    """Return the throttle configs that these entries have changed and not restored, on a cluster without moves."""
+    return [
+        key
+        for entry in entries
+        for key, change in release_claims(
+            entry.claims, {target.topic_partition for target in entry.plan}, configs, moves=(), is_late=True
+        ).changes.items()
+        if change.operation == "subtract" or change.value != configs[key]
+    ]
+
+
+def claim_values(values: ThrottleConfigs, configs: ThrottleConfigs, earlier: Claims, others: OtherThrottles) -> Claims:
+    """Record, for each throttle config about to be set to `values`, the previous value to restore later.
+
+    Used by --execute and `throttle`, which set throttles directly.
+    """
+    claims = {}
+    for key in values.keys() & configs.keys():
+        previous = configs[key]
+        if key in earlier and (key.kind == "topic" or previous in (earlier[key].value, earlier[key].previous)):
+            previous = earlier[key].former
+        elif previous in others.rates:
+            previous = None
+        elif key.kind == "topic":
+            previous = throttle_configs.list_text(
+                throttle_configs.parse_list(previous) - throttle_configs.parse_list(values[key])
+            )
+        claims[key] = ThrottleClaim(previous, values[key], previous=configs[key])
+    return claims

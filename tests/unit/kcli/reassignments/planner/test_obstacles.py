@@ -1,0 +1,61 @@
+"""How a plan preview explains the goals that the plan cannot reach."""
+
+import pytest
+
+from kcli.client.model import Broker, TopicPartition
+from kcli.reassignments.model import ReplicaLayout
+from kcli.reassignments.planner.balancing import balance
+from kcli.reassignments.planner.comparison import compare
+from kcli.reassignments.planner.obstacles import held_by_successor, missed_goals
+
+GB = 10**9
+
+
+def test_broker_drain_reports_partitions_that_the_replacement_broker_already_hosts():
+    brokers = {broker: Broker(broker, "", 0, None) for broker in range(4)}
+    layout = ReplicaLayout(
+        brokers, {TopicPartition("t", 0): (2, 3), TopicPartition("t", 1): (2, 1), TopicPartition("t", 2): (3, 1)}, {}
+    )
+    assert [*held_by_successor(layout, [2], 3)] == ["Broker 3 already has t-0, so other brokers get these replicas."]
+    assert [*held_by_successor(layout, [2], 0)] == []
+
+
+def test_hot_partition_is_reported_as_the_cause_of_unbalanced_leaders():
+    brokers = {broker: Broker(broker, "", 0, None) for broker in range(3)}
+    rates = {TopicPartition("hot", 0): 900_000} | {
+        TopicPartition("orders", partition): 300_000 for partition in range(6)
+    }
+    layout = ReplicaLayout(brokers, dict.fromkeys(rates, (0, 1, 2)), dict.fromkeys(rates, 0), rates=rates)
+    assert [*missed_goals(compare(layout, layout.after(balance(layout))).after, None)] == [
+        "The leaders of orders remain unbalanced. The cause is hot-0, which alone receives 900.0 kB/s; a broker's "
+        "fair share of leader traffic is 900.0 kB/s. Add partitions to hot, or use keys that are distributed more "
+        "evenly."
+    ]
+
+
+def advice_for(topic, sizes):
+    """Return the plan's advice for partitions of these sizes, assigned round-robin to three brokers."""
+    brokers = {broker: Broker(broker, "", 0, None) for broker in range(3)}
+    partitions = {TopicPartition(topic, index): (index % 3,) for index in range(len(sizes))}
+    layout = ReplicaLayout(brokers, partitions, dict(zip(partitions, sizes, strict=True)))
+    return " ".join(missed_goals(compare(layout, layout.after(balance(layout))).after, None))
+
+
+@pytest.mark.parametrize(
+    "topic",
+    ["__consumer_offsets", "_schemas", "shop-counts-changelog", "shop-KSTREAM-1-repartition", "connect-offsets"],
+)
+def test_adding_partitions_is_not_advised_for_an_internal_topic(topic):
+    advice = advice_for(topic, [9 * GB, GB, GB])
+    assert f"The cause is {topic}-0" in advice
+    assert "Add partitions" not in advice
+
+
+def test_partition_is_blamed_only_if_it_causes_the_imbalance():
+    assert advice_for("orders", [9 * GB, GB, GB]).endswith(
+        "Add partitions to orders, or use keys that are distributed more evenly."
+    )
+    assert advice_for("orders", [GB] * 4) == (
+        "Broker 0 remains at 1.50 times its fair share of data (1.3 GB). "
+        "No possible reassignment improves the balance enough to justify copying the data."
+    )
