@@ -105,6 +105,12 @@ class ConsumerRequest(NamedTuple):
         return any(bound is not None for bound in (self.until, self.until_offset, self.last, self.newest))
 
     @property
+    def selects_records(self) -> bool:
+        """Whether the line has a range or a filter."""
+        selectors = (self.offset, self.since, self.from_offset, self.key, self.key_regex, *self.grep, *self.header)
+        return self.has_end or any(selector is not None for selector in selectors)
+
+    @property
     def until_time(self) -> str | None:
         """The value of --until, unless it is the end of the log."""
         return None if self.until is None or plan.position_word(self.until) == plan.LATEST else self.until
@@ -153,7 +159,9 @@ def _check_offsets(first: int | None, end: int | None) -> None:
 def _group(request: ConsumerRequest) -> str | None:
     """The group to join, if any. Raises UsageError: options contradict each other."""
     pairs = (*request.consumer_property, *request.command_property)
-    group = shared.group_id(request.group, request.consumer_config or request.command_config, pairs)
+    # People borrow an application's properties file for its credentials. A search must not move that group.
+    config_file = None if request.selects_records else request.consumer_config or request.command_config
+    group = shared.group_id(request.group, config_file, pairs)
     if group is not None and request.partition is not None:
         raise UsageError("Options group and partition cannot be specified together.")
     bounds = {

@@ -6,6 +6,7 @@ Output that matches Kafka's tool is covered by tests/golden/records/console.reco
 import json
 import signal
 from collections.abc import Iterable
+from pathlib import Path
 
 import jsonschema
 import pytest
@@ -370,3 +371,14 @@ def test_control_characters_are_escaped_on_a_terminal_but_not_in_a_pipe(kcli: Kc
     fill(kcli.cluster, (None, b"\x1b[2J\xff\tgr\xc3\xbcn\rover"))
     assert kcli.on_terminal("consume t -e") == ([r"\x1b[2J\xff" + "\tgrün" + r"\rover"], 0)
     assert kcli("consume t -e")[0] == b"\x1b[2J\xff\tgr\xc3\xbcn\rover\n"
+
+
+@pytest.mark.parametrize(
+    "options", ["-e", "--last 1", "--newest 1", "--from-beginning --grep 0 --max 1", "-o 0 --max 1"]
+)
+def test_a_range_or_filter_ignores_the_group_of_a_properties_file(kcli: Kcli, tmp_path: Path, options: str) -> None:
+    fill(kcli.cluster, *numbers(1))
+    properties = tmp_path / "app.properties"
+    properties.write_text("group.id=billing\n")
+    out, _, code = kcli(f"consume t {options} --command-config {properties}")
+    assert (out, code) == (b"0\n", 0)
