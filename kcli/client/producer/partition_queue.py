@@ -166,8 +166,8 @@ class PartitionQueue:
     @property
     def next_size(self) -> int:
         """The maximum size of the next batch."""
-        if self._recovering:  # any of them may have to be sent first
-            return max((batch.size for batch in self._queue), default=0)
+        if self._recovering and self._queue:  # any of them may have to be sent first
+            return max(batch.size for batch in self._queue)
         if self.waiting_count:
             return self._queue[self._in_flight_count].size
         return self.current.size if self.current else 0
@@ -204,12 +204,12 @@ class PartitionQueue:
     def next_batches(self, now_ms: float, max_batches: int, linger_ms: float) -> list[QueuedBatch]:
         """Return up to `max_batches` batches to send now, with sequence numbers assigned and marked as in flight.
 
-        The open batch is closed if it has waited for `linger_ms`.
+        An open batch that has waited for `linger_ms` keeps filling until it can be sent. Otherwise small batches would
+        use up the requests in flight, and a backlog would never drain.
         """
-        if self.current and now_ms - self._opened_ms >= linger_ms:
-            self.close()
         first = self._in_flight_count
-        if len(self._queue) == first or now_ms < self._retry_ms:
+        has_lingered = self.current is not None and now_ms - self._opened_ms >= linger_ms
+        if (len(self._queue) == first and not has_lingered) or now_ms < self._retry_ms:
             return []
         if self._recovering:
             if first:
@@ -221,6 +221,8 @@ class PartitionQueue:
             return []
         # Batches in flight are the first of the queue: they are sent in order, and alone if sent out of order.
         stop = min(first + max_batches, self._config.in_flight if self._epoch_is_known else 1)
+        if has_lingered and len(self._queue) < stop:
+            self.close()
         batches = []
         follows_uncertain = first > 0 and self._queue[first - 1].may_be_in_log
         for batch in islice(self._queue, first, stop):

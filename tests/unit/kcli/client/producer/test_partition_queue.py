@@ -50,6 +50,16 @@ def test_open_batch_is_sent_after_linger_ms() -> None:
     assert taken(queue, linger_ms=50, now_ms=150)
 
 
+def test_open_batch_keeps_filling_until_it_can_be_sent() -> None:
+    queue = outbox(1, 1, 1, 1, 1)
+    in_flight = taken(queue)
+    for now_ms in (100, 200, 300):
+        queue.open_batch(now_ms, 1000).add(None, b"a", (), 1000)
+        assert taken(queue, now_ms + 50, linger_ms=50) == []
+    queue.on_delivered(in_flight)
+    assert [batch.encoded.count for batch in taken(queue, 400, linger_ms=50)] == [3]
+
+
 def test_flush_does_not_wait_for_linger_ms() -> None:
     queue = outbox(config=CONFIGS._replace(linger_ms=50))
     queue.open_batch(100, 1000).add(None, b"a", (), 1000)
