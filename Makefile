@@ -91,7 +91,7 @@ compiled: $(COMPILED_BIN)/.installed ; $(COMPILED_BIN)/kcli --version
 # A copy of the tests runs in a directory without the source, which Python would import instead of the installation.
 compiled-tests: compiled
 	rm -rf build/compiled-tests && mkdir -p build/compiled-tests .cache
-	cp -R pyproject.toml docs schemas tests build/compiled-tests && ln -s ../../.cache build/compiled-tests
+	cp -R pyproject.toml docs schemas tests tools benchmarks build/compiled-tests && ln -s ../../.cache build/compiled-tests
 	cd build/compiled-tests && ../compiled-venv/bin/pytest $(IN_PARALLEL) tests/compiled $(TESTS_OF_COMPILED_MODULES) $(ONLY_FOR_PURE_PYTHON)
 	cd build/compiled-tests && ../compiled-venv/bin/python -m tests.chaos --seconds $(or $(SECONDS),60) $(CHAOS)
 

@@ -37,6 +37,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "slow: computes for about a second or more, so `make quick` leaves it out")
+    config.addinivalue_line("markers", "long: takes several seconds, so `make smoke` runs it instead of `make test`")
     # Restore the default signal handling: a shell makes background commands ignore these signals.
     for name, usual in ((signal.SIGINT, signal.default_int_handler), (signal.SIGHUP, signal.SIG_DFL)):
         if signal.getsignal(name) is signal.SIG_IGN:
@@ -72,15 +73,18 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> bool | None:
 
 
 @pytest.fixture(scope="session", autouse=True)
-def own_state_directory(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
-    """Make the commands that tests run write their journals to a temporary directory, not to the user's."""
+def isolated_environment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """Hide the developer's contexts, journals, local clusters and KCLI_* variables from all tests."""
     with pytest.MonkeyPatch.context() as patch:
+        for name in [name for name in os.environ if name.startswith("KCLI_")]:
+            patch.delenv(name)
+        patch.setenv("XDG_CONFIG_HOME", str(tmp_path_factory.mktemp("config")))
         patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
         yield
 
 
 @pytest.fixture(scope="session", autouse=True)
-def forked_brokers() -> Iterator[None]:
+def forked_brokers(isolated_environment: None) -> Iterator[None]:
     """Let a `Broker` be formatted and started without importing its modules again, which is most of a start."""
     with closing(ForkServer("kcli")) as kcli, closing(ForkServer("kcli_server")) as server:
         Broker.fork_servers = {"kcli": kcli, "kcli_server": server}

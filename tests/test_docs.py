@@ -174,7 +174,7 @@ def test_the_index_lists_every_page() -> None:
 
 def test_every_environment_variable_is_documented() -> None:
     """Variables are found by kcli's prefix, and where the code looks up a literal name."""
-    source = "\n".join(text for path, text in mentions.sources().items() if not path.is_relative_to(ROOT / "tests"))
+    source = "\n".join(text for path, text in mentions.sources().items() if path.relative_to(ROOT).parts[0] in ("kcli", "server"))
     variables = {"".join(groups) for groups in VARIABLE.findall(source)}
     page = (ROOT / "docs" / "reference" / "environment-variables.md").read_text()
     assert {"KCLI_CONTEXT", "NO_COLOR", "XDG_STATE_HOME"} <= variables

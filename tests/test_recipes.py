@@ -87,7 +87,7 @@ def run_pytest(copy: Path, *args: str) -> None:
 
 
 def test_command_and_doctor_check_added_as_the_developer_guide_shows_pass_the_tests(tmp_path: Path) -> None:
-    for directory in ("kcli", "docs", "schemas", "tests"):
+    for directory in ("kcli", "docs", "schemas", "tests", "tools"):
         shutil.copytree(ROOT / directory, tmp_path / directory, symlinks=True)
     shutil.copy(ROOT / "pyproject.toml", tmp_path)
     add_command_with_options(tmp_path)

@@ -22,7 +22,7 @@ import pytest
 from tests.guards.planted import BUGS, GuardBug
 from tests.support.planting import ROOT, mutated
 
-COPIED = ("kcli", "server", "tests", "schemas", "docs")
+COPIED = ("kcli", "server", "tests", "tools", "benchmarks", "schemas", "docs")
 
 
 def copy_source(copy: Path) -> None:

@@ -12,7 +12,7 @@ from kcli.command_line.conventions import JSON, NESTED_COMMANDS, SHORT_OPTIONS, 
 from tests.support.pages import ROOT
 from tests.support.reference import command_contexts
 
-SOURCE_DIRECTORIES = ("kcli", "server", "tests")
+SOURCE_DIRECTORIES = ("kcli", "server", "tests", "tools", "benchmarks")
 
 PROSE = re.compile(r'^ *r?""".*?"""$|(?:^| ) *# [^\n]*', re.MULTILINE | re.DOTALL)
 NAME = re.compile(r"([A-Za-z_]\w*(?:\.[A-Za-z_]\w*)*)(\(.*\))?", re.DOTALL)

@@ -14,7 +14,7 @@ from typing import NamedTuple
 from kcli.printing import print_result
 
 ROOT = Path(__file__).parent.parent.parent
-DIRECTORIES = ("kcli", "server", "tests")
+DIRECTORIES = ("kcli", "server", "tests", "tools", "benchmarks")
 GENERATED = "server/kcli_protocol/messages/"
 
 
