@@ -66,7 +66,7 @@ TESTS_OF_COMPILED_MODULES := tests/sim tests/unit/protocol tests/unit/server tes
 # These read or patch the source, or count Python's function calls.
 ONLY_FOR_PURE_PYTHON := --ignore tests/sim/test_mutants.py --ignore tests/unit/server/test_waiting.py \
   --deselect tests/unit/protocol/test_api.py::test_generated_messages_are_current
-QUICK_TESTS := -p tests.support.quick -q --ignore tests/sim --ignore tests/conformance --ignore tests/chaos
+QUICK_TESTS := -p tests.support.quick -q --ignore tests/sim --ignore tests/conformance --ignore tests/campaigns/chaos
 
 $(INSTALLED): pyproject.toml constraints.txt
 	$(PYTHON) -c 'import sys; sys.exit("kcli needs Python 3.11 or newer: make PYTHON=python3.12") if sys.version_info < (3, 11) else None'
@@ -93,7 +93,7 @@ compiled-tests: compiled
 	rm -rf build/compiled-tests && mkdir -p build/compiled-tests .cache
 	cp -R pyproject.toml docs schemas tests tools benchmarks build/compiled-tests && ln -s ../../.cache build/compiled-tests
 	cd build/compiled-tests && ../compiled-venv/bin/pytest $(IN_PARALLEL) tests/compiled $(TESTS_OF_COMPILED_MODULES) $(ONLY_FOR_PURE_PYTHON)
-	cd build/compiled-tests && ../compiled-venv/bin/python -m tests.chaos --seconds $(or $(SECONDS),60) $(CHAOS)
+	cd build/compiled-tests && ../compiled-venv/bin/python -m tests.campaigns.chaos --seconds $(or $(SECONDS),60) $(CHAOS)
 
 # The site's tools have an environment of their own, so that `make demo` and `make test` do not install them.
 $(DOCS_BIN)/.installed: docs/site/requirements.txt
@@ -107,9 +107,9 @@ docs: $(DOCS_BIN)/.installed
 	@echo "To read it at http://localhost:8000: python3 -m http.server --bind localhost --directory build/site"
 
 help:                  ; @sed -n 's/^## \{0,1\}//p' Makefile
-demo: $(READY)         ; @$(BIN)/python -m tests.support.demo
-pictures: $(READY)     ; $(BIN)/python -m tests.support.pictures
-lint: $(READY)         ; $(BIN)/ruff format --check . && $(BIN)/ruff check . && nice $(BIN)/mypy && $(BIN)/lint-imports && $(BIN)/python -m tests.support.vocabulary
+demo: $(READY)         ; @$(BIN)/python -m tools.demo
+pictures: $(READY)     ; $(BIN)/python -m tools.pictures
+lint: $(READY)         ; $(BIN)/ruff format --check . && $(BIN)/ruff check . && nice $(BIN)/mypy && $(BIN)/lint-imports && $(BIN)/python -m tools.vocabulary
 fmt: $(READY)          ; $(BIN)/ruff format . && $(BIN)/ruff check --fix .
 test: $(READY)         ; @$(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS=-rfEs
 thorough: $(READY)     ; @THOROUGH=1 $(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS=-rfEs
@@ -117,16 +117,16 @@ quick: $(READY)        ; @$(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS="$(QUICK_TES
 pytest: $(READY)       ; $(BIN)/pytest $(IN_PARALLEL) $(PYTEST_OPTIONS)
 sim: $(READY)          ; $(BIN)/python -m tests.sim --seeds $(or $(SEEDS),1000) $(if $(WORLD),--world $(WORLD)) $(if $(SEED),--seed $(SEED) --trace)
 sim-mutants: $(READY)  ; $(BIN)/python -m tests.sim.mutants $(MUTANT)
-moves: $(READY)        ; $(BIN)/python -m tests.moves --seeds $(or $(SEEDS),1000) $(if $(SEED),--seed $(SEED))
-kafka-releases: $(READY) ; $(BIN)/python -m tests.conformance.releases $(RELEASE)
-guard-mutants: $(READY) ; $(BIN)/python -m tests.guards $(MUTANT)
-chaos: $(READY)        ; $(BIN)/python -m tests.chaos --seconds $(or $(SECONDS),60) $(CHAOS)
+moves: $(READY)        ; $(BIN)/python -m tests.campaigns.reassignments --seeds $(or $(SEEDS),1000) $(if $(SEED),--seed $(SEED))
+kafka-releases: $(READY) ; $(BIN)/python -m tests.campaigns.kafka_releases $(RELEASE)
+guard-mutants: $(READY) ; $(BIN)/python -m tests.campaigns.safety_checks $(MUTANT)
+chaos: $(READY)        ; $(BIN)/python -m tests.campaigns.chaos --seconds $(or $(SECONDS),60) $(CHAOS)
 conformance: $(READY)  ; $(BIN)/python -m tests.conformance
-differential: $(READY) ; $(BIN)/python -m tests.differential --seeds $(or $(SEEDS),1000) $(if $(SEED),--seed $(SEED))
+differential: $(READY) ; $(BIN)/python -m tests.campaigns.differential --seeds $(or $(SEEDS),1000) $(if $(SEED),--seed $(SEED))
 browser: $(READY)      ; $(BIN)/pytest tests/browser --timeout 600 $(if $(KAFKA),--kafka)
 hosts: $(READY)        ; $(BIN)/pytest tests/hosts
 containers: $(READY)   ; $(BIN)/pytest tests/containers
-bench: $(READY)        ; $(BIN)/python -m tests.perf $(BENCH)
-bench-page: $(READY) compiled ; $(BIN)/python -m tests.perf.page $(BENCH)
+bench: $(READY)        ; $(BIN)/python -m benchmarks $(BENCH)
+bench-page: $(READY) compiled ; $(BIN)/python -m benchmarks.page $(BENCH)
 cluster: $(READY)      ; $(BIN)/kcli cluster up --brokers $(or $(BROKERS),1)
 rewrite: $(READY)      ; $(BIN)/pytest tests/golden tests/test_reference.py --rewrite && git diff --stat

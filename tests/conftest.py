@@ -12,11 +12,11 @@ from hypothesis import HealthCheck, settings
 
 import tests.support.frozen_values  # noqa: F401
 from tests.sim.loop import simulate
-from tests.support import kafka
-from tests.support.broker import Broker
-from tests.support.calls import Calls
-from tests.support.forks import ForkServer
-from tests.support.nodes import Node
+from tests.support.apache_kafka import kafka
+from tests.support.running.calls import Calls
+from tests.support.running.forks import ForkServer
+from tests.support.servers.broker import Broker
+from tests.support.servers.nodes import Node
 from tests.support.thorough import TEST_SEED, tries
 
 # On a busy machine the first example alone may take seconds.

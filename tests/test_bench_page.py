@@ -1,9 +1,9 @@
 """The tables that `make bench-page` writes from the results of a run."""
 
-from tests.perf.bench import Row, Table
-from tests.perf.page import PAGES
-from tests.perf.tables import BLOCK, Run, blocks, fill
-from tests.support.pages import ROOT
+from benchmarks.bench import Row, Table
+from benchmarks.page import PAGES
+from benchmarks.tables import BLOCK, Run, blocks, fill
+from tests.support import ROOT
 
 AHEAD = Row("produced", "MB/s", ([1200, 1500, 1300], [600, 500, 650]), True, table=Table.BROKER, headline="Throughput")
 DETAIL = Row("memory", "MB", ([45], [900]), table=Table.BROKER)

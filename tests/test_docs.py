@@ -9,9 +9,10 @@ from urllib.parse import unquote, urlsplit
 import pytest
 
 from kcli.cli import ALIASES
-from tests.support import mentions
-from tests.support.mentions import SOURCE_DIRECTORIES
-from tests.support.pages import PAGES, ROOT, anchors, code_blocks, links, quoted
+from tests.support import ROOT
+from tests.support.project import mentions
+from tests.support.project.mentions import SOURCE_DIRECTORIES
+from tests.support.project.pages import PAGES, anchors, code_blocks, links, quoted
 
 DIRECTORIES = (*SOURCE_DIRECTORIES, "docs", "schemas", "docker")
 
@@ -174,7 +175,9 @@ def test_the_index_lists_every_page() -> None:
 
 def test_every_environment_variable_is_documented() -> None:
     """Variables are found by kcli's prefix, and where the code looks up a literal name."""
-    source = "\n".join(text for path, text in mentions.sources().items() if path.relative_to(ROOT).parts[0] in ("kcli", "server"))
+    source = "\n".join(
+        text for path, text in mentions.sources().items() if path.relative_to(ROOT).parts[0] in ("kcli", "server")
+    )
     variables = {"".join(groups) for groups in VARIABLE.findall(source)}
     page = (ROOT / "docs" / "reference" / "environment-variables.md").read_text()
     assert {"KCLI_CONTEXT", "NO_COLOR", "XDG_STATE_HOME"} <= variables

@@ -6,8 +6,9 @@ import subprocess
 import sys
 from pathlib import Path
 
-from tests.support.pages import ROOT, code_blocks
-from tests.support.schemas import format_schema
+from tests.support import ROOT
+from tests.support.project.pages import code_blocks
+from tests.support.project.schemas import format_schema
 
 GUIDE = (ROOT / "docs/internals/development.md").read_text()
 SCHEMA = {

@@ -8,7 +8,7 @@ import pytest
 
 from kcli.cli import COMMANDS, run
 from kcli.command_line.conventions import NESTED_COMMANDS
-from tests.support.reference import reference
+from tools.reference import reference
 
 DIRECTORY = Path(__file__).parent.parent / "docs" / "reference" / "commands"
 

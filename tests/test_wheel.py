@@ -16,7 +16,7 @@ from zipfile import ZipFile
 
 import pytest
 
-from tests.support.pages import code_blocks
+from tests.support.project.pages import code_blocks
 
 ROOT = Path(__file__).parent.parent
 SECONDS = 120  # for one step

@@ -9,14 +9,14 @@ from playwright.sync_api import Browser
 
 from kcli.client.admin import Admin, connect
 from kcli.client.connection import Connection, properties
-from tests.support.broker import Broker
-from tests.support.browser import launch, open_tab
-from tests.support.clients import create_topic
-from tests.support.cluster import Cluster
-from tests.support.monitor_page import MonitorPage, response_text, running_monitor
-from tests.support.nodes import HOST, Node
-from tests.support.secured import Secured
+from tests.support.running.browser import launch, open_tab
+from tests.support.running.monitor_page import MonitorPage, response_text, running_monitor
+from tests.support.servers.broker import Broker
+from tests.support.servers.cluster import Cluster
+from tests.support.servers.nodes import HOST, Node
+from tests.support.servers.secured import Secured
 from tests.support.waiting import free_port, until
+from tests.support.workloads.clients import create_topic
 
 CONFIGS = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",

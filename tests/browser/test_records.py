@@ -9,10 +9,10 @@ from kcli.monitor.cluster_queries import MAX_SEARCHES
 from kcli.records.registry import AVRO, Schema
 from kcli.records.registry.client import RegistryClient
 from kcli.records.serialization.framing import prefix
-from tests.support.broker import kcli
-from tests.support.browser import open_tab
-from tests.support.clients import create_topic, produce
-from tests.support.monitor_page import SHOWN, TRAP, MonitorPage, running_monitor
+from tests.support.running.browser import open_tab
+from tests.support.running.monitor_page import SHOWN, TRAP, MonitorPage, running_monitor
+from tests.support.servers.broker import kcli
+from tests.support.workloads.clients import create_topic, produce
 
 NOON_UTC_MS = 1_769_860_800_000  # 2026-01-31T12:00Z
 ORDER = {"type": "record", "name": "Order", "doc": TRAP, "fields": [{"name": "id", "type": "long"}]}

@@ -4,11 +4,11 @@ import pytest
 from playwright.sync_api import expect
 
 from kcli.monitor.passwords import hash_password
-from tests.support.broker import kcli
-from tests.support.browser import open_tab
-from tests.support.clients import produce
-from tests.support.monitor_page import TRAP, MonitorPage, response_text, running_monitor
-from tests.support.secured import ACCOUNTS
+from tests.support.running.browser import open_tab
+from tests.support.running.monitor_page import TRAP, MonitorPage, response_text, running_monitor
+from tests.support.servers.broker import kcli
+from tests.support.servers.secured import ACCOUNTS
+from tests.support.workloads.clients import produce
 
 VIEWS = (
     *("", "topics", "topic", "records", "dead-letters"),

@@ -4,7 +4,7 @@ from playwright.sync_api import expect
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset
-from tests.support.clients import consume, create_topic, produce
+from tests.support.workloads.clients import consume, create_topic, produce
 
 NOON_UTC_MS = 1_769_860_800_000  # 2026-01-31T12:00Z
 HOUR_MS = 3_600_000

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.broker import Broker, RunningKcli
-from tests.support.compiled_modules import COMPILED_MODULES
+from tests.support.project.compiled_modules import COMPILED_MODULES
+from tests.support.servers.broker import Broker, RunningKcli
 
 
 @pytest.mark.parametrize("name", COMPILED_MODULES)

@@ -35,8 +35,8 @@ from tests.conformance import (
     walking,
 )
 from tests.conformance.checks import Bench, Skipped
-from tests.support.broker import Broker
-from tests.support.kafka import KafkaBroker, Unavailable
+from tests.support.apache_kafka.kafka import KafkaBroker, Unavailable
+from tests.support.servers.broker import Broker
 
 TABLE: list[tuple[str, Callable[[Bench], str]]] = [
     ("kafka-topics on our broker", checks.same_as_recorded("topics")),

@@ -5,8 +5,8 @@ from collections.abc import Callable
 from typing import Any
 
 from tests.conformance.checks import Bench
-from tests.support.broker import kcli
-from tests.support.nodes import Node
+from tests.support.servers.broker import kcli
+from tests.support.servers.nodes import Node
 from tests.support.waiting import free_port
 
 QUOTA_BYTES = 4_000_000

@@ -15,10 +15,11 @@ from pathlib import Path
 
 from tests.conformance.mixed import Arrangement, Mixed
 from tests.conformance.recording import path_of
-from tests.support import kafka, records
-from tests.support.broker import Broker, kcli
-from tests.support.nodes import Node
-from tests.support.places import place_for
+from tests.support.apache_kafka import kafka
+from tests.support.golden_files import records
+from tests.support.golden_files.places import place_for
+from tests.support.servers.broker import Broker, kcli
+from tests.support.servers.nodes import Node
 
 Done = subprocess.CompletedProcess[bytes]
 

@@ -10,14 +10,14 @@ from kcli.cluster.local_cluster import LocalCluster
 from kcli.testing import Cluster
 from kcli_protocol.special_timestamps import EARLIEST
 from tests.conformance.checks import Bench, run_tool
-from tests.support import clones
-from tests.support.broker import kcli
-from tests.support.clients import produce
-from tests.support.clones import RandomTopics, admin_of, ends
-from tests.support.kafka import KafkaBroker
-from tests.support.nodes import Node
-from tests.support.secured import ACCOUNTS, Secured
+from tests.support.apache_kafka.kafka import KafkaBroker
+from tests.support.servers.broker import kcli
+from tests.support.servers.nodes import Node
+from tests.support.servers.secured import ACCOUNTS, Secured
 from tests.support.waiting import until
+from tests.support.workloads import clones
+from tests.support.workloads.clients import produce
+from tests.support.workloads.clones import RandomTopics, admin_of, ends
 
 MECHANISM, WAIT_S = "SCRAM-SHA-512", 120
 AUTHORIZER = {

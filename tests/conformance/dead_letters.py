@@ -12,11 +12,11 @@ from pathlib import Path
 
 from tests.conformance.checks import Bench
 from tests.conformance.programs import SOURCES, built, program
-from tests.support import kafka
-from tests.support.broker import kcli
-from tests.support.clients import consume, create_topic, produce
-from tests.support.nodes import HOST, Node
+from tests.support.apache_kafka import kafka
+from tests.support.servers.broker import kcli
+from tests.support.servers.nodes import HOST, Node
 from tests.support.waiting import free_port, until
+from tests.support.workloads.clients import consume, create_topic, produce
 
 WAIT_S = 240
 SMALL_JVM = ("-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")

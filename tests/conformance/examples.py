@@ -11,7 +11,8 @@ from typing import NamedTuple
 
 from tests.conformance.checks import Bench
 from tests.conformance.programs import BUILD_S, SOURCES, built, program
-from tests.support.pages import ROOT, code_blocks, named_files
+from tests.support import ROOT
+from tests.support.project.pages import code_blocks, named_files
 
 GUIDE = (ROOT / "docs/guides/test-in-other-languages.md").read_text()
 

@@ -4,10 +4,10 @@ import subprocess
 from pathlib import Path
 
 from tests.conformance.checks import Bench
-from tests.support import kafka
-from tests.support.clients import create_topic
-from tests.support.cluster import Cluster
+from tests.support.apache_kafka import kafka
+from tests.support.servers.cluster import Cluster
 from tests.support.waiting import until
+from tests.support.workloads.clients import create_topic
 
 TOPIC = "failover"
 RECORDS, A_SECOND, RECORD_BYTES = 45_000, 3_000, 100

@@ -12,9 +12,9 @@ from confluent_kafka import Consumer, Producer
 
 from kcli.testing import Cluster
 from tests.conformance.checks import Bench
-from tests.support import kafka
-from tests.support.clients import consume, create_topic, produce
+from tests.support.apache_kafka import kafka
 from tests.support.waiting import until
+from tests.support.workloads.clients import consume, create_topic, produce
 
 PROGRAM = Path(__file__).with_name("clients") / "java" / "Faults.java"
 END_S = 150

@@ -11,8 +11,8 @@ from pathlib import Path
 
 from tests.conformance.checks import Bench
 from tests.conformance.programs import SOURCES, built, program
-from tests.support import kafka
-from tests.support.nodes import Node
+from tests.support.apache_kafka import kafka
+from tests.support.servers.nodes import Node
 
 PACKAGE = "github.com/twmb/franz-go/pkg/kgo"
 TEST_PATTERN = (

@@ -3,7 +3,7 @@
 import json
 
 from tests.conformance.checks import Bench, run_tool
-from tests.support import kafka
+from tests.support.apache_kafka import kafka
 
 TOPIC, GROUP = "in-groups", "readers"
 

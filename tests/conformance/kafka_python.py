@@ -14,8 +14,8 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 from tests.conformance.checks import Bench, extract
-from tests.support import kafka
-from tests.support.nodes import Node
+from tests.support.apache_kafka import kafka
+from tests.support.servers.nodes import Node
 
 FETCH_S, RUN_S = 300, 900
 SECURE = ("test_sasl_integration.py", "test_ssl_integration.py")

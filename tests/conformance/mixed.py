@@ -17,12 +17,13 @@ from pathlib import Path
 from typing import Any
 from uuid import uuid4
 
-from tests.support import kafka
-from tests.support.broker import ROOT, Broker, kcli
-from tests.support.clients import rdkafka
-from tests.support.kafka import java, libs, tool_command
-from tests.support.nodes import CLUSTER_ID, HOST, Node
+from tests.support import ROOT
+from tests.support.apache_kafka import kafka
+from tests.support.apache_kafka.kafka import java, libs, tool_command
+from tests.support.servers.broker import Broker, kcli
+from tests.support.servers.nodes import CLUSTER_ID, HOST, Node
 from tests.support.waiting import until
+from tests.support.workloads.clients import rdkafka
 
 WAIT_S = 60.0
 START_S = 180.0  # Apache Kafka's node may have to start while a load test uses the whole machine

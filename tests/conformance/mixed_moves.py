@@ -3,9 +3,9 @@
 import json
 
 from tests.conformance.mixed import OURS, THEIRS, WAIT_S, Member, Mixed, OurMember, Step, TheirMember
-from tests.support import kafka
-from tests.support.clients import consume, produce
+from tests.support.apache_kafka import kafka
 from tests.support.waiting import until
+from tests.support.workloads.clients import consume, produce
 
 MAX_ATTEMPTS = 20  # each attempt reaches one of Kafka's brokers with a chance of at least one in three
 VALUES = [b"%06d" % n + b"." * 500 for n in range(4000)]  # two segments of SMALL

@@ -5,9 +5,9 @@ from collections.abc import Callable, Sequence
 from tests.conformance import mixed_logs, mixed_moves
 from tests.conformance.checks import Bench
 from tests.conformance.mixed import ARRANGEMENTS, MAX_BOUNCES, OURS, THEIRS, WAIT_S, Arrangement, Member, Mixed, Step
-from tests.support.clients import consume, produce
 from tests.support.waiting import until
-from tests.support.workload import Workload
+from tests.support.workloads.clients import consume, produce
+from tests.support.workloads.workload import Workload
 
 ROUND = 200  # records acknowledged between two events of a step under load
 JAVA_ROUND = 20

@@ -7,8 +7,11 @@ import confluent_kafka
 from confluent_kafka import ConsumerGroupTopicPartitions, KafkaError, KafkaException, TopicPartition
 
 from tests.conformance.checks import Bench, run_tool, unpacked
-from tests.support.broker import Broker
-from tests.support.clients import (
+from tests.support.apache_kafka.kafka import KafkaBroker
+from tests.support.servers.broker import Broker
+from tests.support.servers.nodes import Node
+from tests.support.waiting import until
+from tests.support.workloads.clients import (
     Record,
     consume,
     create_topic,
@@ -17,9 +20,6 @@ from tests.support.clients import (
     log_start,
     produce,
 )
-from tests.support.kafka import KafkaBroker
-from tests.support.nodes import Node
-from tests.support.waiting import until
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 WAIT_S = 30

@@ -11,8 +11,8 @@ from collections.abc import Callable
 from pathlib import Path
 
 from tests.conformance.checks import Bench, Skipped
-from tests.support import kafka
-from tests.support.nodes import Node
+from tests.support.apache_kafka import kafka
+from tests.support.servers.nodes import Node
 
 SOURCES = Path(__file__).with_name("clients")
 BUILD_S, WALK_S = 900, 600

@@ -3,8 +3,9 @@
 from dataclasses import replace
 from pathlib import Path
 
-from tests.support import kafka, records
-from tests.support.places import place_for
+from tests.support.apache_kafka import kafka
+from tests.support.golden_files import records
+from tests.support.golden_files.places import place_for
 
 FOR_BOTH = Path(__file__).parent.parent / "golden" / "records"
 FOR_KAFKA = Path(__file__).parent / "records"  # records of behavior that only Apache Kafka's broker has

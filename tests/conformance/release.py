@@ -14,8 +14,8 @@ from pathlib import Path
 from zipfile import ZipFile
 
 from kcli.printing import print_result
-from tests.support import kafka
-from tests.support.message_schemas import read_documents, read_schemas
+from tests.support.apache_kafka import kafka
+from tests.support.apache_kafka.message_schemas import read_documents, read_schemas
 
 DESCRIBE = Path(__file__).parent / "clients" / "release" / "Describe.java"
 # Sizes of the entries of a class file's constant pool, by tag; strings (tag 1) have a length prefix instead.

@@ -12,11 +12,11 @@ from typing import Any
 
 from kcli.reassignments.throttles.throttle_configs import FOLLOWER_RATE
 from tests.conformance.checks import Bench
-from tests.support.broker import RunningKcli, kcli
-from tests.support.clients import consume, produce
-from tests.support.cluster import Cluster
-from tests.support.nodes import SMALL_INTERNAL_TOPICS, Node
+from tests.support.servers.broker import RunningKcli, kcli
+from tests.support.servers.cluster import Cluster
+from tests.support.servers.nodes import SMALL_INTERNAL_TOPICS, Node
 from tests.support.waiting import SLOW_STEP_S, until
+from tests.support.workloads.clients import consume, produce
 
 NODES, PARTITIONS, RECORDS = 4, 4, 200
 RECORD = bytes(10_000)

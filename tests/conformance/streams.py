@@ -14,11 +14,11 @@ from pathlib import Path
 
 from tests.conformance.checks import Bench
 from tests.conformance.programs import SOURCES, built, program
-from tests.support import kafka
-from tests.support.broker import Broker
-from tests.support.clients import consume, create_topic, librdkafka_admin, produce
-from tests.support.nodes import Node
+from tests.support.apache_kafka import kafka
+from tests.support.servers.broker import Broker
+from tests.support.servers.nodes import Node
 from tests.support.waiting import until
+from tests.support.workloads.clients import consume, create_topic, librdkafka_admin, produce
 
 APPLICATION, PARTITIONS = "word-count", 3
 LINES = 2_000  # of each part

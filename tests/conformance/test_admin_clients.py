@@ -8,9 +8,16 @@ import pytest
 from confluent_kafka import KafkaException, TopicPartition
 from kafka.admin import KafkaAdminClient
 
-from tests.support.clients import consume, create_topic, librdkafka_admin, librdkafka_consumer, produce, rdkafka
-from tests.support.nodes import CLUSTER_ID, HOST, Node
+from tests.support.servers.nodes import CLUSTER_ID, HOST, Node
 from tests.support.waiting import until
+from tests.support.workloads.clients import (
+    consume,
+    create_topic,
+    librdkafka_admin,
+    librdkafka_consumer,
+    produce,
+    rdkafka,
+)
 
 WAIT_S = 30
 

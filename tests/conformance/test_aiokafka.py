@@ -7,8 +7,8 @@ from typing import Any, Self
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition
 
-from tests.support.clients import create_topic, produce
-from tests.support.nodes import Node
+from tests.support.servers.nodes import Node
+from tests.support.workloads.clients import create_topic, produce
 
 VALUES = [b"%d" % number for number in range(100)]
 PARTITIONS = 4

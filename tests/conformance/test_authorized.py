@@ -11,10 +11,10 @@ import pytest
 from confluent_kafka import KafkaError
 from kafka.errors import TopicAuthorizationFailedError
 
-from tests.support.clients import WAIT_S, create_topic, librdkafka_admin, produce, rdkafka
-from tests.support.nodes import Node
-from tests.support.secured import Secured
+from tests.support.servers.nodes import Node
+from tests.support.servers.secured import Secured
 from tests.support.waiting import until
+from tests.support.workloads.clients import WAIT_S, create_topic, librdkafka_admin, produce, rdkafka
 
 TOPIC, GROUP = rdkafka.ResourceType.TOPIC, rdkafka.ResourceType.GROUP
 READ, WRITE = rdkafka.AclOperation.READ, rdkafka.AclOperation.WRITE

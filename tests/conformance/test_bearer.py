@@ -10,13 +10,13 @@ import confluent_kafka
 import pytest
 
 from tests.conformance.walking import SmallKafkaBroker
-from tests.support import kafka
-from tests.support.authorization_server import CLIENT, SECRET, AuthorizationServer, authorization_server
-from tests.support.broker import kcli
-from tests.support.clients import create_topic
-from tests.support.cluster import Cluster
-from tests.support.nodes import HOST, Node
+from tests.support.apache_kafka import kafka
+from tests.support.servers.authorization_server import CLIENT, SECRET, AuthorizationServer, authorization_server
+from tests.support.servers.broker import kcli
+from tests.support.servers.cluster import Cluster
+from tests.support.servers.nodes import HOST, Node
 from tests.support.waiting import free_port
+from tests.support.workloads.clients import create_topic
 
 MODULE = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required"
 HANDLERS = "org.apache.kafka.common.security.oauthbearer.OAuthBearer{}CallbackHandler"

@@ -11,7 +11,8 @@ import kafka.admin
 import pytest
 from confluent_kafka import TopicPartition
 
-from tests.support.clients import (
+from tests.support.servers.nodes import Node
+from tests.support.workloads.clients import (
     Record,
     consume,
     consume_with_kafka_python,
@@ -19,7 +20,6 @@ from tests.support.clients import (
     librdkafka_consumer,
     produce,
 )
-from tests.support.nodes import Node
 
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 PYTHON_CODECS = ["none", "gzip"]  # what kafka-python has without further packages

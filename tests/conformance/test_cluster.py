@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.described_cluster import DescribedCluster
+from tests.support.servers.described_cluster import DescribedCluster
 from tests.support.waiting import SLOW_STEP_S, until
 
 NODES = 3

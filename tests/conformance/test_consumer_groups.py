@@ -10,12 +10,12 @@ from typing import Any
 import confluent_kafka
 import pytest
 
-from tests.support import kafka
-from tests.support.clients import create_topic, librdkafka_admin, produce
-from tests.support.cluster import Cluster
-from tests.support.librdkafka_groups import Rd, share, shared
-from tests.support.nodes import Node
+from tests.support.apache_kafka import kafka
+from tests.support.servers.cluster import Cluster
+from tests.support.servers.nodes import Node
 from tests.support.waiting import until
+from tests.support.workloads.clients import create_topic, librdkafka_admin, produce
+from tests.support.workloads.librdkafka_groups import Rd, share, shared
 
 PROPERTIES = {
     "group.consumer.assignment.interval.ms": "0",

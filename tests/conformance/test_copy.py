@@ -1,6 +1,6 @@
 """kcli copy with a real broker; librdkafka writes the sources and reads both sides.
 
-See tests/chaos/copying.py for kills.
+See tests/campaigns/chaos/copying.py for kills.
 """
 
 import json
@@ -11,11 +11,11 @@ import kafka
 import pytest
 
 from kcli.commands.copy import copier
-from tests.support.broker import Broker
-from tests.support.clients import consume, create_topic, librdkafka_admin, produce
-from tests.support.copy_output import SCHEMA
-from tests.support.schemas import validate
-from tests.support.secured import Secured
+from tests.support.project.copy_output import SCHEMA
+from tests.support.project.schemas import validate
+from tests.support.servers.broker import Broker
+from tests.support.servers.secured import Secured
+from tests.support.workloads.clients import consume, create_topic, librdkafka_admin, produce
 
 VALUES = [b"value-%03d" % number for number in range(100)]
 

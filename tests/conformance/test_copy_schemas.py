@@ -11,11 +11,11 @@ from kcli.records.registry import AVRO, Reference, Schema
 from kcli.records.registry.client import RegistryClient
 from kcli.records.serialization import VALUE, framing
 from kcli.records.serialization.decoder import RecordDecoder
-from tests.support.broker import Broker
-from tests.support.clients import consume, create_topic, produce
-from tests.support.copy_output import SCHEMA
-from tests.support.schemas import validate
+from tests.support.project.copy_output import SCHEMA
+from tests.support.project.schemas import validate
+from tests.support.servers.broker import Broker
 from tests.support.waiting import free_port
+from tests.support.workloads.clients import consume, create_topic, produce
 
 
 class Side(NamedTuple):

@@ -8,9 +8,9 @@ import pytest
 
 from kcli.client.connection import Connection
 from kcli.records.ranges.source import RangeSource
-from tests.support.clients import consume, create_topic, produce
-from tests.support.nodes import HOST, OPEN_WITH_ACLS
-from tests.support.schemas import validate
+from tests.support.project.schemas import validate
+from tests.support.servers.nodes import HOST, OPEN_WITH_ACLS
+from tests.support.workloads.clients import consume, create_topic, produce
 
 SCHEMA = json.loads((Path(__file__).parents[2] / "schemas/output/dead-letters.schema.json").read_text())
 NOISE = random.Random(0).randbytes(2000)

@@ -9,10 +9,10 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.support.broker import kcli
-from tests.support.clients import create_topic
-from tests.support.nodes import HOST, Node
+from tests.support.servers.broker import kcli
+from tests.support.servers.nodes import HOST, Node
 from tests.support.waiting import free_port, until
+from tests.support.workloads.clients import create_topic
 
 MODULES = "org.apache.kafka.common.security"
 

@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.broker import Broker, kcli
-from tests.support.described_cluster import DescribedCluster
-from tests.support.nodes import HOST, Node
+from tests.support.servers.broker import Broker, kcli
+from tests.support.servers.described_cluster import DescribedCluster
+from tests.support.servers.nodes import HOST, Node
 from tests.support.waiting import responds, until
 
 

@@ -4,9 +4,9 @@ import json
 from pathlib import Path
 from typing import Any
 
-from tests.support.broker import kcli
-from tests.support.cluster import Cluster
-from tests.support.nodes import Node
+from tests.support.servers.broker import kcli
+from tests.support.servers.cluster import Cluster
+from tests.support.servers.nodes import Node
 from tests.support.waiting import SLOW_STEP_S, until
 
 STARTED_S = 60

@@ -6,8 +6,8 @@
 import shlex
 from pathlib import Path
 
-from tests.support.calls import Calls
-from tests.support.nodes import Node
+from tests.support.running.calls import Calls
+from tests.support.servers.nodes import Node
 from tests.support.waiting import until
 
 WAIT_S = 30

@@ -14,8 +14,8 @@ from uuid import UUID
 import pytest
 
 from kcli_protocol.ids import uuid_text
-from tests.support.broker import Broker, kcli
-from tests.support.nodes import HOST
+from tests.support.servers.broker import Broker, kcli
+from tests.support.servers.nodes import HOST
 from tests.support.waiting import SLOW_STEP_S, until
 
 

@@ -13,10 +13,10 @@ from confluent_kafka import KafkaError, KafkaException, TopicPartition
 from kcli.testing import Cluster
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
 from kcli_protocol.messages.list_groups import ListGroupsRequest
-from tests.support.clients import WAIT_S, consume, create_topic, librdkafka_consumer, produce
-from tests.support.raw_client import RawClient
-from tests.support.schemas import validate
+from tests.support.project.schemas import validate
 from tests.support.waiting import until
+from tests.support.workloads.clients import WAIT_S, consume, create_topic, librdkafka_consumer, produce
+from tests.support.workloads.raw_client import RawClient
 
 pytestmark = pytest.mark.timeout(300)
 BACKOFF_MS = 10

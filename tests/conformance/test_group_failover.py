@@ -6,11 +6,11 @@ from typing import Any
 
 import confluent_kafka
 
-from tests.support.clients import create_topic, produce
-from tests.support.cluster import Cluster
-from tests.support.librdkafka_groups import Rd, share, shared
-from tests.support.running_consumer import Consumer
+from tests.support.running.running_consumer import Consumer
+from tests.support.servers.cluster import Cluster
 from tests.support.waiting import until
+from tests.support.workloads.clients import create_topic, produce
+from tests.support.workloads.librdkafka_groups import Rd, share, shared
 
 PROPERTIES = {
     "group.initial.rebalance.delay.ms": "100",

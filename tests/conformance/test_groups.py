@@ -8,10 +8,10 @@ import confluent_kafka
 import kafka
 import pytest
 
-from tests.support.clients import create_topic, librdkafka_admin, produce
-from tests.support.librdkafka_groups import Rd, share, shared
-from tests.support.nodes import Node
+from tests.support.servers.nodes import Node
 from tests.support.waiting import until
+from tests.support.workloads.clients import create_topic, librdkafka_admin, produce
+from tests.support.workloads.librdkafka_groups import Rd, share, shared
 
 PROPERTIES = {
     "group.initial.rebalance.delay.ms": "100",

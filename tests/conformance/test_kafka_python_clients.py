@@ -15,8 +15,8 @@ from kafka.errors import KafkaError, TopicAuthorizationFailedError
 
 from kcli.errors import Failure
 from kcli.testing import Cluster
-from tests.support import in_process
-from tests.support.schemas import validate
+from tests.support.project.schemas import validate
+from tests.support.running import in_process
 
 SCHEMAS = Path(__file__).parents[2] / "schemas/output"
 CONFIG = {"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1"}

@@ -11,11 +11,11 @@ from contextlib import closing
 import confluent_kafka
 import pytest
 
-from tests.support.broker import RunningKcli, kcli
-from tests.support.clients import create_topic, produce
-from tests.support.nodes import Node
-from tests.support.running_consumer import PROTOCOLS, WAIT_S, Consumer
+from tests.support.running.running_consumer import PROTOCOLS, WAIT_S, Consumer
+from tests.support.servers.broker import RunningKcli, kcli
+from tests.support.servers.nodes import Node
 from tests.support.waiting import until
+from tests.support.workloads.clients import create_topic, produce
 
 PROPERTIES = {
     "group.initial.rebalance.delay.ms": "100",

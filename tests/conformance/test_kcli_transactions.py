@@ -13,10 +13,10 @@ from kcli.client.pipeline.network import Network
 from kcli.client.producer.sender import FailedRecords
 from kcli.client.producer.txn.transactional_producer import TransactionalProducer
 from kcli.errors import BrokerError
-from tests.support.broker import kcli
-from tests.support.clients import create_topic
-from tests.support.librdkafka_transactions import CALL_S, PROPERTIES, consumer
-from tests.support.nodes import HOST, Node
+from tests.support.servers.broker import kcli
+from tests.support.servers.nodes import HOST, Node
+from tests.support.workloads.clients import create_topic
+from tests.support.workloads.librdkafka_transactions import CALL_S, PROPERTIES, consumer
 
 VALUES = [b"%d" % number for number in range(1000)]
 FENCED = 90

@@ -10,11 +10,12 @@ from pathlib import Path
 
 import pytest
 
-from tests.support import kafka, kerberos
-from tests.support.broker import kcli
-from tests.support.clients import create_topic
-from tests.support.nodes import HOST, Node
+from tests.support.apache_kafka import kafka
+from tests.support.servers import kerberos
+from tests.support.servers.broker import kcli
+from tests.support.servers.nodes import HOST, Node
 from tests.support.waiting import free_port
+from tests.support.workloads.clients import create_topic
 
 pytest.importorskip("gssapi", reason="the package gssapi is not installed", exc_type=ImportError)
 KEY = 'com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true storeKey=true keyTab="{}" principal="{}";'

@@ -3,10 +3,10 @@
 from pathlib import Path
 from random import Random
 
-from tests.support.clients import create_topic
-from tests.support.nodes import Node
+from tests.support.servers.nodes import Node
 from tests.support.waiting import until
-from tests.support.workload import Workload
+from tests.support.workloads.clients import create_topic
+from tests.support.workloads.workload import Workload
 
 KILLS, BETWEEN, PARTITIONS = 2, 2000, 3
 

@@ -10,11 +10,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.support import in_process
-from tests.support.broker import kcli as kcli_process
-from tests.support.cluster import Cluster
-from tests.support.managed_services import ACCOUNT_NUMBER, BUCKET, SERVICE_ACCOUNT, SERVICES, Imitation
-from tests.support.nodes import OPEN_WITH_ACLS, SMALL_INTERNAL_TOPICS
+from tests.support.fake_brokers.managed_services import ACCOUNT_NUMBER, BUCKET, SERVICE_ACCOUNT, SERVICES, Imitation
+from tests.support.running import in_process
+from tests.support.servers.broker import kcli as kcli_process
+from tests.support.servers.cluster import Cluster
+from tests.support.servers.nodes import OPEN_WITH_ACLS, SMALL_INTERNAL_TOPICS
 from tests.support.thorough import IS_THOROUGH
 
 PAGE = Path(__file__).parents[2] / "docs" / "guides" / "managed-services.md"

@@ -2,9 +2,9 @@
 
 import json
 
-from tests.support.clients import librdkafka_consumer, produce
-from tests.support.nodes import OPEN_WITH_ACLS
+from tests.support.servers.nodes import OPEN_WITH_ACLS
 from tests.support.waiting import until
+from tests.support.workloads.clients import librdkafka_consumer, produce
 
 MANIFEST = """\
 manages: {topics: ["*"], users: ["*"], groups: ["*"], quotas: ["*"]}

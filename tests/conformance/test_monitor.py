@@ -29,14 +29,15 @@ from kcli.client.model.groups import CommittedOffset
 from kcli.monitor.poller import Poller
 from kcli.monitor.rates import compute_state
 from kcli.monitor.state import Poll
-from tests.support.broker import ROOT, Broker
-from tests.support.browser import launch, open_tab
-from tests.support.clients import create_topic, produce
-from tests.support.cluster import Cluster
-from tests.support.monitor_page import SHOWN, TRAP, MonitorPage, response_text, running_monitor
-from tests.support.nodes import HOST, Node
-from tests.support.terminal import Terminal
+from tests.support import ROOT
+from tests.support.running.browser import launch, open_tab
+from tests.support.running.monitor_page import SHOWN, TRAP, MonitorPage, response_text, running_monitor
+from tests.support.running.terminal import Terminal
+from tests.support.servers.broker import Broker
+from tests.support.servers.cluster import Cluster
+from tests.support.servers.nodes import HOST, Node
 from tests.support.waiting import free_port, until
+from tests.support.workloads.clients import create_topic, produce
 
 WAIT_S = 30
 pytestmark = pytest.mark.timeout(300)

@@ -8,10 +8,10 @@ from typing import Any
 import confluent_kafka
 import pytest
 
-from tests.support.clients import produce
-from tests.support.described_cluster import DescribedCluster
-from tests.support.nodes import SMALL_INTERNAL_TOPICS
+from tests.support.servers.described_cluster import DescribedCluster
+from tests.support.servers.nodes import SMALL_INTERNAL_TOPICS
 from tests.support.waiting import SLOW_STEP_S, until
+from tests.support.workloads.clients import produce
 
 TOPIC, LEADER, NEAR = "near", 0, 2
 RACKS = {"replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector"}

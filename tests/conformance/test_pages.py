@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support import fork_client, forks
+from tests.support.running import fork_client, forks
 from tests.support.thorough import IS_THOROUGH
 
 ROOT = Path(__file__).parents[2]

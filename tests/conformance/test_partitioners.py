@@ -7,7 +7,7 @@ import confluent_kafka
 import pytest
 
 from kcli.client.producer.partitioner import partitions_by_key
-from tests.support.clients import create_topic
+from tests.support.workloads.clients import create_topic
 
 PARTITIONS = 7
 KEYS = [None, b"", *(random.Random(size).randbytes(size) for size in range(1, 60))]

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.broker import RunningKcli, kcli
-from tests.support.cluster import Cluster
+from tests.support.servers.broker import RunningKcli, kcli
+from tests.support.servers.cluster import Cluster
 from tests.support.waiting import SLOW_STEP_S, until
 
 RATE, RECORDS_PER_KILL = 5_000, 12_000

@@ -20,8 +20,8 @@ from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopi
 from kcli_protocol.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from kcli_protocol.records import batch
 from kcli_protocol.records.build import build
-from tests.support.raw_client import RawClient
 from tests.support.waiting import until
+from tests.support.workloads.raw_client import RawClient
 
 ROUNDING_S = 0.005
 PRODUCE, FETCH = 12, 12  # the last versions that identify topics by name

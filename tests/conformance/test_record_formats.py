@@ -17,10 +17,10 @@ from google.protobuf import message_factory, text_format
 
 from kcli.testing import Cluster
 from kcli_schemas.proto_compiler import compile_schema
-from tests.support.clients import consume, create_topic
-from tests.support.consoles import SCHEMAS
-from tests.support.nodes import SMALL_INTERNAL_TOPICS
-from tests.support.schemas import validate
+from tests.support.project.schemas import validate
+from tests.support.running.consoles import SCHEMAS
+from tests.support.servers.nodes import SMALL_INTERNAL_TOPICS
+from tests.support.workloads.clients import consume, create_topic
 
 ALL = "--from-beginning --until latest"
 CUSTOMER = {"type": "record", "name": "shop.Customer", "fields": [{"name": "name", "type": "string"}]}

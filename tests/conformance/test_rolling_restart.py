@@ -10,10 +10,10 @@ import pytest
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
 from kcli.testing import Cluster
-from tests.support.broker import RunningKcli, kcli
-from tests.support.clients import create_topic
-from tests.support.nodes import SMALL_INTERNAL_TOPICS
+from tests.support.servers.broker import RunningKcli, kcli
+from tests.support.servers.nodes import SMALL_INTERNAL_TOPICS
 from tests.support.waiting import SLOW_STEP_S, until
+from tests.support.workloads.clients import create_topic
 
 pytestmark = pytest.mark.timeout(300)
 PARTITIONS = 4

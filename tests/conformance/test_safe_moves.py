@@ -8,8 +8,8 @@ import pytest
 from tests.conformance import safe_moves
 from tests.conformance.safe_moves import Moved
 from tests.conformance.walking import SmallKafkaBroker
-from tests.support.kafka import KafkaBroker
-from tests.support.nodes import Node
+from tests.support.apache_kafka.kafka import KafkaBroker
+from tests.support.servers.nodes import Node
 
 
 @pytest.fixture

@@ -9,11 +9,11 @@ import pytest
 from kcli.records.registry import AVRO, Schema
 from kcli.records.registry.client import RegistryClient
 from kcli.testing import Cluster
-from tests.support.broker import RunningKcli, kcli
-from tests.support.clients import consume, produce
-from tests.support.consoles import SECONDS
-from tests.support.nodes import SMALL_INTERNAL_TOPICS
+from tests.support.running.consoles import SECONDS
+from tests.support.servers.broker import RunningKcli, kcli
+from tests.support.servers.nodes import SMALL_INTERNAL_TOPICS
 from tests.support.waiting import until
+from tests.support.workloads.clients import consume, produce
 
 HUNDRED = b"\0\0\0\0\1\xc8\1"  # schema 1, and an int in Avro
 

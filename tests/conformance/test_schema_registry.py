@@ -21,7 +21,7 @@ from google.protobuf import message_factory
 
 from kcli.testing import Cluster
 from kcli_schemas.proto_compiler import compile_schema
-from tests.support.nodes import SMALL_INTERNAL_TOPICS
+from tests.support.servers.nodes import SMALL_INTERNAL_TOPICS
 
 CUSTOMER = {"type": "record", "name": "shop.Customer", "fields": [{"name": "name", "type": "string"}]}
 ORDER = {"type": "record", "name": "shop.Order", "fields": [{"name": "customer", "type": "shop.Customer"}]}

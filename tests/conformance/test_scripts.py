@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.broker import Broker, RunningKcli, kcli
-from tests.support.nodes import SMALL_INTERNAL_TOPICS
-from tests.support.terminal import Terminal
+from tests.support.running.terminal import Terminal
+from tests.support.servers.broker import Broker, RunningKcli, kcli
+from tests.support.servers.nodes import SMALL_INTERNAL_TOPICS
 from tests.support.waiting import until
 
 WAIT_S = 60

@@ -17,11 +17,11 @@ from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
 from kafka import KafkaConsumer, KafkaProducer
 
 from kcli.cluster import certificate_authority
-from tests.support.broker import kcli
-from tests.support.clients import create_topic
-from tests.support.nodes import HOST, Node
-from tests.support.secured import ACCOUNTS, JAAS, MARK, MECHANISMS, Secured
+from tests.support.servers.broker import kcli
+from tests.support.servers.nodes import HOST, Node
+from tests.support.servers.secured import ACCOUNTS, JAAS, MARK, MECHANISMS, Secured
 from tests.support.waiting import until
+from tests.support.workloads.clients import create_topic
 
 VALUES = [b"%d" % number for number in range(50)]
 WAIT_S = 30

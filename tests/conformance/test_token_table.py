@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.support import kafka
-from tests.support.token_table import CONFIG, TABLE, UNSECURED, UNVERIFIED, Case, key_set, token
+from tests.support.apache_kafka import kafka
+from tests.support.apache_kafka.token_table import CONFIG, TABLE, UNSECURED, UNVERIFIED, Case, key_set, token
 
 JUDGE = Path(__file__).with_name("clients") / "tokens" / "Judge.java"
 ALLOWED = "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls="

@@ -10,11 +10,11 @@ from confluent_kafka import KafkaError, KafkaException
 
 from kcli_protocol.ids import TRANSACTIONS_TOPIC
 from kcli_protocol.messages.list_transactions import ListTransactionsRequest, ListTransactionsResponse
-from tests.support.clients import consume, create_topic
-from tests.support.librdkafka_transactions import CALL_S, producer, write
-from tests.support.nodes import Node
-from tests.support.raw_client import RawClient
+from tests.support.servers.nodes import Node
 from tests.support.waiting import until
+from tests.support.workloads.clients import consume, create_topic
+from tests.support.workloads.librdkafka_transactions import CALL_S, producer, write
+from tests.support.workloads.raw_client import RawClient
 
 EXPIRY = {
     "transactional.id.expiration.ms": "1500",

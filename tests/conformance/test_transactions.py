@@ -6,9 +6,9 @@ import confluent_kafka
 import pytest
 from confluent_kafka import KafkaException
 
-from tests.support.clients import create_topic
-from tests.support.librdkafka_transactions import CALL_S, PROPERTIES, consumer, producer, write
-from tests.support.nodes import Node
+from tests.support.servers.nodes import Node
+from tests.support.workloads.clients import create_topic
+from tests.support.workloads.librdkafka_transactions import CALL_S, PROPERTIES, consumer, producer, write
 
 
 @pytest.fixture(scope="module")

@@ -18,12 +18,12 @@ from kcli.cluster.own_client import connect_to_running
 from kcli.errors import Failure
 from kcli.testing import Cluster
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic
-from tests.support import in_process
-from tests.support.broker import RunningKcli
-from tests.support.clients import WAIT_S, consume, create_topic, produce
-from tests.support.raw_client import RawClient
-from tests.support.schemas import validate
+from tests.support.project.schemas import validate
+from tests.support.running import in_process
+from tests.support.servers.broker import RunningKcli
 from tests.support.waiting import until
+from tests.support.workloads.clients import WAIT_S, consume, create_topic, produce
+from tests.support.workloads.raw_client import RawClient
 
 pytestmark = pytest.mark.timeout(300)
 SCHEMAS = Path(__file__).parents[2] / "schemas" / "output"

@@ -10,13 +10,14 @@ from pathlib import Path
 
 from tests.conformance import moving
 from tests.conformance.checks import Bench, Skipped
-from tests.support.broker import ROOT, Broker, kcli
-from tests.support.clients import create_topic, produce
-from tests.support.cluster import Cluster
-from tests.support.kafka import KafkaBroker, PreviousKafkaBroker
-from tests.support.nodes import HOST, OPEN_WITH_ACLS, SMALL_INTERNAL_TOPICS, Node
+from tests.support import ROOT
+from tests.support.apache_kafka.kafka import KafkaBroker, PreviousKafkaBroker
+from tests.support.servers.broker import Broker, kcli
+from tests.support.servers.cluster import Cluster
+from tests.support.servers.nodes import HOST, OPEN_WITH_ACLS, SMALL_INTERNAL_TOPICS, Node
 from tests.support.waiting import free_port, until
-from tests.support.workload import Workload
+from tests.support.workloads.clients import create_topic, produce
+from tests.support.workloads.workload import Workload
 
 WAIT_S = 120
 ROUND = 100  # records that are acknowledged between two steps of an update

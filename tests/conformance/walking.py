@@ -10,9 +10,10 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from tests.conformance.checks import Bench
-from tests.support import kafka, records, walks
-from tests.support.broker import kcli
-from tests.support.cluster import Cluster, Make
+from tests.support.apache_kafka import kafka
+from tests.support.golden_files import records, walks
+from tests.support.servers.broker import kcli
+from tests.support.servers.cluster import Cluster, Make
 
 WALK = Path(__file__).parent.parent / "golden" / "walks" / "reassign-partitions.record"
 NODES = 4

@@ -4,7 +4,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.support.image import ROOT, Engine, engine
+from tests.support import ROOT
+from tests.support.machines.image import Engine, engine
 
 
 @pytest.fixture(scope="session")

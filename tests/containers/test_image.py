@@ -10,7 +10,8 @@ from cryptography.hazmat.primitives.asymmetric.ec import EllipticCurvePrivateKey
 from cryptography.hazmat.primitives.serialization import BestAvailableEncryption, load_pem_private_key, pkcs12
 
 from kcli.cluster import certificate_authority
-from tests.support.image import ROOT, Container, Engine
+from tests.support import ROOT
+from tests.support.machines.image import Container, Engine
 from tests.support.waiting import until
 
 SECONDS = 60

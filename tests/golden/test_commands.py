@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.support import datadriven
-from tests.support.world import Script
+from tests.support.fake_admin.world import Script
+from tests.support.golden_files import datadriven
 
 OTHERS = ("questions", "programs", "refusals", "explained", "containers")  # these have tests of their own
 TEXTS = sorted(path for path in Path(__file__).parent.glob("*/*.txt") if path.parent.name not in OTHERS)

@@ -12,7 +12,8 @@ from pathlib import Path
 import pytest
 
 from kcli.commands.docker_wrapper import plan
-from tests.support import datadriven, kafka
+from tests.support.apache_kafka import kafka
+from tests.support.golden_files import datadriven
 
 TEXT = Path(__file__).parent / "containers" / "environments.txt"
 MOUNTED = "/mnt/shared/config/server.properties"

@@ -11,10 +11,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.support import datadriven
-from tests.support.clients import create_topic
-from tests.support.dialogue import Dialogue
-from tests.support.nodes import Node
+from tests.support.golden_files import datadriven
+from tests.support.golden_files.dialogue import Dialogue
+from tests.support.servers.nodes import Node
+from tests.support.workloads.clients import create_topic
 
 TEXTS = sorted((Path(__file__).parent / "dialogues").glob("*.dialogue"))
 TOPICS = {"t": 6, "u": 2}  # t is shared evenly by one, two and three

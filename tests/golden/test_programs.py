@@ -1,4 +1,4 @@
-"""Short programs of `tests/differential` have the results that they have on Apache Kafka 4.4.0.
+"""Short programs of `tests/campaigns/differential` have the results that they have on Apache Kafka 4.4.0.
 
 `pytest tests/golden/test_programs.py --kafka --rewrite` records them again, without the known differences.
 """
@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.differential.known_differences import comparable
-from tests.differential.runs import play_all
-from tests.support import datadriven
+from tests.campaigns.differential.known_differences import comparable
+from tests.campaigns.differential.runs import play_all
+from tests.support.golden_files import datadriven
 
 PATHS = sorted(Path(__file__).with_name("programs").glob("*.txt"))
 

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.support import datadriven
-from tests.support.nodes import Node
-from tests.support.questions import RequestRunner
+from tests.support.golden_files import datadriven
+from tests.support.golden_files.questions import RequestRunner
+from tests.support.servers.nodes import Node
 
 TEXTS = sorted(Path(__file__).with_name("questions").glob("*.txt"))
 

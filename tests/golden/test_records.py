@@ -6,10 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.support import in_process, records, script_failures
-from tests.support.broker import Broker
-from tests.support.calls import Calls
-from tests.support.places import place_for
+from tests.support.golden_files import records, script_failures
+from tests.support.golden_files.places import place_for
+from tests.support.running import in_process
+from tests.support.running.calls import Calls
+from tests.support.servers.broker import Broker
 from tests.support.thorough import IS_THOROUGH
 
 RECORDS = sorted(Path(__file__).with_name("records").glob("*.record"))

@@ -18,12 +18,12 @@ from kcli.client.connection import Connection
 from kcli.client.model import NewTopic
 from kcli.client.model.acls import CLUSTER, EVERY, Acl, AclEntry, AclRemoval, ResourcePattern
 from kcli.errors import BrokerError
-from tests.support import datadriven
-from tests.support.calls import Calls
-from tests.support.clients import WAIT_S
-from tests.support.nodes import HOST, Node
-from tests.support.questions import RequestRunner, plain
+from tests.support.golden_files import datadriven
+from tests.support.golden_files.questions import RequestRunner, plain
+from tests.support.running.calls import Calls
+from tests.support.servers.nodes import HOST, Node
 from tests.support.waiting import free_port, until
+from tests.support.workloads.clients import WAIT_S
 
 TEXTS = sorted(Path(__file__).with_name("refusals").glob("*.txt"))
 EXPLAINED = Path(__file__).with_name("explained") / "commands.txt"

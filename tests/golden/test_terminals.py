@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.support import datadriven
-from tests.support.world import Script, run
+from tests.support.fake_admin.world import Script, run
+from tests.support.golden_files import datadriven
 
 COLUMNS = 80
 DIRECTORIES = (

@@ -10,10 +10,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.support import datadriven
-from tests.support.clients import create_topic
-from tests.support.nodes import Node
-from tests.support.txn_dialogue import TxnDialogue
+from tests.support.golden_files import datadriven
+from tests.support.golden_files.txn_dialogue import TxnDialogue
+from tests.support.servers.nodes import Node
+from tests.support.workloads.clients import create_topic
 
 TEXTS = sorted((Path(__file__).parent / "txn_dialogues").glob("*.dialogue"))
 PARTITIONS = 3

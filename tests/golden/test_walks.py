@@ -8,8 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.support import in_process, records, walks
-from tests.support.cluster import Cluster
+from tests.support.golden_files import records, walks
+from tests.support.running import in_process
+from tests.support.servers.cluster import Cluster
 
 WALKS = sorted(Path(__file__).with_name("walks").glob("*.record"))
 

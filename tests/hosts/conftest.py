@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.hosts import Network, network
+from tests.support.machines.hosts import Network, network
 
 
 @pytest.fixture(scope="module")

@@ -2,7 +2,7 @@
 
 import re
 
-from tests.support.hosts import Network
+from tests.support.machines.hosts import Network
 from tests.support.waiting import until
 
 

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.hosts import Host, Network, network
-from tests.support.hosts_status import BROKERS, NAMES, states, status
+from tests.support.machines.hosts import Host, Network, network
+from tests.support.machines.hosts_status import BROKERS, NAMES, states, status
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.timeout(400)

@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.hosts import Host, network
-from tests.support.hosts_quorum import voters
-from tests.support.hosts_records import RECORDS, count, write
-from tests.support.hosts_status import states, status
+from tests.support.machines.hosts import Host, network
+from tests.support.machines.hosts_quorum import voters
+from tests.support.machines.hosts_records import RECORDS, count, write
+from tests.support.machines.hosts_status import states, status
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.timeout(600)

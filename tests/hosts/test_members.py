@@ -5,9 +5,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.support.hosts import network
-from tests.support.hosts_quorum import voters
-from tests.support.hosts_status import states
+from tests.support.machines.hosts import network
+from tests.support.machines.hosts_quorum import voters
+from tests.support.machines.hosts_status import states
 
 pytestmark = pytest.mark.timeout(600)
 RECORDS = 5_000

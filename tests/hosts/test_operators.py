@@ -2,9 +2,10 @@
 
 import pytest
 
-from tests.support.hosts import ROOT, Network
-from tests.support.hosts_records import RECORDS, count, write
-from tests.support.hosts_status import states
+from tests.support import ROOT
+from tests.support.machines.hosts import Network
+from tests.support.machines.hosts_records import RECORDS, count, write
+from tests.support.machines.hosts_status import states
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.timeout(600)

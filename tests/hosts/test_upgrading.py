@@ -7,9 +7,10 @@ from pathlib import Path
 import pytest
 
 import kcli
-from tests.support import kafka
-from tests.support.hosts import ROOT, Host, Network, network
-from tests.support.hosts_status import BROKERS, NAMES, states
+from tests.support import ROOT
+from tests.support.apache_kafka import kafka
+from tests.support.machines.hosts import Host, Network, network
+from tests.support.machines.hosts_status import BROKERS, NAMES, states
 
 pytestmark = pytest.mark.timeout(900)
 NEWER = "9.9.0"

@@ -1,4 +1,4 @@
-"""Clients in a simulated cluster: their work, and the events that they record (tests/support/history.py)."""
+"""Clients in a simulated cluster: their work, and the events that they record (tests/support/workloads/history.py)."""
 
 import asyncio
 import contextlib
@@ -15,7 +15,7 @@ from kcli_protocol.records import batch, body, build
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 from tests.sim.client import Broken, Client
 from tests.sim.doors import BIRTH_MS
-from tests.support.history import Event
+from tests.support.workloads.history import Event
 
 RETRY_S = (0.01, 0.5)
 THINK_S = (0, 0.6)

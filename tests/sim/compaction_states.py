@@ -25,7 +25,7 @@ from kcli_server.model.log_configs import LogConfig
 from kcli_server.ports import SYNCS, ProcessJob, ThreadJob, WorkerDied
 from tests.sim.disk import MemoryDisk
 from tests.sim.inodes import Temper
-from tests.support.logs import NOW, CountingRng, FixedClock
+from tests.support.server_parts.logs import NOW, CountingRng, FixedClock
 
 DATA = "/data"
 

@@ -9,7 +9,7 @@ from kcli_server.log.producer_state_manager import ProducerStateManager
 from kcli_server.log.txn_index import AbortedTxn
 from kcli_server.model.log_configs import LogConfig
 from tests.sim.inodes import Temper
-from tests.support.logs import at_time
+from tests.support.server_parts.logs import at_time
 
 END = 1 << 40  # beyond every offset
 

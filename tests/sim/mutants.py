@@ -28,7 +28,8 @@ from typing import NamedTuple
 
 import tests.support.frozen_values  # noqa: F401
 from tests.sim.planted import MUTANTS, Mutant
-from tests.support.planting import ROOT, Unplantable, mutated
+from tests.support import ROOT
+from tests.support.project.planting import Unplantable, mutated
 
 SEEDS = 400
 PROCESSES = 2

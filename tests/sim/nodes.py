@@ -25,7 +25,7 @@ from tests.sim.loop import Killed, Process, SimLoop, spawn
 from tests.sim.network import MemoryNetwork
 from tests.sim.new_cluster import write_first_snapshot
 from tests.sim.story import no_trace
-from tests.support.nodes import CLUSTER_ID
+from tests.support.servers.nodes import CLUSTER_ID
 
 load_config = cache(node_config.load)  # a node starts with the same config many times
 PORT, CONTROLLER_PORT = 9092, 9093

@@ -1,8 +1,8 @@
 """Clients of the simulated partition: idempotent producers and consumers.
 
-All clients record what they observe in one history (tests/support/history.py). Each sends to the leader in its view of
-the metadata, and never goes back to older metadata (KIP-320). A client has one request in flight; after a timeout it
-retries and ignores the response to the earlier request.
+All clients record what they observe in one history (tests/support/workloads/history.py). Each sends to the leader in
+its view of the metadata, and never goes back to older metadata (KIP-320). A client has one request in flight; after a
+timeout it retries and ignores the response to the earlier request.
 """
 
 from collections.abc import Coroutine

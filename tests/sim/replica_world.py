@@ -39,9 +39,9 @@ from tests.sim.replica_plots import Plots
 from tests.sim.replica_troubles import Host, Message, Troubles
 from tests.sim.story import no_trace
 from tests.sim.tally import Tally
-from tests.support import history
-from tests.support.history import FINAL, Event
-from tests.support.logs import NoOwner
+from tests.support.server_parts.logs import NoOwner
+from tests.support.workloads import history
+from tests.support.workloads.history import FINAL, Event
 
 STEPS = 2_500
 HEAL_ROUNDS = 400

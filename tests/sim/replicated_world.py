@@ -28,8 +28,8 @@ from tests.sim.client import Broken, Client, Connection
 from tests.sim.nodes import PORT, SimNodes
 from tests.sim.quorum_world import HEAL_S, WatchedNode, Witness
 from tests.sim.story import no_trace
-from tests.support import history
-from tests.support.history import FINAL, Event
+from tests.support.workloads import history
+from tests.support.workloads.history import FINAL, Event
 
 TOPICS = {
     "plain": {"min.insync.replicas": "2"},

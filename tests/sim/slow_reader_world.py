@@ -26,7 +26,7 @@ from kcli_server.net.service import ConnectionPeer, Service, ServiceResult
 from tests.sim.loop import simulate
 from tests.sim.network import MemoryNetwork
 from tests.sim.story import no_trace
-from tests.support.logs import DIRECTORY, NOW, new_disk, open_log
+from tests.support.server_parts.logs import DIRECTORY, NOW, new_disk, open_log
 
 READERS, STEPS, PORT = 3, 120, 9092
 RECORD_BYTES, SEGMENT_BYTES, MOST_BYTES = 40_000, 500_000, 2_000_000

@@ -10,7 +10,7 @@ import re
 import traceback
 from collections.abc import Sequence
 
-from tests.support.history import FOUND_AT
+from tests.support.workloads.history import FOUND_AT
 
 CARRIED = re.compile(r" \d+ bytes$| ends( \[Errno .*)?$")
 LEADERS = re.compile(r"leader |leads ")

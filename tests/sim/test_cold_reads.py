@@ -15,10 +15,10 @@ from kcli_server.net.connection_registry import ConnectionRegistry
 from kcli_server.net.listener import listen
 from tests.sim.doors import SimRng
 from tests.sim.network import MemoryNetwork
-from tests.support.data_plane import DataPlane
-from tests.support.fetch_requests import fetch, only_partition, want
-from tests.support.logs import NOW, NoOwner, new_disk, open_log, records
-from tests.support.share_node import ShareNode
+from tests.support.server_parts.data_plane import DataPlane
+from tests.support.server_parts.fetch_requests import fetch, only_partition, want
+from tests.support.server_parts.logs import NOW, NoOwner, new_disk, open_log, records
+from tests.support.server_parts.share_node import ShareNode
 from tests.unit.server.handlers.worlds import plane
 
 

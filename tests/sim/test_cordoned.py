@@ -19,7 +19,7 @@ from kcli_protocol.messages.incremental_alter_configs import (
 )
 from kcli_protocol.messages.update_features import FeatureUpdateKey, UpdateFeaturesRequest
 from kcli_server.model.features import CORDONED_SINCE
-from tests.support.one_node import OneNode
+from tests.support.server_parts.one_node import OneNode
 
 BROKER, SET = 4, 0
 ACCEPTED = (ErrorCode.NONE, None)

@@ -10,7 +10,7 @@ from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
 from tests.sim.loop import simulate
 from tests.sim.nodes import DATA, SimNodes
-from tests.support.simulated_waiting import until
+from tests.support.server_parts.simulated_waiting import until
 from tests.support.thorough import seeds
 
 LOG = f"{DATA}/__cluster_metadata-0/00000000000000000000.log"

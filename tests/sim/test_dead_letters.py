@@ -10,7 +10,7 @@ from kcli_protocol.messages.update_features import FeatureUpdateKey, UpdateFeatu
 from kcli_protocol.records.batch import Record
 from kcli_server.metrics.coordinators import of_dead_letters
 from kcli_server.model.configs.definition import ResourceType
-from tests.support.share_node import BROKER, GROUP, ShareNode
+from tests.support.server_parts.share_node import BROKER, GROUP, ShareNode
 
 ACCEPT, RELEASE, REJECT = 1, 2, 3
 ENABLED = {"errors.deadletterqueue.group.enable": "true"}

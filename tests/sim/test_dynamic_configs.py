@@ -10,7 +10,7 @@ from kcli_protocol.messages.incremental_alter_configs import (
     IncrementalAlterConfigsRequest,
 )
 from kcli_server.node import Node
-from tests.support.one_node import OneNode
+from tests.support.server_parts.one_node import OneNode
 
 BROKER = 4
 BROKER_LOGGER = 8

@@ -18,7 +18,7 @@ from tests.sim.loop import simulate
 from tests.sim.new_cluster import write_first_snapshot
 from tests.sim.nodes import DATA, SimNodes
 from tests.sim.one_partition import BROKERS, Three
-from tests.support.one_node import OneNode
+from tests.support.server_parts.one_node import OneNode
 
 AFTER_4_4 = "It needs a release of Apache Kafka after 4.4, or a kcli that mirrors it."
 NEEDS_4_5 = (

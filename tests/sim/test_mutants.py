@@ -9,7 +9,7 @@ from tests.sim import mutants
 from tests.sim.mutants import hunt_in_subprocess
 from tests.sim.planted import MUTANTS, Mutant
 from tests.sim.worlds import KINDS
-from tests.support.planting import Unplantable, mutated
+from tests.support.project.planting import Unplantable, mutated
 
 QUICK = ("serve-above-hw", "elect-from-outside-the-isr", "commit-by-counting-old-epochs")
 MIN_MUTANTS = 20

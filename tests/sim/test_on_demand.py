@@ -11,7 +11,7 @@ from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages import find_coordinator, metadata
 from tests.sim.loop import simulate
 from tests.sim.nodes import SimNode, SimNodes
-from tests.support.one_node import OneNode
+from tests.support.server_parts.one_node import OneNode
 
 BROKER = 3
 NOTHING_THERE = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION

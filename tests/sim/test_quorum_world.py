@@ -24,8 +24,8 @@ from tests.sim import quorum_world
 from tests.sim.inodes import Temper
 from tests.sim.loop import simulate
 from tests.sim.nodes import DATA, SimNodes
-from tests.support.nodes import CLUSTER_ID
-from tests.support.simulated_waiting import until
+from tests.support.server_parts.simulated_waiting import until
+from tests.support.servers.nodes import CLUSTER_ID
 from tests.support.thorough import seeds
 
 T = TypeVar("T")

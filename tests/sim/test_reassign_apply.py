@@ -19,7 +19,7 @@ from tests.sim.doors import BIRTH_MS
 from tests.sim.kcli_admin import SimAdmin, without_threads
 from tests.sim.loop import SimLoop
 from tests.sim.nodes import DATA, SimNodes
-from tests.support.operator import Operator
+from tests.support.running.operator import Operator
 from tests.support.thorough import seeds
 
 BROKERS, TOPIC, PARTITIONS = (1, 2, 3, 4), "t", 6

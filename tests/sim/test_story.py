@@ -1,7 +1,7 @@
 """The summary of a failing seed: the anomaly, the leaders, and the last events."""
 
 from tests.sim import story
-from tests.support.history import Anomaly
+from tests.support.workloads.history import Anomaly
 
 TRACE = [
     "0.100000 node 1 leads epoch 0 from 0, hw 0",

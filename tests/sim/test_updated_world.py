@@ -26,8 +26,8 @@ from tests.sim.client import Broken
 from tests.sim.loop import simulate
 from tests.sim.nodes import SimNodes
 from tests.sim.updated_world import Groups, run
+from tests.support.server_parts.version_0_1 import version_0_1
 from tests.support.thorough import seeds
-from tests.support.version_0_1 import version_0_1
 
 # Retriable errors. The last comes from a coordinator that has not yet learned of the topic.
 PASSING = (

@@ -28,7 +28,7 @@ from kcli_protocol.records.batch import Record
 from kcli_protocol.records.build import build
 from tests.sim.actors import Place
 from tests.sim.client import Broken, Client
-from tests.support.txn_history import Attempt
+from tests.support.workloads.txn_history import Attempt
 
 OF_GROUP, OF_TRANSACTION = 0, 1
 PATIENCE_S, RETRY_S = 12.0, 0.1

@@ -4,8 +4,8 @@
 
 Copiers, using transaction version 1 or 2, copy numbers into four partitions and commit their offsets in the same
 transaction. Two copiers may share a transactional ID and fence each other. Coordinators, leaders and controllers crash
-while read_committed consumers watch. Checks at the end (tests/support/txn_history.py): no duplicates, no loss, no
-partial transactions, no aborted reads, no hanging transactions, and byte-identical replicas.
+while read_committed consumers watch. Checks at the end (tests/support/workloads/txn_history.py): no duplicates, no
+loss, no partial transactions, no aborted reads, no hanging transactions, and byte-identical replicas.
 """
 
 import asyncio
@@ -26,7 +26,7 @@ from tests.sim.quorum_world import HEAL_S, WatchedNode
 from tests.sim.replicated_world import PLACES, QUIET, TOPICS
 from tests.sim.story import no_trace
 from tests.sim.txn_client import Copier, Hosts, TxnClient
-from tests.support.txn_history import Read, TxnHistory, check
+from tests.support.workloads.txn_history import Read, TxnHistory, check
 
 READ_COMMITTED = 1
 # Virtual inputs: their records are the numbers from 0, and are not stored.

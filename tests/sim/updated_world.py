@@ -10,7 +10,7 @@ from contextlib import ExitStack
 
 from tests.sim import group_world, quorum_world, replicated_world, txn_world
 from tests.sim.story import no_trace
-from tests.support.version_0_1 import version_0_1
+from tests.support.server_parts.version_0_1 import version_0_1
 
 SHARDS = 3  # the first and last partitions swap keys in the upgrade
 

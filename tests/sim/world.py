@@ -33,9 +33,9 @@ from tests.sim.loop import Killed, Process, SimLoop, current_process, simulate, 
 from tests.sim.network import MemoryNetwork
 from tests.sim.new_cluster import write_first_snapshot
 from tests.sim.story import no_trace
-from tests.support import history
-from tests.support.history import FINAL
-from tests.support.nodes import CLUSTER_ID
+from tests.support.servers.nodes import CLUSTER_ID
+from tests.support.workloads import history
+from tests.support.workloads.history import FINAL
 
 HOST, PORT = "broker", 9092
 DIRS = ("/data", "/data2")  # the first one holds the metadata log

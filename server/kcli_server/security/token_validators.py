@@ -2,8 +2,8 @@
 
 Without a handler class, unsigned tokens are accepted, as in Apache Kafka, for tests. With Kafka's
 OAuthBearerValidatorCallbackHandler, a key of the authorization server must have signed them. The rules are those of
-BrokerJwtValidator and OAuthBearerUnsecuredValidatorCallbackHandler; tests/support/token_table.py has their results.
-Source: KIP-255, KIP-768; RFC 7519.
+BrokerJwtValidator and OAuthBearerUnsecuredValidatorCallbackHandler; tests/support/apache_kafka/token_table.py has their
+results. Source: KIP-255, KIP-768; RFC 7519.
 """
 
 import math

@@ -15,8 +15,8 @@ import pytest
 from kcli import KAFKA_VERSION, __version__, cli
 from kcli.command_line import old_names
 from kcli_protocol.messages.metadata import MetadataResponse
-from tests.support.scripted import SILENCE, ScriptedBroker
-from tests.support.world import World, run
+from tests.support.fake_admin.world import World, run
+from tests.support.fake_brokers.scripted import SILENCE, ScriptedBroker
 
 ROOT = Path(__file__).parents[3]
 

@@ -6,7 +6,7 @@ import click
 import pytest
 
 from kcli.printing import message_wrapping, print_message, print_result, show_progress
-from tests.support.terminal import Terminal, TerminalText
+from tests.support.running.terminal import Terminal, TerminalText
 
 TEXT = "GROUP\tSTATE\nevil\x1b]0;x\x07\tgn\u202eorder\n"
 

@@ -17,7 +17,7 @@ import pytest
 from kcli.cluster import processes
 from kcli.errors import Failure
 from kcli.testing import Cluster
-from tests.support.pages import code_blocks, named_files
+from tests.support.project.pages import code_blocks, named_files
 from tests.support.waiting import responds, until
 
 ROOT = Path(__file__).parents[3]

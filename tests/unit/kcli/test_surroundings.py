@@ -10,8 +10,8 @@ import pytest
 
 from kcli.errors import Failure
 from kcli.testing import Cluster
-from tests.support.environments import IMPOSSIBLE_NAMES, ODD_NAME, Surrounding
-from tests.support.nodes import Node
+from tests.support.machines.environments import IMPOSSIBLE_NAMES, ODD_NAME, Surrounding
+from tests.support.servers.nodes import Node
 from tests.support.waiting import free_port
 
 

@@ -22,7 +22,7 @@ from kcli.cluster.own_client import connect_to_running
 from kcli.errors import Failure
 from kcli.testing import Cluster
 from kcli_protocol.special_timestamps import EARLIEST
-from tests.support.schemas import validate
+from tests.support.project.schemas import validate
 from tests.support.waiting import until
 
 SCHEMAS = Path(__file__).parents[3] / "schemas/output"

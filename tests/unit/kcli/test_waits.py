@@ -9,7 +9,7 @@ import pytest
 from kcli import waits
 from kcli.printing import CLEAR_LINE
 from kcli.waits import Wait
-from tests.support.terminal import SECONDS, TerminalText
+from tests.support.running.terminal import SECONDS, TerminalText
 from tests.support.waiting import until
 
 

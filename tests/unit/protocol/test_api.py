@@ -31,11 +31,11 @@ from kcli_protocol.messages.index import APIS
 from kcli_protocol.messages.join_group import JoinGroupResponse
 from kcli_protocol.messages.metadata import MetadataResponse, MetadataResponsePartition, MetadataResponseTopic
 from kcli_protocol.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
-from tests.support import generate_messages
-from tests.support.kafka import Unavailable
-from tests.support.kio_schema import DIRECTIONS, Direction, message_class, versions
-from tests.support.sample_messages import KAFKA_BYTES, newer_than_kio, sample_message
-from tests.support.wire_messages import as_version, kio_bytes, kio_read, newest, random_messages, to_kio
+from tests.support.apache_kafka.kafka import Unavailable
+from tests.support.apache_kafka.sample_messages import KAFKA_BYTES, newer_than_kio, sample_message
+from tests.support.sample_data.kio_schema import DIRECTIONS, Direction, message_class, versions
+from tests.support.sample_data.wire_messages import as_version, kio_bytes, kio_read, newest, random_messages, to_kio
+from tools import generate_messages
 
 EVERY = [(key, direction) for key in sorted(APIS) if versions(APIS[key][0]) for direction in DIRECTIONS]
 
@@ -79,7 +79,7 @@ def test_messages_equal_those_of_kio_and_survive_a_round_trip(key: int, directio
 
 
 def test_messages_that_kio_lacks_equal_those_of_kafka() -> None:
-    """After a new release of Apache Kafka, update the expected bytes with `python -m tests.support.sample_messages`."""
+    """After a Kafka release, update the bytes with `python -m tests.support.apache_kafka.sample_messages`."""
     encoded_by_kafka = dict(line.rsplit(" ", 1) for line in KAFKA_BYTES.read_text().splitlines())
     structs = {f"{name} {version}": struct for name, version, struct in newer_than_kio()}
     assert encoded_by_kafka.keys() == structs.keys()
@@ -118,7 +118,7 @@ def test_kafka_python_reads_and_writes_the_same_bytes(key: int, direction: Direc
 
 
 def test_generated_messages_are_current() -> None:
-    """After a new release of Apache Kafka, regenerate the messages with `python -m tests.support.generate_messages`."""
+    """After a new release of Apache Kafka, regenerate the messages with `python -m tools.generate_messages`."""
     try:
         written = generate_messages.files()
     except Unavailable as error:

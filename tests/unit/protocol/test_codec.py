@@ -18,7 +18,7 @@ from kcli_protocol.messages.index import APIS
 from kcli_protocol.primitives import read_uvarint, uvarint
 from kcli_protocol.schema import Struct
 from kcli_protocol.schema_text import parse
-from tests.support.sample_messages import sample_message
+from tests.support.apache_kafka.sample_messages import sample_message
 from tests.support.thorough import tries
 
 KEYS = sorted(APIS)

@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from kcli_security import jaas, jks, oauthbearer, scram, web_token
 from kcli_security.security_error import SecurityError
 from kcli_security.token_endpoint import TokenEndpoint, parse_token
-from tests.support.java_key_stores import KEY_JCEKS, KEY_JKS
+from tests.support.apache_kafka.java_key_stores import KEY_JCEKS, KEY_JKS
 from tests.support.thorough import tries
 
 quick = settings(max_examples=tries(20, thorough=100), derandomize=True, database=None, deadline=None)

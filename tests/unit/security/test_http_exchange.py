@@ -11,7 +11,7 @@ from urllib.request import Request
 import pytest
 
 from kcli_security.http_exchange import MAX_BODY_BYTES, RequestFailed, Response, send_request
-from tests.support.authorization_server import authorization_server
+from tests.support.servers.authorization_server import authorization_server
 from tests.support.waiting import free_port
 
 RECORD = b"\x16\x03\x03\x3f\x00"  # the start of a long TLS record

@@ -9,7 +9,7 @@ from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
 from kcli_security import stores
 from kcli_security.security_error import SecurityError
-from tests.support.java_key_stores import KEY_JCEKS, KEY_JKS
+from tests.support.apache_kafka.java_key_stores import KEY_JCEKS, KEY_JKS
 
 # The same certificate as in KEY_JKS, trusted: keytool -importcert -storetype PKCS12 -storepass pencil1
 TRUST_P12 = """\

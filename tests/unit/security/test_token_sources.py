@@ -19,7 +19,7 @@ from kcli_security import oauthbearer, token_sources
 from kcli_security.scram import AuthenticationFailed
 from kcli_security.security_error import ProviderUnavailable, SecurityError
 from kcli_security.token_sources import TokenCache, extensions
-from tests.support.authorization_server import CLIENT, SECRET, AuthorizationServer, authorization_server
+from tests.support.servers.authorization_server import CLIENT, SECRET, AuthorizationServer, authorization_server
 
 HANDLER = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler"
 BY_CLIENT = {"clientId": CLIENT, "clientSecret": SECRET}

@@ -22,7 +22,7 @@ from kcli_security import jaas, scram
 from kcli_server.security.sasl_mechanisms import Plain
 from tests.sim.client import Broken
 from tests.sim.loop import simulate
-from tests.support.sasl_node import World
+from tests.support.server_parts.sasl_node import World
 
 
 def credential(name: str, password: str, mechanism: str, iterations: int = 4096) -> ScramCredentialUpsertion:

@@ -16,8 +16,8 @@ from kcli_security import oauthbearer, web_token
 from kcli_security.security_error import SecurityError
 from kcli_server.security.published_keys import KeySetAddress
 from tests.sim.client import Connection
-from tests.support.authorization_server import authorization_server
-from tests.support.one_node import OneNode
+from tests.support.server_parts.one_node import OneNode
+from tests.support.servers.authorization_server import authorization_server
 
 PORT = 9094
 PROPERTIES = f"""

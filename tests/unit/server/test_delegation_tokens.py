@@ -17,7 +17,7 @@ from kcli_protocol.messages.sasl_authenticate import SaslAuthenticateRequest
 from kcli_protocol.messages.sasl_handshake import SaslHandshakeRequest
 from kcli_security import sasl_client
 from tests.sim.client import Connection
-from tests.support.one_node import OneNode
+from tests.support.server_parts.one_node import OneNode
 
 PORT = 9094
 HOUR_MS, CHECK_MS = 3_600_000, 300_000

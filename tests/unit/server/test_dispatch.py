@@ -36,7 +36,7 @@ from kcli_server.handlers.metadata import PORTION
 from kcli_server.metadata.image import Image
 from kcli_server.net.service import AfterWrite, Disconnect, Service, ServiceResult
 from kcli_server.request_context import ClientConnection
-from tests.support.data_plane import DataPlane
+from tests.support.server_parts.data_plane import DataPlane
 from tests.unit.server.handlers.worlds import plane, run
 
 DATA_PLANE = (0, 1, 2, 18, 21, 23, 35, 61)

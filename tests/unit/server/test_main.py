@@ -14,7 +14,7 @@ from kcli_server.__main__ import (
     read_config,
 )
 from kcli_server.config import ConfigError
-from tests.support.data_plane import PROPERTIES
+from tests.support.server_parts.data_plane import PROPERTIES
 
 
 def test_relative_log_dirs_are_resolved_against_the_current_directory(

@@ -13,8 +13,8 @@ from kcli_protocol.messages.elect_leaders import ElectLeadersRequest, TopicParti
 from kcli_server.log.meta_properties import UnusableDirectory
 from kcli_server.metadata.image import Partition
 from kcli_server.node import Node
-from tests.support.logs import NOW, records
-from tests.support.one_node import OneNode
+from tests.support.server_parts.logs import NOW, records
+from tests.support.server_parts.one_node import OneNode
 
 ELECT = 43
 UNCLEAN = 1

@@ -25,8 +25,8 @@ from kcli_server.log.meta_properties import UnusableDirectory
 from kcli_server.node import CannotStart
 from kcli_server.quorum.metadata_snapshots import SnapshotId
 from tests.sim.loop import simulate
-from tests.support.nodes import CLUSTER_ID
-from tests.support.one_node import OneNode
+from tests.support.server_parts.one_node import OneNode
+from tests.support.servers.nodes import CLUSTER_ID
 
 TOPIC = 2
 LOG = "/data/__cluster_metadata-0/00000000000000000000.log"

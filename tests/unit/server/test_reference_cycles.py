@@ -24,9 +24,9 @@ from kcli_server.net.tcp_network import TcpNetwork
 from kcli_server.ports import Tls
 from kcli_server.request_context import ClientConnection
 from tests.sim.client import Broken
-from tests.support.nodes import HOST
-from tests.support.one_node import OneNode
-from tests.support.sasl_node import World as SaslNode
+from tests.support.server_parts.one_node import OneNode
+from tests.support.server_parts.sasl_node import World as SaslNode
+from tests.support.servers.nodes import HOST
 from tests.unit.server.net.wires import World, frame, turn
 
 

@@ -39,10 +39,10 @@ from kcli_server.net.connection import Connection, ConnectionOptions
 from kcli_server.net.connection_limits import ConnectionLimits
 from kcli_server.net.connection_registry import ConnectionRegistry
 from kcli_server.request_context import ClientConnection
-from tests.support.one_node import OneNode
-from tests.support.raw_client import KEYS
+from tests.support.server_parts.one_node import OneNode
+from tests.support.server_parts.turns import busiest_turn
 from tests.support.thorough import tries
-from tests.support.turns import busiest_turn
+from tests.support.workloads.raw_client import KEYS
 from tests.unit.server.net.wires import Wire
 from tests.unit.server.net.wires import frame as framed
 

@@ -4,7 +4,7 @@ A move is made if it gains more than it costs (see `goals`). The search runs in 
 the most gain per byte first, and then raises the prices of the goals that are not reached. So a plan copies only as
 much as its goals need, and a move that a later move has made needless is undone, which saves its copy.
 
-The constants trade planning time for copies. `python -m tests.perf.score_plans` shows what a change of one does.
+The constants trade planning time for copies. `python -m benchmarks.score_plans` shows what a change of one does.
 """
 
 import heapq

@@ -1,4 +1,4 @@
-"""Examples of the rules for every change. `tests/interference` disturbs all commands at all of their requests."""
+"""Examples of the rules for every change. `tests/campaigns/interrupted_changes` checks them on all commands."""
 
 import copy
 import json
@@ -10,8 +10,8 @@ import pytest
 from kcli.client.model.groups import CommittedOffset
 from kcli.errors import BrokerError, Unreachable
 from kcli_protocol.errors import ErrorCode
-from tests.support.terminal import SlowUser
-from tests.support.world import Script, run
+from tests.support.fake_admin.world import Script, run
+from tests.support.running.terminal import SlowUser
 
 WORLD = """broker 1
 topic t 1:1:1 1:1:1

@@ -8,8 +8,8 @@ import pytest
 
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
-from tests.support.terminal import Terminal, TerminalText
-from tests.support.world import Script, run
+from tests.support.fake_admin.world import Script, run
+from tests.support.running.terminal import Terminal, TerminalText
 
 WORLD = """broker 1
 now 1700000000000

@@ -13,7 +13,7 @@ from kcli.errors import Failure
 from kcli.server_files import storage
 from kcli_protocol.ids import DirectoryId, NodeId, uuid_text
 from kcli_server.metadata import metadata_records
-from tests.support.metadata_files import id_, snapshot
+from tests.support.sample_data.metadata_files import id_, snapshot
 
 CLUSTER = "8oKgTfwXTvOPGWGdX6gbcQ"
 

@@ -25,7 +25,7 @@ class Fakes:
         self.started: list[Process] = []
 
     def start(self, *behavior: str) -> Process:
-        words = [sys.executable, "-m", "tests.support.fake_server", str(free_port()), *behavior]
+        words = [sys.executable, "-m", "tests.support.fake_brokers.fake_server", str(free_port()), *behavior]
         process = processes.spawn(words, str(self.log), str(self.directory), {**os.environ, "PYTHONPATH": str(ROOT)})
         self.started.append(process)
         if behavior != ("die",):

@@ -27,14 +27,14 @@ def started(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[list[Pr
 
 
 def spawn_fake_server(log: Path, started: list[Process], port: int, *behavior: str) -> Process:
-    command = [sys.executable, "-m", "tests.support.fake_server", str(port), *behavior]
+    command = [sys.executable, "-m", "tests.support.fake_brokers.fake_server", str(port), *behavior]
     process = processes.spawn(command, str(log), str(log.parent), {**os.environ, "PYTHONPATH": str(ROOT)})
     started.append(process)
     return process
 
 
 def launch_fake_server(log: Path, started: list[Process], *behavior: str) -> servers.StartingServer:
-    command = [sys.executable, "-m", "tests.support.fake_server", str(free_port()), *behavior]
+    command = [sys.executable, "-m", "tests.support.fake_brokers.fake_server", str(free_port()), *behavior]
     starting = servers.launch_server(command, str(log), str(log.parent))
     started.append(starting.process)
     return starting

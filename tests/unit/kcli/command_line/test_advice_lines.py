@@ -6,8 +6,8 @@ import pytest
 
 from kcli.command_line import conventions, help_page, short_forms
 from kcli.command_line.advice_lines import advice_line
-from tests.support.parsing import parse
-from tests.support.reference import command_contexts
+from tests.support.running.parsing import parse
+from tools.reference import command_contexts
 
 
 @pytest.mark.parametrize(

@@ -14,8 +14,8 @@ import pytest
 from kcli import cli
 from kcli.client.model.groups import GroupListing
 from kcli.command_line.completion import completions
-from tests.support.reference import command_contexts
-from tests.support.world import World, run
+from tests.support.fake_admin.world import World, run
+from tools.reference import command_contexts
 
 
 def cluster_with(*topics: str, groups: tuple[str, ...] = ()) -> World:

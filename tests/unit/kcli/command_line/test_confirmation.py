@@ -8,8 +8,8 @@ import pytest
 import kcli
 from kcli.client.model.groups import CommittedOffset
 from kcli.command_line.cluster_names import cluster_name
-from tests.support.terminal import SlowUser
-from tests.support.world import Script, run
+from tests.support.fake_admin.world import Script, run
+from tests.support.running.terminal import SlowUser
 
 WORLD = """broker 1
 topic t 1:1:1

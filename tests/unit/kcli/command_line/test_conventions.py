@@ -12,8 +12,8 @@ from kcli.command_line import conventions, short_forms
 from kcli.command_line.jopt_simple import GivenOptions, long_name
 from kcli.command_line.options import is_short_form
 from kcli.errors import UsageError
-from tests.support.parsing import parse
-from tests.support.reference import command_contexts
+from tests.support.running.parsing import parse
+from tools.reference import command_contexts
 
 CONTEXTS = dict(command_contexts())
 OPTIONS = {

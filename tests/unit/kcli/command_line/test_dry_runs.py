@@ -5,9 +5,9 @@ import os
 import pytest
 
 from kcli.commands.hosts.plan.host_files import NODES
-from tests.support.nodes import CLUSTER_ID
-from tests.support.terminal import TerminalText
-from tests.support.world import Script
+from tests.support.fake_admin.world import Script
+from tests.support.running.terminal import TerminalText
+from tests.support.servers.nodes import CLUSTER_ID
 
 
 @pytest.mark.parametrize(

@@ -10,9 +10,9 @@ import pytest
 
 from kcli import cli
 from kcli.command_line import conventions, guesses, help_page, hints
-from tests.support.parsing import parse
-from tests.support.reference import command_contexts
-from tests.support.terminal import TerminalText
+from tests.support.running.parsing import parse
+from tests.support.running.terminal import TerminalText
+from tools.reference import command_contexts
 
 CONTEXTS = dict(command_contexts())
 NO_UNIT = "Add one, as in 500ms, 12h or 7d. For no limit, write -1."

@@ -8,8 +8,8 @@ import pytest
 
 from kcli import cli
 from kcli.command_line import conventions, help_page, help_text
-from tests.support.reference import command_contexts
-from tests.support.world import run
+from tests.support.fake_admin.world import run
+from tools.reference import command_contexts
 
 CONTEXTS = dict(command_contexts())
 ACTIONS = [(name, action) for name, context in CONTEXTS.items() for action in help_page.actions(context)]

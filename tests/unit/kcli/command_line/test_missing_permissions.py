@@ -22,7 +22,7 @@ from kcli_server.authorization import cluster_rules
 from kcli_server.authorization.request_authorizer import RequestAuthorizer
 from kcli_server.metadata.image import Image
 from kcli_server.metadata.metadata_records import AccessControlEntryRecord
-from tests.support import samples
+from tests.support.sample_data import samples
 
 ANN, HOST, NAME, MAX_ATTEMPTS = "User:ann", "127.0.0.1", "x", 10
 AUTHORIZED_APIS = [

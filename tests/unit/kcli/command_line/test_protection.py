@@ -19,11 +19,11 @@ from kcli.client.model import TopicPartition
 from kcli.command_line.help_page import help_page
 from kcli.command_line.protection import APPROVED, guarding, use_connection
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
-from tests.support.broker import Broker
-from tests.support.nodes import CLUSTER_ID, HOST, OPEN_WITH_ACLS
-from tests.support.reference import command_contexts
-from tests.support.terminal import TerminalText
+from tests.support.running.terminal import TerminalText
+from tests.support.servers.broker import Broker
+from tests.support.servers.nodes import CLUSTER_ID, HOST, OPEN_WITH_ACLS
 from tests.support.waiting import free_port
+from tools.reference import command_contexts
 
 READ_ONLY = "The cluster of context 'prod' is read-only. To allow changes: kcli context set prod --writable\n"
 NEEDS_YES = "The cluster of context 'prod' is protected. To change it without a terminal, add --yes.\n"

@@ -5,9 +5,9 @@ import re
 from pathlib import Path
 
 from kcli.cli import ALIASES, COMMANDS
-from tests.support import mentions
-from tests.support.parsing import parse
-from tests.support.reference import command_contexts
+from tests.support.project import mentions
+from tests.support.running.parsing import parse
+from tools.reference import command_contexts
 
 ROOT = Path(__file__).parents[4]
 NAMES = {*COMMANDS, *ALIASES}

@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.calls import Calls
-from tests.support.consoles import Kcli
-from tests.support.log_broker import LogCluster
+from tests.support.fake_brokers.log_broker import LogCluster
+from tests.support.running.calls import Calls
+from tests.support.running.consoles import Kcli
 
 
 @pytest.fixture

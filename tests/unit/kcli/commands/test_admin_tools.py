@@ -6,7 +6,7 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from tests.support.world import Script, run
+from tests.support.fake_admin.world import Script, run
 
 SCHEMAS = Path(__file__).parents[4] / "schemas/output"
 CLUSTER = "broker 1 2 3\ntopic orders 1:12:12 2:21:21\n"

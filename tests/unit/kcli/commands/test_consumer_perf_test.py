@@ -10,7 +10,7 @@ import pytest
 
 from kcli.client.pipeline.encoding import OpenBatch
 from kcli_protocol.records.batch import CODECS
-from tests.support.consoles import SCHEMAS, SECONDS, Kcli, fill, numbers
+from tests.support.running.consoles import SCHEMAS, SECONDS, Kcli, fill, numbers
 
 
 def perf(kcli: Kcli, options: str) -> tuple[list[str], str, int]:

@@ -12,7 +12,7 @@ from kcli.client.pipeline import known_configs
 from kcli.command_line import options
 from kcli.commands.context import aligned
 from kcli_protocol.properties import parse_to_dict
-from tests.support.world import run
+from tests.support.fake_admin.world import run
 
 DOCS = Path(__file__).parents[4] / "docs"
 PAGES = (DOCS / "guides/connecting.md").read_text() + (DOCS / "reference/connections.md").read_text()

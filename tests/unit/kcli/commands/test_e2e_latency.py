@@ -5,8 +5,8 @@ import signal
 
 import jsonschema
 
-from tests.support.consoles import SCHEMAS, SECONDS, Kcli, fill, numbers
-from tests.support.log_broker import STALL
+from tests.support.fake_brokers.log_broker import STALL
+from tests.support.running.consoles import SCHEMAS, SECONDS, Kcli, fill, numbers
 from tests.support.waiting import until
 
 LINE = "e2e-latency --topic t --producer-acks 1 --record-size 10"

@@ -6,8 +6,8 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from tests.support.terminal import TerminalText
-from tests.support.world import Script, World, run
+from tests.support.fake_admin.world import Script, World, run
+from tests.support.running.terminal import TerminalText
 
 SCHEMAS = Path(__file__).parents[4] / "schemas/output"
 FILE = '{"partitions": [{"topic": "t", "partition": 0, "offset": 2}, {"topic": "t", "partition": 1, "offset": 2}]}'

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from kcli.files import documents
-from tests.support.world import Script, run
+from tests.support.fake_admin.world import Script, run
 
 CLUSTER = """broker 1
 topic orders 1:1:1 -:1:

@@ -9,8 +9,8 @@ import pytest
 
 from kcli.changes.undo import DIFFERS
 from kcli_protocol.errors import ErrorCode
-from tests.support.schemas import validate
-from tests.support.world import Script, run
+from tests.support.fake_admin.world import Script, run
+from tests.support.project.schemas import validate
 
 SCHEMAS = Path(__file__).parents[4] / "schemas/output"
 CLUSTER = """\

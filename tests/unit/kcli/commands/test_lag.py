@@ -13,8 +13,8 @@ from kcli.errors import BrokerError
 from kcli.groups import unread_records
 from kcli.groups.plan.unread_records import KnownLog as Known
 from kcli.groups.plan.unread_records import UnreadRecords, count_unread
-from tests.support.world import Script, World, run
-from tests.support.world_groups import Log
+from tests.support.fake_admin.world import Script, World, run
+from tests.support.fake_admin.world_groups import Log
 
 SCHEMA = json.loads((Path(__file__).parents[4] / "schemas/output/lag.schema.json").read_text())
 ONE = TopicPartition("t", 0)

@@ -10,7 +10,7 @@ import jsonschema
 import pytest
 
 from kcli.cli import run
-from tests.support import segments
+from tests.support.sample_data import segments
 
 ROOT = Path(__file__).parents[4]
 FIXTURES, PAGE = ROOT / "tests/fixtures/log", ROOT / "docs/guides/looking-into-logs.md"

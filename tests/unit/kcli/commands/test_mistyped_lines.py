@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.world import Script, run
+from tests.support.fake_admin.world import Script, run
 
 WORLD = """\
 broker 1 2

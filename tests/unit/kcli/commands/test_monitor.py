@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.schemas import validate
-from tests.support.world import Script, World, run
+from tests.support.fake_admin.world import Script, World, run
+from tests.support.project.schemas import validate
 
 SCHEMA = json.loads((Path(__file__).parents[4] / "schemas/output/monitor.schema.json").read_text())
 TROUBLE = """

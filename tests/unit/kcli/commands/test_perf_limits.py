@@ -8,9 +8,9 @@ import pytest
 from kcli.perf.limits import BYTES_PER_S, Limits, Rate, with_checks
 from kcli.perf.model import Latencies
 from kcli.report import Report
-from tests.support.consoles import SCHEMAS, Kcli, fill, numbers
-from tests.support.schemas import validate
-from tests.support.world import run
+from tests.support.fake_admin.world import run
+from tests.support.project.schemas import validate
+from tests.support.running.consoles import SCHEMAS, Kcli, fill, numbers
 
 # 99 of these 100 records took 10 ms, and one 80 ms.
 LATENCIES = Latencies([(10_000, 99), (80_000, 1)])

@@ -14,8 +14,8 @@ import pytest
 
 from kcli.commands.producer_perf_test import repeat_property_options
 from kcli.perf import hdr_histogram
-from tests.support.consoles import SCHEMAS, SECONDS, Kcli
-from tests.support.log_broker import DROP, LOSE, MOVE
+from tests.support.fake_brokers.log_broker import DROP, LOSE, MOVE
+from tests.support.running.consoles import SCHEMAS, SECONDS, Kcli
 from tests.support.waiting import until
 
 TOPIC_AUTHORIZATION_FAILED = 29

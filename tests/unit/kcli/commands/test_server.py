@@ -14,7 +14,7 @@ import jsonschema
 import pytest
 
 from kcli_protocol.properties import format_properties
-from tests.support.calls import Calls
+from tests.support.running.calls import Calls
 from tests.support.waiting import SLOW_STEP_S, free_port, free_ports, responds, until
 
 ROOT = Path(__file__).parents[4]

@@ -9,7 +9,7 @@ import pytest
 from kcli.perf import json_results, render
 from kcli.perf.model import Latencies
 from kcli.perf.share_consumer_run import ShareConsumerResult, ShareConsumersResult
-from tests.support.world import run
+from tests.support.fake_admin.world import run
 
 SCHEMA = json.loads((Path(__file__).parents[4] / "schemas/output/share-consumer-perf-test.schema.json").read_text())
 

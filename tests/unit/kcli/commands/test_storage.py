@@ -14,8 +14,8 @@ from kcli.server_files import storage as files
 from kcli_protocol.ids import DirectoryId, NodeId, uuid_of, uuid_text
 from kcli_protocol.records import batch, body
 from kcli_server.metadata import metadata_records as r
-from tests.support.metadata_files import snapshot
-from tests.support.world import run
+from tests.support.fake_admin.world import run
+from tests.support.sample_data.metadata_files import snapshot
 
 SCHEMA = json.loads((Path(__file__).parents[4] / "schemas/output/storage.schema.json").read_text())
 CLUSTER = "8oKgTfwXTvOPGWGdX6gbcQ"

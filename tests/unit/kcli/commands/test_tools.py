@@ -11,7 +11,7 @@ import pytest
 
 from kcli import KAFKA_VERSION, cli
 from kcli.command_line import confluent_scripts, kafka_scripts
-from tests.support.world import run
+from tests.support.fake_admin.world import run
 
 ROOT = Path(__file__).parents[4]
 SCHEMA = json.loads((ROOT / "schemas/output/tools.schema.json").read_text())

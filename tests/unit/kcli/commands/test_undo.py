@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.terminal import TerminalText
-from tests.support.world import Script, World, run
+from tests.support.fake_admin.world import Script, World, run
+from tests.support.running.terminal import TerminalText
 
 WORLD = """\
 broker 1

@@ -4,8 +4,8 @@ import json
 import signal
 from typing import Any
 
-from tests.support.consoles import SECONDS, Kcli
-from tests.support.log_broker import LOSE, MOVE, STALL
+from tests.support.fake_brokers.log_broker import LOSE, MOVE, STALL
+from tests.support.running.consoles import SECONDS, Kcli
 from tests.support.waiting import until
 
 INVALID_RECORD = 87

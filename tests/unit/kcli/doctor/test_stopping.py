@@ -8,7 +8,7 @@ import pytest
 from kcli.client.connection import Connection
 from kcli.doctor.stopping import wait_for_restart
 from kcli.errors import Failure
-from tests.support.world import Script
+from tests.support.fake_admin.world import Script
 
 
 @pytest.fixture

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from kcli.cli import run
-from tests.support import segments
+from tests.support.sample_data import segments
 from tests.support.thorough import seeds
 
 FIXTURES = Path(__file__).parents[3] / "fixtures" / "log"

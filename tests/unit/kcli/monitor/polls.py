@@ -1,9 +1,9 @@
-"""Polls of simulated clusters, described in the language of tests/support/world.py."""
+"""Polls of simulated clusters, described in the language of tests/support/fake_admin/world.py."""
 
 from kcli.monitor.poller import Poller
 from kcli.monitor.rates import compute_state
 from kcli.monitor.state import ClusterState, Poll
-from tests.support.world import Script
+from tests.support.fake_admin.world import Script
 
 
 def poll(tmp_path, text: str, clock_ms: int = 0) -> Poll:

@@ -9,8 +9,8 @@ from kcli.monitor.doctor_loop import DoctorLoop
 from kcli.monitor.forms.command import FormCommand
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import PollLoop
-from tests.support.broker import Broker, kcli
-from tests.support.nodes import CLUSTER_ID
+from tests.support.servers.broker import Broker, kcli
+from tests.support.servers.nodes import CLUSTER_ID
 
 OTHER_CLUSTER = "AAAAAAAAAAAAAAAAAAAAAQ"
 

@@ -8,8 +8,8 @@ from threading import Thread
 import pytest
 
 from kcli.monitor.broker_metrics import BrokerMetricsReader
+from tests.support.fake_admin.world import Script
 from tests.support.waiting import free_port, until
-from tests.support.world import Script
 
 WAIT_S = 30  # a poll has a short timeout for metrics, which can be exceeded on a busy machine
 

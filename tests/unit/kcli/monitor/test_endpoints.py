@@ -19,7 +19,7 @@ from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.passwords import User
 from kcli.monitor.poll_loop import PollLoop
 from kcli.server_files import config_manuals
-from tests.support.world import Script, World
+from tests.support.fake_admin.world import Script, World
 from tests.unit.kcli.monitor.asgi import get
 
 EVIL = "<b>=1+1\x1b"

@@ -13,8 +13,8 @@ from kcli.errors import Failure
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.records.search import RecordSearch
 from kcli.monitor.records.selection import PAGE_SIZE, Selection, selection_of
-from tests.support.log_broker import LogCluster
-from tests.support.readers import QUICK, batch
+from tests.support.fake_brokers.log_broker import LogCluster
+from tests.support.fake_brokers.readers import QUICK, batch
 from tests.support.thorough import seeds
 
 

@@ -13,8 +13,8 @@ from kcli.monitor.doctor_loop import DoctorLoop
 from kcli.monitor.endpoints import Endpoints
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import PollLoop
+from tests.support.fake_admin.world import Script
 from tests.support.waiting import until
-from tests.support.world import Script
 from tests.unit.kcli.monitor.asgi import get
 
 CLUSTER = """

@@ -12,7 +12,7 @@ from kcli.monitor.terminal import details
 from kcli.monitor.terminal.screen import VIEWS, Screen
 from kcli.records.serialization.decoder import RecordDecoder
 from kcli_protocol.records.batch import Record
-from tests.support.world import Script
+from tests.support.fake_admin.world import Script
 
 WINDOW = Window(80, 22)
 MANY = range(10, 40)

@@ -5,8 +5,8 @@ import pytest
 from kcli.errors import ConfigurationError
 from kcli.perf.disk_use import Room, TopicStorage, Writing, find_room
 from kcli.perf.limits import ENDLESS
-from tests.support.broker import kcli
-from tests.support.nodes import Node
+from tests.support.servers.broker import kcli
+from tests.support.servers.nodes import Node
 
 GB = 10**9
 FIVE_MILLION = Writing(5_000_000, 1000)

@@ -7,7 +7,7 @@ import pytest
 
 from kcli.perf.model import StatsWindow
 from kcli.perf.progress import ProgressBar
-from tests.support.terminal import TerminalText
+from tests.support.running.terminal import TerminalText
 
 
 def test_progress_bar_is_drawn_on_a_terminal(monkeypatch: pytest.MonkeyPatch) -> None:

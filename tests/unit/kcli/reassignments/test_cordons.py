@@ -4,7 +4,7 @@ from pathlib import Path
 
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
-from tests.support.world import Script, World
+from tests.support.fake_admin.world import Script, World
 
 CLUSTER = "broker 1 2\ntopic orders 2:2:2\nsteps 1"
 DRAIN = "kcli reassign drain 2 --yes --interval 1"

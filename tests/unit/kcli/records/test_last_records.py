@@ -8,9 +8,9 @@ from kcli.commands.console_consumer.read_range import ReadRange
 from kcli.records.plan import console as plan
 from kcli_protocol.records.batch import header
 from kcli_protocol.records.body import of_batch
-from tests.support.log_broker import LogCluster
-from tests.support.random_logs import fill
-from tests.support.readers import T0, Reader, reader
+from tests.support.fake_brokers.log_broker import LogCluster
+from tests.support.fake_brokers.random_logs import fill
+from tests.support.fake_brokers.readers import T0, Reader, reader
 
 
 def printed(consumer: Reader, last: int) -> list[bytes | None]:

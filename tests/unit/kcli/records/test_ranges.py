@@ -12,10 +12,10 @@ from kcli.records.ranges.progress import progress_line
 from kcli.records.ranges.source import RangeSource, UnknownTopic
 from kcli_protocol.records.batch import header
 from kcli_protocol.records.body import of_batch
-from tests.support.log_broker import LogCluster
-from tests.support.open_ranges import opened
-from tests.support.random_logs import fill
-from tests.support.readers import T0, batch, filled
+from tests.support.fake_brokers.log_broker import LogCluster
+from tests.support.fake_brokers.open_ranges import opened
+from tests.support.fake_brokers.random_logs import fill
+from tests.support.fake_brokers.readers import T0, batch, filled
 
 
 def offsets_read(source: RangeSource, ranges: list[OffsetRange]) -> list[int]:

@@ -16,9 +16,9 @@ from kcli.records.resumable.run_journal import RunJournal
 from kcli.records.resumable.target_writer import TargetWriter, WriteStart, producer_configs
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import GZIP
-from tests.support.log_broker import LOSE, LogCluster
-from tests.support.open_ranges import opened
-from tests.support.readers import QUICK, T0, batch
+from tests.support.fake_brokers.log_broker import LOSE, LogCluster
+from tests.support.fake_brokers.open_ranges import opened
+from tests.support.fake_brokers.readers import QUICK, T0, batch
 
 VALUES = [b"%d" % number for number in range(8)]
 BATCHES = [encode_values(VALUES[index : index + 2], [1, 1], 1000, 0, None) for index in range(0, 8, 2)]

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records import batch, body, build
 from kcli_protocol.records.batch import Record
-from tests.support.record_strategies import RECORD
+from tests.support.sample_data.record_strategies import RECORD
 
 
 @given(st.lists(RECORD, min_size=1, max_size=20), st.integers(0, 1 << 60), st.sampled_from(range(5)))

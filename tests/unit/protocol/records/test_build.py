@@ -9,7 +9,7 @@ from kafka.record.default_records import DefaultRecordBatch, DefaultRecordBatchB
 
 from kcli_protocol.records import batch, body, build
 from kcli_protocol.records.batch import Record
-from tests.support.record_strategies import RECORD
+from tests.support.sample_data.record_strategies import RECORD
 
 NOW = 1_700_000_000_000
 

@@ -9,7 +9,7 @@ from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records import batch, body, build
 from kcli_protocol.records.batch import HEADER_SIZE, Record, RecordsRejected
 from kcli_protocol.records.record_validation import MAX_ERRORS, MAX_TIMESTAMP, check_records
-from tests.support.corruption import corrupt
+from tests.support.sample_data.corruption import corrupt
 from tests.support.thorough import seeds
 
 NOW = 1_700_000_000_000

@@ -9,7 +9,7 @@ from kcli_protocol.messages.alter_partition_reassignments import (
 )
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
 from kcli_server.active_controller.partition_reassignment import PARTITIONS_PER_PIECE
-from tests.support.one_node import OneNode
+from tests.support.server_parts.one_node import OneNode
 
 MANY = 2 * PARTITIONS_PER_PIECE + 1
 HERE, NOWHERE = (0,), (9,)

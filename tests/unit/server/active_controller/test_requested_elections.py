@@ -7,7 +7,7 @@ from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
 from kcli_protocol.messages.elect_leaders import ElectLeadersRequest, ElectLeadersResponse, TopicPartitions
 from kcli_server.active_controller.requested_elections import PARTITIONS_PER_PIECE
-from tests.support.one_node import OneNode
+from tests.support.server_parts.one_node import OneNode
 
 MANY = 2 * PARTITIONS_PER_PIECE + 1
 PREFERRED, NONSENSE = 0, 7

@@ -7,7 +7,7 @@ from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
 from kcli_server.active_controller.topic_creation import TOPICS_PER_PIECE
 from kcli_server.metadata.controller.topics import MAX_PARTITIONS_PER_REQUEST
-from tests.support.one_node import OneNode
+from tests.support.server_parts.one_node import OneNode
 
 MANY = 2 * TOPICS_PER_PIECE + 1
 

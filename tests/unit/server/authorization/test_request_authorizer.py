@@ -21,7 +21,7 @@ from kcli_server.authorization import access_check, cluster_rules, topic_rules
 from kcli_server.authorization.request_authorizer import RequestAuthorizer
 from kcli_server.metadata.image import Image
 from kcli_server.metadata.metadata_records import AccessControlEntryRecord
-from tests.support import samples
+from tests.support.sample_data import samples
 
 # A principal without permissions may still connect and authenticate, and gets responses without what it may not see.
 FREE = {"api_versions", "sasl_handshake", "sasl_authenticate", "get_telemetry_subscriptions", "push_telemetry"}

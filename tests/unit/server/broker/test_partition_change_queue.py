@@ -9,7 +9,7 @@ from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_server.broker.partition_change_queue import PARTITIONS_PER_TURN, PartitionChangeQueue
 from kcli_server.metadata.metadata_records import RemoveTopicRecord
 from tests.sim.doors import SimClock
-from tests.support.data_plane import DataPlane, topic_id
+from tests.support.server_parts.data_plane import DataPlane, topic_id
 from tests.unit.server.handlers.worlds import plane, run
 
 MANY = 2 * PARTITIONS_PER_TURN + 1

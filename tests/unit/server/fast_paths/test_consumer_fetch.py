@@ -11,7 +11,7 @@ from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchTopi
 from kcli_protocol.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from kcli_server.fast_paths.consumer_fetch import ConsumerFetch
 from kcli_server.net.service import ServiceResult
-from tests.support.data_plane import DataPlane, topic_id
+from tests.support.server_parts.data_plane import DataPlane, topic_id
 from tests.unit.server.handlers.worlds import plane, serve_frame
 
 RECORDS = 90

@@ -15,7 +15,7 @@ from kcli_server.broker.partitions.partition import Partition
 from kcli_server.fast_paths.fetch_from_leader import FetchFromLeader
 from kcli_server.fast_paths.fetch_response_template import FetchResponseTemplate
 from kcli_server.replication.fetch_session_handler import FetchSessionHandler
-from tests.support.broker_partition import ID, World, registered
+from tests.support.server_parts.broker_partition import ID, World, registered
 
 VERSION = 18
 SESSION = 99

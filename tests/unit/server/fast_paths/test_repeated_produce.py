@@ -15,9 +15,9 @@ from kcli_protocol.messages.produce import PartitionProduceData, ProduceRequest,
 from kcli_server.fast_paths.repeated_produce import RepeatedProduce
 from kcli_server.log.partition_log import AppendOrigin
 from kcli_server.net.service import AfterWrite, Bytes, RepeatingService, Service, ServiceResult
-from tests.support.data_plane import DataPlane, topic_id
-from tests.support.logs import content
-from tests.support.produced_batches import CONFIGS, Producers, log_state
+from tests.support.sample_data.produced_batches import CONFIGS, Producers, log_state
+from tests.support.server_parts.data_plane import DataPlane, topic_id
+from tests.support.server_parts.logs import content
 from tests.support.thorough import seeds
 from tests.unit.server.handlers.worlds import memory, plane
 

@@ -9,7 +9,7 @@ from kcli_server.log.partition_log import AppendOrigin
 from kcli_server.metadata import metadata_records as r
 from kcli_server.model.configs.broker_replication import RACK_AWARE_SELECTOR
 from kcli_server.replication.partition_follower import Position
-from tests.support.data_plane import LISTENER, DataPlane
+from tests.support.server_parts.data_plane import LISTENER, DataPlane
 from tests.unit.server.handlers.worlds import plane
 
 TWO = NodeId(2)

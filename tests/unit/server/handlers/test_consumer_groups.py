@@ -16,7 +16,7 @@ from kcli_protocol.messages.consumer_group_heartbeat import (
     TopicPartitions,
 )
 from kcli_server.metadata import metadata_records as r
-from tests.support.data_plane import DataPlane, topic_id
+from tests.support.server_parts.data_plane import DataPlane, topic_id
 from tests.unit.server.handlers.worlds import plane
 
 NEWEST = 1

@@ -36,7 +36,7 @@ from kcli_server.metadata.metadata_records import ConfigRecord, FeatureLevelReco
 from kcli_server.model.configs import definition
 from kcli_server.model.configs.definition import ResourceType
 from kcli_server.model.features import CORDONED_SINCE, SUPPORTED
-from tests.support.data_plane import DataPlane
+from tests.support.server_parts.data_plane import DataPlane
 from tests.unit.server.handlers.worlds import memory, plane
 
 

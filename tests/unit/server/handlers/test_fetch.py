@@ -24,8 +24,8 @@ from kcli_server.metadata.metadata_records import (
     RemoveTopicRecord,
 )
 from kcli_server.ports import ThreadJob
-from tests.support.data_plane import topic_id
-from tests.support.fetch_requests import append, bases, fetch, only_partition, partitions_of, request, want
+from tests.support.server_parts.data_plane import topic_id
+from tests.support.server_parts.fetch_requests import append, bases, fetch, only_partition, partitions_of, request, want
 from tests.unit.server.handlers.fetch_worlds import allow
 from tests.unit.server.handlers.worlds import plane
 

@@ -11,8 +11,8 @@ from kcli_protocol.messages.fetch import FetchRequest, FetchResponse, FetchTopic
 from kcli_server.broker.requests.fetch_reader import WATERMARK_DELAY_MS
 from kcli_server.metadata.metadata_records import RemoveTopicRecord
 from kcli_server.net.service import AfterWrite
-from tests.support.data_plane import topic_id
-from tests.support.fetch_requests import append, bases, fetch, partitions_of, request, want
+from tests.support.server_parts.data_plane import topic_id
+from tests.support.server_parts.fetch_requests import append, bases, fetch, partitions_of, request, want
 from tests.unit.server.handlers.worlds import plane, serve_frame
 
 

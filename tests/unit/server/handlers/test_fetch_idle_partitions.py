@@ -14,8 +14,8 @@ from kcli_server.handlers.fetch import PARTITIONS_PER_TURN, handle
 from kcli_server.log.partition_log import AppendOrigin
 from kcli_server.metadata.metadata_records import RemoveAccessControlEntryRecord, RemoveTopicRecord
 from kcli_server.model.configs.broker_replication import LEADER_SELECTOR
-from tests.support.data_plane import topic_id
-from tests.support.fetch_requests import append, bases, fetch, only_partition, partitions_of, request, want
+from tests.support.server_parts.data_plane import topic_id
+from tests.support.server_parts.fetch_requests import append, bases, fetch, only_partition, partitions_of, request, want
 from tests.support.thorough import seeds
 from tests.unit.server.handlers.fetch_worlds import TWO, allow, feed, follows, leads, rack_aware
 from tests.unit.server.handlers.worlds import plane

@@ -15,7 +15,7 @@ from kcli_protocol.messages.fetch import (
     PartitionData,
 )
 from kcli_server.log.partition_log import AppendOrigin
-from tests.support.data_plane import topic_id
+from tests.support.server_parts.data_plane import topic_id
 from tests.unit.server.handlers.fetch_worlds import feed, follows, leads, rack_aware
 from tests.unit.server.handlers.worlds import plane
 

@@ -13,7 +13,7 @@ from kcli_protocol.messages.get_replica_log_info import (
     TopicPartitions,
 )
 from kcli_server.log.partition_log import AppendOrigin
-from tests.support.data_plane import DataPlane, topic_id
+from tests.support.server_parts.data_plane import DataPlane, topic_id
 from tests.unit.server.handlers.worlds import plane
 
 

@@ -18,7 +18,7 @@ from kcli_protocol.messages.offset_for_leader_epoch import (
     OffsetForLeaderTopic,
 )
 from kcli_server.background.loop_turns import ENTRIES_PER_TURN
-from tests.support.one_node import OneNode
+from tests.support.server_parts.one_node import OneNode
 
 MANY = 5_000
 LEADER_EPOCHS = 23

@@ -15,7 +15,7 @@ from kcli_protocol.messages.offset_for_leader_epoch import (
     OffsetForLeaderTopic,
 )
 from kcli_server.log.partition_log import AppendOrigin
-from tests.support.data_plane import DataPlane
+from tests.support.server_parts.data_plane import DataPlane
 from tests.unit.server.handlers.worlds import plane
 
 TWO = NodeId(2)

@@ -25,9 +25,9 @@ from kcli_server.broker.partitions.delayed_produce import RECORDS_PER_TURN
 from kcli_server.log.batch_validator import MAX_RECODED_BYTES, MAX_RECORDS
 from kcli_server.metadata import metadata_records as r
 from kcli_server.net.service import AfterWrite, Disconnect
-from tests.support.corruption import corrupt
-from tests.support.data_plane import DataPlane, topic_id
-from tests.support.logs import idempotent
+from tests.support.sample_data.corruption import corrupt
+from tests.support.server_parts.data_plane import DataPlane, topic_id
+from tests.support.server_parts.logs import idempotent
 from tests.unit.server.handlers.worlds import memory, plane
 
 ALL = -1

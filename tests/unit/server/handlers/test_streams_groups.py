@@ -18,7 +18,7 @@ from kcli_protocol.messages.streams_group_heartbeat import (
     TopicInfo,
     Topology,
 )
-from tests.support.streams_heartbeats import JOIN, beat, coordinating
+from tests.support.server_parts.streams_heartbeats import JOIN, beat, coordinating
 from tests.unit.server.groups.streams.streams_group_simulation import WORD_COUNT
 
 AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}

@@ -7,7 +7,7 @@ from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest
 from kcli_protocol.messages.join_group import JoinGroupRequest, JoinGroupRequestProtocol
 from kcli_protocol.messages.sync_group import SyncGroupRequest, SyncGroupRequestAssignment
-from tests.support.one_node import OneNode
+from tests.support.server_parts.one_node import OneNode
 
 PROPERTIES = "offsets.topic.replication.factor=1\noffsets.topic.num.partitions=1\n"
 

@@ -18,8 +18,8 @@ from kcli_protocol.messages.streams_group_topology_description_update import (
 )
 from kcli_server.config import ConfigError
 from kcli_server.groups.streams.topology_description import DescriptionStatus, NodeType
-from tests.support.data_plane import DataPlane
-from tests.support.streams_heartbeats import JOIN, beat, coordinating
+from tests.support.server_parts.data_plane import DataPlane
+from tests.support.server_parts.streams_heartbeats import JOIN, beat, coordinating
 
 PLUGIN = "group.streams.topology.description.plugin.class"
 KEPT = {"properties": {PLUGIN: "org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin"}}

@@ -24,7 +24,7 @@ from kcli_server.broker.coordinators.txn_coordinator import PATIENCE_MS
 from kcli_server.broker.partitions.purgatory import DelayedFetch
 from kcli_server.handlers.txn_offset_commit import FIRST_ADDING_VERSION, FIRST_ID_VERSION
 from kcli_server.model.coordination import Producer
-from tests.support.data_plane import DataPlane
+from tests.support.server_parts.data_plane import DataPlane
 from tests.unit.server.handlers.transactions import V1, V2, Client, coordinating, mark, read
 
 

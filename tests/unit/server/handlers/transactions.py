@@ -15,7 +15,7 @@ from kcli_protocol.messages.produce import (
 from kcli_protocol.messages.write_txn_markers import WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest
 from kcli_server.metadata import metadata_records as r
 from kcli_server.model.coordination import Producer
-from tests.support.data_plane import DataPlane, topic_id
+from tests.support.server_parts.data_plane import DataPlane, topic_id
 from tests.unit.server.handlers.worlds import plane
 
 ALL, READ_COMMITTED = -1, 1

@@ -9,7 +9,7 @@ from kcli_server.net.service import RepeatingService, Service, ServiceResult
 from tests.sim.disk import MemoryDisk
 from tests.sim.doors import SimClock, SimRng, SimWorkers
 from tests.sim.loop import simulate
-from tests.support.data_plane import DataPlane
+from tests.support.server_parts.data_plane import DataPlane
 
 
 def plane(**options: object) -> DataPlane:

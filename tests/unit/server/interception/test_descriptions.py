@@ -13,7 +13,7 @@ from kcli_protocol.records.build import build
 from kcli_protocol.schema import Struct
 from kcli_server.interception.descriptions import HIDDEN, SHOWN_TEXTS, describe_fields
 from kcli_server.interception.selector import CLIENT_APIS
-from tests.support.error_places import TOPIC_NAMES, two_element_request, versions
+from tests.support.apache_kafka.error_places import TOPIC_NAMES, two_element_request, versions
 
 TOPIC_A, _ = TOPIC_NAMES
 

@@ -14,7 +14,7 @@ from kcli_server.interception.descriptions import describe_errors
 from kcli_server.interception.injected_errors import inject_error, is_not_selected, merge
 from kcli_server.interception.selector import CLIENT_APIS, Selector, is_exempt
 from kcli_server.interception.subjects import keep_entries, subject_kinds, subjects
-from tests.support.error_places import (
+from tests.support.apache_kafka.error_places import (
     ONLY_IN_KCLI,
     TOPIC_NAMES,
     error_places,

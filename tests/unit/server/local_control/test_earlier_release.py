@@ -14,7 +14,7 @@ from kcli_server.interception import releases
 from kcli_server.interception.selector import CLIENT_APIS
 from kcli_server.request_context import ClientConnection
 from tests.sim.client import Broken
-from tests.support.intercepted_node import InterceptedNode
+from tests.support.server_parts.intercepted_node import InterceptedNode
 
 # Apache Kafka lists these APIs only if it has a plugin for client metrics.
 OPTIONAL = {CLIENT_APIS["GetTelemetrySubscriptions"], CLIENT_APIS["PushTelemetry"]}

@@ -29,10 +29,16 @@ from kcli_server.local_control.interceptor import Interceptor
 from tests.sim.client import Broken, Connection
 from tests.sim.doors import BIRTH_MS
 from tests.sim.one_partition import Three
-from tests.support import sasl_node
-from tests.support.error_places import ONLY_IN_KCLI, error_places, kafka_places, two_element_request, versions
-from tests.support.intercepted_node import InterceptedNode
-from tests.support.raw_client import KEYS
+from tests.support.apache_kafka.error_places import (
+    ONLY_IN_KCLI,
+    error_places,
+    kafka_places,
+    two_element_request,
+    versions,
+)
+from tests.support.server_parts import sasl_node
+from tests.support.server_parts.intercepted_node import InterceptedNode
+from tests.support.workloads.raw_client import KEYS
 
 REJECTED = "NOT_ENOUGH_REPLICAS"
 ACCEPT = 1

@@ -12,8 +12,8 @@ from kcli_protocol.messages.sasl_authenticate import SaslAuthenticateRequest
 from kcli_protocol.messages.sasl_handshake import SaslHandshakeRequest
 from kcli_server.local_control import recordings
 from tests.sim.client import Broken
-from tests.support import sasl_node
-from tests.support.intercepted_node import InterceptedNode
+from tests.support.server_parts import sasl_node
+from tests.support.server_parts.intercepted_node import InterceptedNode
 
 
 def text_of_files(directory: Path) -> str:

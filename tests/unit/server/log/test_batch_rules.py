@@ -11,8 +11,8 @@ from kcli_protocol.records import batch, build
 from kcli_protocol.records.batch import CONTROL, ZSTD, Record
 from kcli_protocol.records.batch_validation import Rule
 from kcli_server.log.partition_log import PartitionLog
-from tests.support.corruption import with_linked_lz4_blocks
-from tests.support.logs import NOW, new_disk, open_log
+from tests.support.sample_data.corruption import with_linked_lz4_blocks
+from tests.support.server_parts.logs import NOW, new_disk, open_log
 
 LARGEST, BOUND_MS = 1000, 50
 CONFIGS: dict[str, Any] = {

@@ -15,7 +15,17 @@ from kcli_server.log.compaction_round import CompactionRound, RoundLimits
 from kcli_server.log.partition_log import AppendOrigin, PartitionLog
 from kcli_server.ports import ProcessJob
 from tests.sim.disk import MemoryDisk
-from tests.support.logs import ABORT, COMMIT, DIRECTORY, NOW, idempotent, marker, new_disk, open_log, reopened
+from tests.support.server_parts.logs import (
+    ABORT,
+    COMMIT,
+    DIRECTORY,
+    NOW,
+    idempotent,
+    marker,
+    new_disk,
+    open_log,
+    reopened,
+)
 
 CONFIGS: dict[str, Any] = {
     "cleanup_policy": frozenset({"compact"}),

@@ -7,7 +7,7 @@ from kcli_protocol.records import build
 from kcli_protocol.records.batch import GZIP, NONE, Record
 from kcli_server.log.batch_validator import MAX_BYTES, MAX_RECORDS
 from kcli_server.log.partition_log import PartitionLog
-from tests.support.logs import NOW, new_disk, open_log
+from tests.support.server_parts.logs import NOW, new_disk, open_log
 
 LIMIT = 1000
 OVERHEAD = 7  # of a first record with a value of about this size, and without a key

@@ -10,7 +10,7 @@ from kcli_server.log import checkpoint_formats
 from kcli_server.log.open_files import OpenFiles
 from kcli_server.log.partition_log import AppendOrigin, PartitionLog
 from tests.sim.disk import MemoryDisk
-from tests.support.logs import (
+from tests.support.server_parts.logs import (
     ABORT,
     DIRECTORY,
     NOW,

@@ -3,7 +3,7 @@
 import pytest
 
 from kcli_server.log.meta_properties import NotFormatted, parse
-from tests.support.log_dirs import CONFIGS, EIO, ID_ONE, ID_TWO, ONE, TWO, Node, formatted, rejection
+from tests.support.server_parts.log_dirs import CONFIGS, EIO, ID_ONE, ID_TWO, ONE, TWO, Node, formatted, rejection
 
 
 def test_an_unformatted_node_says_how_to_format_it() -> None:

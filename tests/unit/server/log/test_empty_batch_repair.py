@@ -7,8 +7,8 @@ from kcli_protocol.records.batch import Record
 from kcli_server.log import empty_batch_repair
 from kcli_server.log.log_manager import LogManager
 from kcli_server.model.log_configs import LogConfig
-from tests.support.log_dirs import ONE, TOPIC, Node
-from tests.support.logs import NOW
+from tests.support.server_parts.log_dirs import ONE, TOPIC, Node
+from tests.support.server_parts.logs import NOW
 
 COMPACTED = LogConfig(cleanup_policy=frozenset({"compact"}), index_interval_bytes=0)
 SEGMENT = f"{ONE}/orders-0/00000000000000000000.log"

@@ -12,8 +12,8 @@ from kcli_server.log.log_manager import LogManager, LogSize
 from kcli_server.log.partition_log import PartitionLog, StorageFailed
 from tests.sim.disk import MemoryDisk
 from tests.sim.inodes import Temper
-from tests.support.log_dirs import CONFIGS, EIO, ID_ONE, ONE, TOPIC, TWO, Node
-from tests.support.logs import NOW, content, records
+from tests.support.server_parts.log_dirs import CONFIGS, EIO, ID_ONE, ONE, TOPIC, TWO, Node
+from tests.support.server_parts.logs import NOW, content, records
 
 COUNT = 5
 

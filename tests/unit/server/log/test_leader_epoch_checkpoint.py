@@ -7,7 +7,7 @@ import pytest
 from kcli_server.log.partition_log import PartitionLog
 from kcli_server.log.sync import SyncJob
 from tests.sim.disk import MemoryDisk
-from tests.support.logs import DIRECTORY, NOW, new_disk, open_log, records, reopened
+from tests.support.server_parts.logs import DIRECTORY, NOW, new_disk, open_log, records, reopened
 
 FILE = f"{DIRECTORY}/leader-epoch-checkpoint"
 

@@ -2,8 +2,8 @@
 
 from kcli_server.log.log_manager import LogManager
 from kcli_server.log.segment_check import TURN_BATCHES
-from tests.support.log_dirs import CONFIGS, ONE, TOPIC, Node
-from tests.support.logs import NOW, idempotent, records
+from tests.support.server_parts.log_dirs import CONFIGS, ONE, TOPIC, Node
+from tests.support.server_parts.logs import NOW, idempotent, records
 
 
 def claimed(node: Node) -> LogManager:

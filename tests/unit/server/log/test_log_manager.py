@@ -11,8 +11,19 @@ from kcli_server.log import log_manager as log_dirs
 from kcli_server.log.log_manager import DEFAULT_CONFIGS, LogSize
 from kcli_server.log.partition_log import StorageFailed
 from kcli_server.model.log_configs import LogConfig
-from tests.support.log_dirs import CONFIGS, EIO, ID_ONE, ID_TWO, ONE, TOPIC, TWO, Node, formatted, rejection
-from tests.support.logs import NOW, content, idempotent, records
+from tests.support.server_parts.log_dirs import (
+    CONFIGS,
+    EIO,
+    ID_ONE,
+    ID_TWO,
+    ONE,
+    TOPIC,
+    TWO,
+    Node,
+    formatted,
+    rejection,
+)
+from tests.support.server_parts.logs import NOW, content, idempotent, records
 
 # -- logs
 

@@ -8,7 +8,7 @@ from kcli_server.log.checkpoint_formats import HIGH_WATERMARKS, format_offsets
 from kcli_server.log.offset_checkpoints import OffsetCheckpoints
 from kcli_server.log.sync import SyncJob
 from tests.sim.disk import MemoryDisk
-from tests.support.logs import NOW
+from tests.support.server_parts.logs import NOW
 
 EIO = 5
 

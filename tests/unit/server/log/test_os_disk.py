@@ -15,7 +15,7 @@ from kcli_protocol.buffers import Buffer
 from kcli_server.log import os_disk as real
 from kcli_server.log.os_disk import OsDisk
 from kcli_server.ports import Disk
-from tests.support.logs import NOW, content, idempotent, open_log, records, reopened
+from tests.support.server_parts.logs import NOW, content, idempotent, open_log, records, reopened
 
 
 def test_os_disk_implements_the_disk_interface() -> None:

@@ -10,7 +10,18 @@ from kcli_protocol.records.batch import Record
 from kcli_server.log.log_loader import LogCheckpoint
 from kcli_server.log.log_reader import FoundOffset
 from kcli_server.log.partition_log import Appended, AppendOrigin, LogSlice, PartitionLog, StorageFailed
-from tests.support.logs import ABORT, NOW, at_time, content, idempotent, marker, new_disk, open_log, records, reopened
+from tests.support.server_parts.logs import (
+    ABORT,
+    NOW,
+    at_time,
+    content,
+    idempotent,
+    marker,
+    new_disk,
+    open_log,
+    records,
+    reopened,
+)
 from tests.support.thorough import seeds
 
 EIO = 5

@@ -10,7 +10,7 @@ from kcli_server.log.producer_snapshot_format import SnapshotEntry
 from kcli_server.log.producer_state_entry import BatchMetadata
 from kcli_server.log.producer_state_manager import AppendOrigin, Marker, ProducerStateManager, read_marker
 from kcli_server.log.txn_index import AbortedTxn
-from tests.support.logs import ABORT, COMMIT, NOW, idempotent, marker, records
+from tests.support.server_parts.logs import ABORT, COMMIT, NOW, idempotent, marker, records
 
 PID = 7
 

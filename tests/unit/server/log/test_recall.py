@@ -8,7 +8,7 @@ from kcli_server.log.partition_log import Appended, PartitionLog
 from kcli_server.log.producer_snapshot_format import SnapshotEntry
 from kcli_server.log.producer_state_manager import ProducerStateManager
 from kcli_server.log.producer_state_replay import LOOKBACK_MS
-from tests.support.logs import NOW, idempotent, new_disk, open_log, reopened
+from tests.support.server_parts.logs import NOW, idempotent, new_disk, open_log, reopened
 
 
 def again(log: PartitionLog, producer_id: int, sequence: int, **options: int) -> tuple[int, bool]:

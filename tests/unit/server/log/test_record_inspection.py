@@ -8,8 +8,8 @@ from kcli_protocol.records.batch import GZIP, LZ4, NONE, SNAPPY, ZSTD, Record
 from kcli_server.log.batch_examination import ExamineBatch
 from kcli_server.log.batch_validator import MAX_BYTES, MAX_RECORDS, BatchValidator
 from kcli_server.model.log_configs import LogConfig
-from tests.support.corruption import corrupt
-from tests.support.logs import NOW, new_disk, open_log
+from tests.support.sample_data.corruption import corrupt
+from tests.support.server_parts.logs import NOW, new_disk, open_log
 
 
 def valid_batch(count, value=b"v"):

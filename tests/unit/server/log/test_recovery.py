@@ -20,7 +20,18 @@ from kcli_server.log.partition_log import AppendOrigin, PartitionLog
 from kcli_server.log.segment_check import RebuildIndexes, SegmentLocation
 from kcli_server.ports import ProcessJob
 from tests.sim.disk import MemoryDisk
-from tests.support.logs import ABORT, DIRECTORY, NOW, content, idempotent, marker, new_disk, open_log, records, reopened
+from tests.support.server_parts.logs import (
+    ABORT,
+    DIRECTORY,
+    NOW,
+    content,
+    idempotent,
+    marker,
+    new_disk,
+    open_log,
+    records,
+    reopened,
+)
 
 FIXTURES = Path(__file__).parents[3] / "fixtures" / "log"
 SMALL: dict[str, Any] = {"segment_bytes": 270, "index_interval_bytes": 0}

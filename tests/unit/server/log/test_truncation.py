@@ -9,7 +9,7 @@ from kcli_server.log.open_files import OpenFiles
 from kcli_server.log.partition_log import PartitionLog
 from kcli_server.ports import SYNCS, ThreadJob
 from tests.sim.disk import MemoryDisk
-from tests.support.logs import NOW, NoOwner, content, idempotent, new_disk, open_log, records
+from tests.support.server_parts.logs import NOW, NoOwner, content, idempotent, new_disk, open_log, records
 
 
 class ManualOwner(NoOwner):

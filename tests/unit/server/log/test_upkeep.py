@@ -12,8 +12,8 @@ from kcli_server.log.partition_log import PartitionLog
 from kcli_server.metrics import compaction
 from kcli_server.model.log_configs import LogConfig
 from tests.sim.inodes import Temper
-from tests.support.log_dirs import CONFIGS, ONE, TOPIC, Node
-from tests.support.logs import NOW, new_disk, open_log, records
+from tests.support.server_parts.log_dirs import CONFIGS, ONE, TOPIC, Node
+from tests.support.server_parts.logs import NOW, new_disk, open_log, records
 
 
 def test_periodic_maintenance_skips_a_log_with_nothing_left_to_sync() -> None:

@@ -11,7 +11,7 @@ from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsReq
 from tests.sim.client import Client
 from tests.sim.loop import simulate
 from tests.sim.monitor import LISTENER, Scrape, get
-from tests.support.one_node import OneNode
+from tests.support.server_parts.one_node import OneNode
 
 # Metrics that appear only with their first event; the simulated disk does no background sync before that.
 LATER = {

@@ -7,7 +7,7 @@ from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.alter_client_quotas import AlterClientQuotasRequest, EntityData, OpData, RequestEntryData
 from kcli_server.quotas.quota_keys import PRODUCER_BYTE_RATE
 from tests.sim.monitor import LISTENER, Scrape, get
-from tests.support.sasl_node import World
+from tests.support.server_parts.sasl_node import World
 
 SOCKETS = "kafka_server_socket_server_metrics"
 

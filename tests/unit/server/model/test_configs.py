@@ -1,4 +1,4 @@
-"""Compares our config tables and errors with Apache Kafka's ConfigDefs, which tests/support/kafka_configs.py reads."""
+"""Compares our config tables and errors with Apache Kafka's ConfigDefs, which apache_kafka/kafka_configs.py reads."""
 
 import dataclasses
 from pathlib import Path
@@ -25,7 +25,7 @@ from kcli_server.model.configs.definition import (
     text_of,
 )
 from kcli_server.model.log_configs import LogConfig
-from tests.support.kafka_configs import CONFIGS, VERDICTS, read_rows
+from tests.support.apache_kafka.kafka_configs import CONFIGS, VERDICTS, read_rows
 
 SERVER = Path(kcli_server.__file__).parent
 CHECKED_ONLY = {  # rejected where Kafka rejects them, and without effect otherwise

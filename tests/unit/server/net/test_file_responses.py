@@ -21,8 +21,8 @@ from kcli_server.net.listener import listen
 from kcli_server.net.service import ServiceResult
 from kcli_server.net.tcp_network import TcpNetwork
 from kcli_server.ports import Listening
-from tests.support.logs import NOW, open_log, records
-from tests.support.nodes import HOST
+from tests.support.server_parts.logs import NOW, open_log, records
+from tests.support.servers.nodes import HOST
 
 LOOPS = {"asyncio": asyncio.new_event_loop, "uvloop": uvloop.new_event_loop}
 OURS = certificate_authority.create("ours")

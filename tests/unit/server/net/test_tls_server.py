@@ -14,7 +14,7 @@ from kcli_security import tls
 from kcli_server.net.connection_limits import HANDSHAKE_SECONDS
 from kcli_server.net.tls_server import TlsServer
 from kcli_server.ports import Tls
-from tests.support.nodes import HOST
+from tests.support.servers.nodes import HOST
 
 WELCOME, CLOSED = b"welcome", f"closed the connection of {HOST}: "
 OURS = certificate_authority.create("ours")

@@ -12,7 +12,7 @@ from kcli_protocol.messages.alter_user_scram_credentials import (
 )
 from kcli_server.node import CannotStart
 from tests.sim.monitor import get
-from tests.support.one_node import OneNode
+from tests.support.server_parts.one_node import OneNode
 
 PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_ann="secret:1" user_bob="other";'
 PROPERTIES = f"""

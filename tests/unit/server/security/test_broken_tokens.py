@@ -14,8 +14,8 @@ from kcli_server.security.bearer_tokens import TokenRejected
 from kcli_server.security.key_sets import KeySet
 from kcli_server.security.published_keys import PublishedKeys
 from kcli_server.security.token_validators import SignedTokenValidator, UnsecuredTokenValidator
+from tests.support.apache_kafka.token_table import ALGORITHMS, key_set
 from tests.support.thorough import tries
-from tests.support.token_table import ALGORITHMS, key_set
 
 quick = settings(max_examples=tries(20, thorough=60), derandomize=True, database=None, deadline=None)
 VALUES = st.sampled_from(

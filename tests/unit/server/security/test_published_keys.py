@@ -12,7 +12,7 @@ from kcli_security import web_token
 from kcli_security.security_error import SecurityError
 from kcli_server.security.key_sets import KeySet
 from kcli_server.security.published_keys import KeySetAddress, PublishedKeys
-from tests.support.authorization_server import AuthorizationServer, authorization_server
+from tests.support.servers.authorization_server import AuthorizationServer, authorization_server
 
 HOUR_S = 3600.0
 

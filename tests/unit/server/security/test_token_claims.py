@@ -6,8 +6,8 @@ import pytest
 
 from kcli_server.model.features import LEVELS
 from kcli_server.node import CannotStart
-from tests.support.one_node import OneNode
-from tests.support.token_table import key_set
+from tests.support.apache_kafka.token_table import key_set
+from tests.support.server_parts.one_node import OneNode
 
 HANDLER = "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler"
 LISTENER = f"""

@@ -8,7 +8,7 @@ import pytest
 from kcli_server.model.listener_config import Listener
 from kcli_server.security.bearer_tokens import TokenRejected
 from kcli_server.security.listener_access import listener_access
-from tests.support.token_table import CONFIG, TABLE, UNSECURED, UNVERIFIED, Case, key_set, token
+from tests.support.apache_kafka.token_table import CONFIG, TABLE, UNSECURED, UNVERIFIED, Case, key_set, token
 
 NOW_S = 1_800_000_000
 LISTENER = Listener("CLIENTS", "", 9094, "SASL_PLAINTEXT")

@@ -34,8 +34,8 @@ from kcli_protocol.messages import describe_topic_partitions as describing
 from kcli_protocol.messages import incremental_alter_configs as altering
 from kcli_protocol.messages import list_partition_reassignments as moving
 from kcli_protocol.messages import metadata
-from tests.support.scripted import ScriptedBroker
-from tests.support.scripted_admin import ID, TEXT_ID, admin, listed
+from tests.support.fake_brokers.scripted import ScriptedBroker
+from tests.support.fake_brokers.scripted_admin import ID, TEXT_ID, admin, listed
 
 
 def page(name: str, *ids: int, cursor: tuple[str, int] | None = None) -> describing.DescribeTopicPartitionsResponse:

@@ -1,8 +1,8 @@
 """How long a blocking connection stays usable."""
 
 from kcli.client.admin.blocking_connection import BlockingConnection
-from tests.support.hasty import Hasty
-from tests.support.sasl_frames import DONE, VERSIONS, WELCOME, broker, plain
+from tests.support.fake_brokers.hasty import Hasty
+from tests.support.server_parts.sasl_frames import DONE, VERSIONS, WELCOME, broker, plain
 
 
 def test_connection_is_not_reused_shortly_before_its_sasl_session_expires() -> None:

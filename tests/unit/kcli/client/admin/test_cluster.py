@@ -5,8 +5,8 @@ from kcli_protocol.messages import add_raft_voter as adding
 from kcli_protocol.messages import describe_cluster as clusters
 from kcli_protocol.messages import describe_quorum as quorums
 from kcli_protocol.messages import unregister_broker as forgetting
-from tests.support.scripted import HANG_UP, ScriptedBroker
-from tests.support.scripted_admin import admin
+from tests.support.fake_brokers.scripted import HANG_UP, ScriptedBroker
+from tests.support.fake_brokers.scripted_admin import admin
 
 DIRECTORY = "JEXY6aqzQY-32P5TStzaFg"
 

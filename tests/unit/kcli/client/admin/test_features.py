@@ -8,8 +8,8 @@ from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.create_topics import CreatableTopicResult, CreateTopicsResponse
 from kcli_protocol.messages.unregister_controller import UnregisterControllerResponse
 from kcli_protocol.messages.update_features import UpdateFeaturesResponse
-from tests.support.scripted import ScriptedBroker
-from tests.support.scripted_admin import admin
+from tests.support.fake_brokers.scripted import ScriptedBroker
+from tests.support.fake_brokers.scripted_admin import admin
 
 
 def test_update_features_v0_sends_allow_downgrade() -> None:

@@ -19,9 +19,9 @@ from kcli_protocol.messages import metadata
 from kcli_protocol.messages import offset_commit as committing
 from kcli_protocol.messages import offset_delete as forgetting
 from kcli_protocol.messages import offset_fetch as fetching
-from tests.support.hasty import Hasty
-from tests.support.scripted import ScriptedBroker
-from tests.support.scripted_admin import admin
+from tests.support.fake_brokers.hasty import Hasty
+from tests.support.fake_brokers.scripted import ScriptedBroker
+from tests.support.fake_brokers.scripted_admin import admin
 
 
 def cluster(*brokers: ScriptedBroker) -> metadata.MetadataResponse:

@@ -18,8 +18,8 @@ from kcli_protocol.messages import describe_groups as describing
 from kcli_protocol.messages import find_coordinator as finding
 from kcli_protocol.messages import list_partition_reassignments as listing
 from kcli_protocol.messages import metadata
-from tests.support.scripted import HANG_UP, ScriptedBroker
-from tests.support.scripted_admin import admin
+from tests.support.fake_brokers.scripted import HANG_UP, ScriptedBroker
+from tests.support.fake_brokers.scripted_admin import admin
 from tests.support.thorough import seeds
 
 UNKNOWN_TOPIC, LOADING, EXISTS, BAD_PARTITIONS, NOT_CONTROLLER, NOT_THERE, NOT_MOVING = 3, 14, 36, 37, 41, 69, 85

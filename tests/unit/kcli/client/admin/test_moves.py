@@ -12,8 +12,8 @@ from kcli_protocol.messages import alter_replica_log_dirs as placing
 from kcli_protocol.messages import describe_log_dirs as describing
 from kcli_protocol.messages import elect_leaders as electing
 from kcli_protocol.messages import metadata
-from tests.support.scripted import HANG_UP, ScriptedBroker
-from tests.support.scripted_admin import admin
+from tests.support.fake_brokers.scripted import HANG_UP, ScriptedBroker
+from tests.support.fake_brokers.scripted_admin import admin
 
 
 def errors_of(results: Mapping[tuple[str, int], BrokerError | None]) -> dict[tuple[str, int], tuple[int, str] | None]:

@@ -12,9 +12,9 @@ from kcli_protocol.messages import fetch as fetching
 from kcli_protocol.messages import list_offsets as listing
 from kcli_protocol.messages import metadata
 from kcli_protocol.special_timestamps import MAX_TIMESTAMP
-from tests.support.hasty import Hasty
-from tests.support.scripted import HANG_UP, SILENCE, ScriptedBroker
-from tests.support.scripted_admin import admin
+from tests.support.fake_brokers.hasty import Hasty
+from tests.support.fake_brokers.scripted import HANG_UP, SILENCE, ScriptedBroker
+from tests.support.fake_brokers.scripted_admin import admin
 
 
 def led(broker: ScriptedBroker, *leaders: int, alive: int = 1) -> metadata.MetadataResponse:

@@ -1,8 +1,8 @@
 """Admin calls about client quotas."""
 
 from kcli_protocol.messages.describe_client_quotas import DescribeClientQuotasResponse, EntityData, EntryData, ValueData
-from tests.support.scripted import ScriptedBroker
-from tests.support.scripted_admin import admin
+from tests.support.fake_brokers.scripted import ScriptedBroker
+from tests.support.fake_brokers.scripted_admin import admin
 
 
 def test_describe_client_quotas_orders_user_before_client_id() -> None:

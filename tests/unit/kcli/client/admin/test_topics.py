@@ -15,9 +15,9 @@ from kcli_protocol.messages import describe_cluster as clusters
 from kcli_protocol.messages import elect_leaders as electing
 from kcli_protocol.messages import list_partition_reassignments as moving
 from kcli_protocol.messages import metadata
-from tests.support.hasty import Hasty
-from tests.support.scripted import ScriptedBroker
-from tests.support.scripted_admin import admin
+from tests.support.fake_brokers.hasty import Hasty
+from tests.support.fake_brokers.scripted import ScriptedBroker
+from tests.support.fake_brokers.scripted_admin import admin
 
 NOT_CONTROLLER = 41
 

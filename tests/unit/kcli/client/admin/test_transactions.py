@@ -14,8 +14,8 @@ from kcli_protocol.messages import init_producer_id as fencing
 from kcli_protocol.messages import list_transactions as listing
 from kcli_protocol.messages import metadata
 from kcli_protocol.messages import write_txn_markers as marking
-from tests.support.scripted import HANG_UP, ScriptedBroker
-from tests.support.scripted_admin import admin
+from tests.support.fake_brokers.scripted import HANG_UP, ScriptedBroker
+from tests.support.fake_brokers.scripted_admin import admin
 
 
 def around(broker: ScriptedBroker) -> dict[str, Any]:

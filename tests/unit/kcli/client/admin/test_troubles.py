@@ -12,9 +12,9 @@ from kcli_protocol.messages import create_topics as creating
 from kcli_protocol.messages import delete_topics as deleting
 from kcli_protocol.messages import metadata
 from kcli_protocol.messages.api_versions import ApiVersion, ApiVersionsResponse
-from tests.support.hasty import Hasty
-from tests.support.scripted import HANG_UP, SILENCE, ScriptedBroker
-from tests.support.scripted_admin import ID, TEXT_ID, admin, listed
+from tests.support.fake_brokers.hasty import Hasty
+from tests.support.fake_brokers.scripted import HANG_UP, SILENCE, ScriptedBroker
+from tests.support.fake_brokers.scripted_admin import ID, TEXT_ID, admin, listed
 
 SOON = {"request.timeout.ms": "1000"}  # for brokers that never respond
 

@@ -8,10 +8,10 @@ from kcli.client.connection.cluster_pin import ClusterPin
 from kcli.client.model import NewTopic, TopicPartition
 from kcli.client.pipeline.network import Network
 from kcli.errors import ClusterChanged
-from tests.support.log_broker import LogCluster
-from tests.support.readers import T0, filled, reader
-from tests.support.scripted_admin import admin
-from tests.support.senders import sender
+from tests.support.fake_brokers.log_broker import LogCluster
+from tests.support.fake_brokers.readers import T0, filled, reader
+from tests.support.fake_brokers.scripted_admin import admin
+from tests.support.fake_brokers.senders import sender
 
 CHANGED = "its id is other, and was c"
 

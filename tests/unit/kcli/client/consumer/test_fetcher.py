@@ -16,10 +16,10 @@ from kcli_protocol.records.batch import Record
 from kcli_protocol.records.build import build
 from kcli_protocol.records.control import EndTxn, batch_of
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
-from tests.support.log_broker import LogCluster
-from tests.support.message_sets import RECORDS, messages
-from tests.support.readers import T0, Reader, batch, filled, reader
-from tests.support.unhurried import Unhurried
+from tests.support.fake_brokers.log_broker import LogCluster
+from tests.support.fake_brokers.readers import T0, Reader, batch, filled, reader
+from tests.support.fake_brokers.unhurried import Unhurried
+from tests.support.sample_data.message_sets import RECORDS, messages
 
 
 @pytest.mark.parametrize("version", [4, 6, 8, 11, 12, 13, 17])

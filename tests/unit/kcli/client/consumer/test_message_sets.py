@@ -9,7 +9,7 @@ from kcli.client.pipeline import decoding
 from kcli.client.pipeline.decoding import Corrupt, FetchedBatch, OldMessageFormat
 from kcli.client.pipeline.encoding import OpenBatch
 from kcli_protocol.records.batch import APPEND_TIME, Record
-from tests.support.message_sets import GZIP, LZ4, NONE, NOW, RECORDS, SNAPPY, messages, sealed
+from tests.support.sample_data.message_sets import GZIP, LZ4, NONE, NOW, RECORDS, SNAPPY, messages, sealed
 
 
 def expected(magic: int, first: int = 0, *, gap: int = 0) -> list[Record]:

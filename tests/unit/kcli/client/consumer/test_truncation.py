@@ -6,10 +6,10 @@ from uuid import UUID
 import pytest
 
 from kcli.client.consumer.truncation import EpochEnd, LogPosition, LogTruncated, is_truncated
-from tests.support.log_broker import LogCluster
-from tests.support.open_ranges import opened
-from tests.support.partition_log import PartitionLog
-from tests.support.readers import T0, batch, filled, reader
+from tests.support.fake_brokers.log_broker import LogCluster
+from tests.support.fake_brokers.open_ranges import opened
+from tests.support.fake_brokers.partition_log import PartitionLog
+from tests.support.fake_brokers.readers import T0, batch, filled, reader
 from tests.support.thorough import seeds
 
 NEW = [b"new-%d" % number for number in range(40)]

@@ -31,11 +31,11 @@ from kcli_protocol import api, frames
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.api_versions import ApiVersion, ApiVersionsResponse, FinalizedFeatureKey
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic
-from tests.support.log_broker import LogCluster
-from tests.support.readers import T0
-from tests.support.readers import Reader as Consumer
-from tests.support.scripted import HANG_UP, SILENCE, ScriptedBroker
-from tests.support.senders import VALUES, Sender
+from tests.support.fake_brokers.log_broker import LogCluster
+from tests.support.fake_brokers.readers import T0
+from tests.support.fake_brokers.readers import Reader as Consumer
+from tests.support.fake_brokers.scripted import HANG_UP, SILENCE, ScriptedBroker
+from tests.support.fake_brokers.senders import VALUES, Sender
 
 VERSION = 7  # its header has no tags
 

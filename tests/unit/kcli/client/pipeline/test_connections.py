@@ -9,10 +9,10 @@ import pytest
 from kcli.client.connection import Connection
 from kcli.client.pipeline.network import Network
 from kcli.errors import HungUp
-from tests.support.log_broker import DROP, LOSE, MOVE, LogCluster
-from tests.support.readers import T0, filled, reader
-from tests.support.scripted import HANG_UP, ScriptedBroker
-from tests.support.senders import QUICK, VALUES, Sender, sender
+from tests.support.fake_brokers.log_broker import DROP, LOSE, MOVE, LogCluster
+from tests.support.fake_brokers.readers import T0, filled, reader
+from tests.support.fake_brokers.scripted import HANG_UP, ScriptedBroker
+from tests.support.fake_brokers.senders import QUICK, VALUES, Sender, sender
 from tests.support.thorough import seeds
 from tests.support.waiting import until
 

@@ -5,8 +5,8 @@ from contextlib import contextmanager
 
 import pytest
 
-from tests.support.log_broker import LogCluster
-from tests.support.readers import T0, Reader, filled, reader
+from tests.support.fake_brokers.log_broker import LogCluster
+from tests.support.fake_brokers.readers import T0, Reader, filled, reader
 
 LEADER, NEAR = 0, 1
 

@@ -5,7 +5,7 @@ import time
 from kcli.client.connection import Connection
 from kcli.client.pipeline.network import Network
 from kcli_protocol.messages import metadata
-from tests.support.scripted import ScriptedBroker
+from tests.support.fake_brokers.scripted import ScriptedBroker
 
 BROKER = metadata.MetadataResponseBroker(7, "127.0.0.1", 1)
 

@@ -11,7 +11,7 @@ from kcli.client.pipeline.decoding import own_records
 from kcli.client.producer.partition_queue import IN_THE_LOG, MAX_EPOCH, BufferUse, PartitionQueue, QueuedBatch
 from kcli.client.producer.produce_request import NO_RESPONSE
 from kcli_protocol.errors import ErrorCode
-from tests.support.partition_queues import AGAIN, CONFIGS, FAILED, ID, INVALID_RECORD, add, outbox
+from tests.support.fake_brokers.partition_queues import AGAIN, CONFIGS, FAILED, ID, INVALID_RECORD, add, outbox
 
 
 def taken(queue: PartitionQueue, now_ms: float = 0, linger_ms: float = 0) -> list[QueuedBatch]:

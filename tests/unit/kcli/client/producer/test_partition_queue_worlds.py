@@ -10,8 +10,8 @@ from kcli.client.pipeline.decoding import own_records
 from kcli.client.producer.partition_queue import IN_THE_LOG, QueuedBatch
 from kcli.client.producer.produce_request import NO_RESPONSE
 from kcli_protocol.errors import ErrorCode
-from tests.support.partition_log import PartitionLog
-from tests.support.partition_queues import CONFIGS, FAILED, ID, INVALID_RECORD, add, outbox
+from tests.support.fake_brokers.partition_log import PartitionLog
+from tests.support.fake_brokers.partition_queues import CONFIGS, FAILED, ID, INVALID_RECORD, add, outbox
 from tests.support.thorough import seeds
 
 

@@ -17,11 +17,11 @@ from kcli.client.producer.partitioner import partition_for_key
 from kcli.client.producer.sender import AMPLE_BYTES, EASE_MS, FailedRecords
 from kcli.errors import BrokerError, Failure, Unreachable
 from kcli_protocol.records import body
-from tests.support.log_broker import DROP, FORGET, LOSE, MOVE, STALL, LogCluster
-from tests.support.nodes import HOST
-from tests.support.senders import VALUES, Sender, sender
+from tests.support.fake_brokers.log_broker import DROP, FORGET, LOSE, MOVE, STALL, LogCluster
+from tests.support.fake_brokers.senders import VALUES, Sender, sender
+from tests.support.fake_brokers.unhurried import Unhurried
+from tests.support.servers.nodes import HOST
 from tests.support.thorough import seeds
-from tests.support.unhurried import Unhurried
 from tests.support.waiting import free_port, until
 
 INVALID_RECORD, NOT_ENOUGH_REPLICAS = 87, 19

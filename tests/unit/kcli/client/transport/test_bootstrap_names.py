@@ -5,7 +5,7 @@ import pytest
 from kcli.client.connection import Connection
 from kcli.client.transport.bootstrap_names import wait_for_names
 from kcli.errors import Unreachable
-from tests.support.hasty import Hasty
+from tests.support.fake_brokers.hasty import Hasty
 
 CONNECTION = Connection((("kafka-0", 9092), ("kafka-1", 9092)), {})
 

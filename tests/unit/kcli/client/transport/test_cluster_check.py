@@ -4,10 +4,10 @@ import pytest
 
 from kcli.client.transport import cluster_check
 from kcli.errors import ConfigurationError
-from tests.support.log_broker import LogCluster
-from tests.support.scripted import ScriptedBroker
-from tests.support.scripted_admin import admin
-from tests.support.senders import sender
+from tests.support.fake_brokers.log_broker import LogCluster
+from tests.support.fake_brokers.scripted import ScriptedBroker
+from tests.support.fake_brokers.scripted_admin import admin
+from tests.support.fake_brokers.senders import sender
 
 
 def named_brokers(broker: ScriptedBroker) -> list[tuple[str | None, int]]:

@@ -12,8 +12,8 @@ from kcli.client.transport import sockets
 from kcli.client.transport.deadlines import in_seconds
 from kcli.errors import Unreachable
 from kcli_protocol.messages.metadata import MetadataRequest
-from tests.support.dripping import dripping
-from tests.support.sasl_frames import VERSIONS, WELCOME, plain
+from tests.support.fake_brokers.dripping import dripping
+from tests.support.server_parts.sasl_frames import VERSIONS, WELCOME, plain
 
 TIMEOUT_S = 0.3
 SOME_FRAME = struct.pack(">ii", 400, 0)

@@ -20,7 +20,7 @@ from kcli.client.pipeline.broker_connection import open_connection
 from kcli.client.transport import sockets
 from kcli.client.transport.deadlines import Deadline, receive
 from kcli.errors import ConfigurationError, HungUp, Unreachable
-from tests.support.sasl_frames import DONE, VERSIONS, WELCOME, broker, plain
+from tests.support.server_parts.sasl_frames import DONE, VERSIONS, WELCOME, broker, plain
 
 
 @pytest.mark.parametrize(

@@ -11,8 +11,8 @@ from kcli.commands.client_metrics import otlp_metrics
 from kcli.errors import Failure
 from kcli_protocol.records.batch import ZSTD
 from kcli_protocol.records.compression import compress
+from tests.support.fake_admin.world_telemetry import field, metric
 from tests.support.thorough import tries
-from tests.support.world_telemetry import field, metric
 
 VALID = field(1, field(2, metric("latency{node=1}=0.25") + metric("requests=5")))
 

@@ -18,10 +18,10 @@ from kcli.client.model import Broker, Cluster
 from kcli.cluster import membership, node_configs
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.nodes import port_allocator
-from tests.support.broker import RunningKcli
-from tests.support.calls import Calls
+from tests.support.fake_admin.world import World, run
+from tests.support.running.calls import Calls
+from tests.support.servers.broker import RunningKcli
 from tests.support.waiting import free_port, free_ports, responds, until
-from tests.support.world import World, run
 
 SCHEMA = json.loads((Path(__file__).parents[5] / "schemas/output/cluster.schema.json").read_text())
 

@@ -13,7 +13,7 @@ from kcli.cluster import processes
 from kcli.commands.cluster.run import run as run_command
 from kcli.commands.cluster.up import up as up_command
 from kcli.testing import Cluster
-from tests.support import in_process
+from tests.support.running import in_process
 from tests.support.waiting import free_ports, until
 
 SECONDS = 60

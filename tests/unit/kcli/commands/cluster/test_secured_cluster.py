@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from kcli import cli
-from tests.support.broker import kcli
+from tests.support.servers.broker import kcli
 
 ACL = ["--allow-principal", "User:user", "--operation", "All", "--topic", "*", "--group", "*"]
 

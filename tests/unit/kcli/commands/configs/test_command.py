@@ -8,8 +8,8 @@ import pytest
 from kcli.commands.configs import plan
 from kcli.commands.configs.entities import ConfigEntities
 from kcli.errors import ConfigurationError
-from tests.support.schemas import validate
-from tests.support.world import Script, run
+from tests.support.fake_admin.world import Script, run
+from tests.support.project.schemas import validate
 
 SCHEMA = json.loads((Path(__file__).parents[5] / "schemas/output/configs.schema.json").read_text())
 

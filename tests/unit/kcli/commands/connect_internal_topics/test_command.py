@@ -10,7 +10,7 @@ import pytest
 from kcli.client.model import Broker, NewTopic
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
-from tests.support.world import World, run
+from tests.support.fake_admin.world import World, run
 
 SCHEMA = json.loads((Path(__file__).parents[5] / "schemas/output/connect-internal-topics.schema.json").read_text())
 WORKER = "bootstrap.servers=host1:9092\n" + "".join(

@@ -12,8 +12,8 @@ import jsonschema
 import pytest
 
 from kcli.client.model import TopicPartition
-from tests.support.consoles import SCHEMAS, SECONDS, Kcli, fill, numbers
-from tests.support.log_broker import LogCluster
+from tests.support.fake_brokers.log_broker import LogCluster
+from tests.support.running.consoles import SCHEMAS, SECONDS, Kcli, fill, numbers
 from tests.support.waiting import until
 
 

@@ -8,8 +8,8 @@ from kcli.client.model import TopicPartition
 from kcli.client.producer.partitioner import partition_for_key
 from kcli_protocol.records.batch import Record
 from kcli_protocol.records.build import build
-from tests.support.consoles import SECONDS, fill, numbers
-from tests.support.log_broker import OUT_OF_RANGE
+from tests.support.fake_brokers.log_broker import OUT_OF_RANGE
+from tests.support.running.consoles import SECONDS, fill, numbers
 
 SECOND = "with timestamps from 1970-01-01T00:00:01Z to 1970-01-01T00:00:01Z"
 

@@ -14,8 +14,8 @@ import pytest
 
 from kcli.commands.console_producer import TuningOptions, producer_configs
 from kcli.commands.console_producer.sender import MAX_REPORTED
-from tests.support.consoles import SCHEMAS, SECONDS, Kcli, fill
-from tests.support.log_broker import DROP, LOSE, MESSAGE_TOO_LARGE
+from tests.support.fake_brokers.log_broker import DROP, LOSE, MESSAGE_TOO_LARGE
+from tests.support.running.consoles import SCHEMAS, SECONDS, Kcli, fill
 from tests.support.waiting import until
 
 

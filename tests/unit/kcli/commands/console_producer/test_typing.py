@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.consoles import SECONDS, Kcli
-from tests.support.log_broker import STALL
-from tests.support.terminal import Terminal
+from tests.support.fake_brokers.log_broker import STALL
+from tests.support.running.consoles import SECONDS, Kcli
+from tests.support.running.terminal import Terminal
 from tests.support.waiting import until
 
 UP, LEFT = b"\x1b[A", b"\x1b[D"

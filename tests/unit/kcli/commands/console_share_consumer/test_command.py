@@ -15,8 +15,8 @@ from kcli.records.consoles.runs import UnprintableRecord
 from kcli.records.render.console import Json, Text
 from kcli_protocol.messages.find_coordinator import FindCoordinatorResponse
 from kcli_protocol.messages.metadata import MetadataResponse, MetadataResponseBroker
-from tests.support.scripted import ScriptedBroker
-from tests.support.world import run
+from tests.support.fake_admin.world import run
+from tests.support.fake_brokers.scripted import ScriptedBroker
 
 SCHEMA = json.loads((Path(__file__).parents[5] / "schemas/output/console-share-consumer.schema.json").read_text())
 KEY = TopicPartition("t", 0)

@@ -10,8 +10,8 @@ import pytest
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset
-from tests.support.terminal import TerminalText
-from tests.support.world import Script, World, run
+from tests.support.fake_admin.world import Script, World, run
+from tests.support.running.terminal import TerminalText
 
 SCHEMA = json.loads((Path(__file__).parents[5] / "schemas/output/consumer-groups.schema.json").read_text())
 RESET = "--reset-offsets --group app --topic t --to-offset 3"
@@ -193,7 +193,7 @@ def test_names_are_escaped_on_a_terminal_but_not_in_a_pipe(world: World, tmp_pat
     world.groups[name] = world.groups["app"]._replace(id=name)
     assert run_command("--list", world, tmp_path)[0].splitlines() == ["\x1b[31mprod\x1b[0m", "app", "busy"]
     screen = TerminalText()
-    with mock.patch("tests.support.world.io.StringIO", side_effect=[screen, screen]):
+    with mock.patch("tests.support.fake_admin.world.io.StringIO", side_effect=[screen, screen]):
         run_command(f"--describe --group {name}", world, tmp_path)
     assert "Consumer group '\\x1b[31mprod\\x1b[0m' has no active members." in screen.getvalue()
     assert "\x1b" not in screen.getvalue()

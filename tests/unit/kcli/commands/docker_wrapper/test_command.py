@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from kcli.commands.docker_wrapper.plan import server_properties
-from tests.support.world import run
+from tests.support.fake_admin.world import run
 
 SETUP = "run-class kafka.docker.KafkaDockerWrapper setup -D default -M mounted -F final"
 NODE = "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@localhost:9093\nlog.dirs=data\n"

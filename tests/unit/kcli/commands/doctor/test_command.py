@@ -7,7 +7,7 @@ import jsonschema
 import pytest
 
 from kcli.doctor.plan import CHECKS
-from tests.support.world import Script, World, run
+from tests.support.fake_admin.world import Script, World, run
 
 ROOT = Path(__file__).parents[5]
 SCHEMA = json.loads((ROOT / "schemas/output/doctor.schema.json").read_text())

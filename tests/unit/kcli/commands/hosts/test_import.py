@@ -12,7 +12,7 @@ from kcli.errors import Failure
 from kcli.files import documents, yaml_edits
 from kcli.server_files import unknown_node_configs
 from kcli_protocol.properties import parse
-from tests.support import datadriven
+from tests.support.golden_files import datadriven
 
 CLUSTER_ID = "8oKgTfwXTvOPGWGdX6gbcQ"
 

@@ -36,7 +36,7 @@ from kcli.commands.hosts.plan.data_directories import FORMATTED
 from kcli.errors import Failure
 from kcli.files import documents
 from kcli.text import shell_commands
-from tests.support import datadriven
+from tests.support.golden_files import datadriven
 
 ROOT = Path(__file__).parents[5]
 SCHEMA = jsonschema.Draft202012Validator(json.loads((ROOT / "schemas/output/hosts.schema.json").read_text()))

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.broker import Broker, kcli
+from tests.support.servers.broker import Broker, kcli
 from tests.support.waiting import free_port
 
 LEADERS = "kafka.server:type=ReplicaManager,name=LeaderCount"

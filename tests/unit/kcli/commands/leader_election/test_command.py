@@ -6,8 +6,8 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from tests.support.terminal import TerminalText
-from tests.support.world import Script, World, run
+from tests.support.fake_admin.world import Script, World, run
+from tests.support.running.terminal import TerminalText
 
 SCHEMA = json.loads((Path(__file__).parents[5] / "schemas/output/leader-election.schema.json").read_text())
 ALL = "--election-type preferred --all-topic-partitions"

@@ -6,7 +6,7 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from tests.support.world import Script, run
+from tests.support.fake_admin.world import Script, run
 
 SCHEMAS = Path(__file__).parents[5] / "schemas"
 OUTPUT = jsonschema.Draft202012Validator(json.loads((SCHEMAS / "output/manifest.schema.json").read_text()))

@@ -11,9 +11,9 @@ from kcli.errors import Failure
 from kcli.manifests import execution, journal
 from kcli.manifests.plan.access import AccessChange, Use, own_losses, warnings
 from kcli.manifests.plan.diff import make_plan
-from tests.support.manifest_texts import read
-from tests.support.terminal import TerminalText
-from tests.support.world import World
+from tests.support.fake_admin.world import World
+from tests.support.running.terminal import TerminalText
+from tests.support.sample_data.manifest_texts import read
 from tests.unit.kcli.commands.manifest.conftest import Place
 
 BEFORE = """topic orders 1:1:1 2:2:2

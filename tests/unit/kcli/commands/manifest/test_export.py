@@ -14,9 +14,9 @@ from kcli.manifests.kinds.quotas import ENTITY_TYPES, parse_entity
 from kcli.manifests.model import Severity
 from kcli.manifests.notation import acl_sentences
 from kcli.manifests.plan import diff
-from tests.support.manifest_texts import SCHEMA, read
+from tests.support.fake_admin.world import World
+from tests.support.sample_data.manifest_texts import SCHEMA, read
 from tests.support.thorough import tries
-from tests.support.world import World
 
 WORDS = ["*", "**", "a*", "no", "null", "~", "1.10", "007", "1e3", "0x1F", "7d", "<<", "<default>", "${HOME}", "$${a}"]
 WORDS += [

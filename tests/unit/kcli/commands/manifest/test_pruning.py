@@ -7,7 +7,7 @@ from kcli.manifests import files, kinds, yaml_nodes
 from kcli.manifests.cluster_state import read_state
 from kcli.manifests.plan import diff, pruning
 from kcli.manifests.plan.pruning import Authentication
-from tests.support.manifest_texts import read
+from tests.support.sample_data.manifest_texts import read
 
 CLUSTER = """topic _schemas 1:1:1
     set _schemas cleanup.policy=compact

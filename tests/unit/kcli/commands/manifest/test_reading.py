@@ -9,7 +9,7 @@ from kcli.errors import ConfigurationError
 from kcli.manifests import kinds, render
 from kcli.manifests.model import Resource
 from kcli.manifests.notation import acl_sentences
-from tests.support.manifest_texts import SCHEMA, read
+from tests.support.sample_data.manifest_texts import SCHEMA, read
 from tests.unit.kcli.commands.manifest.conftest import SCHEMAS
 
 

@@ -9,8 +9,8 @@ import pytest
 
 from kcli.client.connection import Connection
 from kcli.client.model import ZERO_ID, Broker, Quorum, QuorumNode, QuorumReplica
-from tests.support import world as worlds
-from tests.support.world import World
+from tests.support.fake_admin import world as worlds
+from tests.support.fake_admin.world import World
 
 SCHEMA = json.loads((Path(__file__).parents[5] / "schemas/output/metadata-quorum.schema.json").read_text())
 DIRECTORY = "JEXY6aqzQY-32P5TStzaFg"

@@ -21,9 +21,9 @@ from kcli.server_files import metadata_image, metadata_tree
 from kcli_protocol.records import build
 from kcli_protocol.records.batch import Record
 from kcli_server.metadata.record_format import encode
-from tests.support import metadata_files
-from tests.support.terminal import SECONDS, Terminal
-from tests.support.world import run
+from tests.support.fake_admin.world import run
+from tests.support.running.terminal import SECONDS, Terminal
+from tests.support.sample_data import metadata_files
 
 ROOT = Path(__file__).parents[5]
 SCHEMA = json.loads((ROOT / "schemas/output/metadata-shell.schema.json").read_text())

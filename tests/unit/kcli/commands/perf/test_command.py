@@ -13,7 +13,7 @@ import jsonschema
 import pytest
 
 from kcli.perf import hdr_histogram
-from tests.support.consoles import SCHEMAS, SECONDS, Kcli, fill, numbers
+from tests.support.running.consoles import SCHEMAS, SECONDS, Kcli, fill, numbers
 
 SCHEMA = json.loads((SCHEMAS / "perf.schema.json").read_text())
 

@@ -10,9 +10,9 @@ from kcli.commands.perf.merging import merge_runs, summary
 from kcli.errors import ConfigurationError
 from kcli.perf import json_results
 from kcli.perf.model import Latencies, StatsWindow
-from tests.support.consoles import SCHEMAS, Kcli, fill, numbers
-from tests.support.schemas import validate
-from tests.support.world import run
+from tests.support.fake_admin.world import run
+from tests.support.project.schemas import validate
+from tests.support.running.consoles import SCHEMAS, Kcli, fill, numbers
 
 NOON_MS = 1_767_268_800_000
 

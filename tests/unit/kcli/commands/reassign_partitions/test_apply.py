@@ -10,8 +10,8 @@ import pytest
 
 from kcli.reassignments.runs.stop_requests import Stopped, StopRequests
 from kcli.reassignments.throttles.throttle_configs import DIRECTORY_RATE
-from tests.support.terminal import TerminalText
-from tests.support.world import Script, World, run
+from tests.support.fake_admin.world import Script, World, run
+from tests.support.running.terminal import TerminalText
 
 SCHEMAS = Path(__file__).parents[5] / "schemas"
 SCHEMA = json.loads((SCHEMAS / "output/reassign-partitions.schema.json").read_text())

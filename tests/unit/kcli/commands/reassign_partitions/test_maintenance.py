@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.support.world import Script, run
+from tests.support.fake_admin.world import Script, run
 
 
 @pytest.fixture

@@ -3,8 +3,8 @@
 import pytest
 
 from kcli.client.model.replicas import ReplicaData
-from tests.support.readers import batch
-from tests.support.world import Script, run
+from tests.support.fake_admin.world import Script, run
+from tests.support.fake_brokers.readers import batch
 
 
 @pytest.mark.parametrize("policy", ["delete", "compact", "compact,delete"])

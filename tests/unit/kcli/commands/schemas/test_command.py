@@ -12,7 +12,7 @@ from kcli import cli
 from kcli.commands.schemas import plan, render
 from kcli.records.registry import AVRO, JSON, PROTOBUF, Reference, Schema
 from kcli.testing import Cluster
-from tests.support.schemas import validate
+from tests.support.project.schemas import validate
 
 OUTPUT_SCHEMA = json.loads((Path(__file__).parents[5] / "schemas/output/schemas.schema.json").read_text())
 ID, NOTE = {"name": "id", "type": "long"}, {"name": "note", "type": ["null", "string"], "default": None}

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.schemas import validate
-from tests.support.world import Script, run
+from tests.support.fake_admin.world import Script, run
+from tests.support.project.schemas import validate
 
 SCHEMA = json.loads((Path(__file__).parents[5] / "schemas/output/share-groups.schema.json").read_text())
 WORLD = """broker 1

@@ -18,7 +18,7 @@ from kcli.records.registry import AVRO, JSON, PROTOBUF, Reference, RegistryUnrea
 from kcli.records.serialization import Notation
 from kcli.records.serialization.decoder import RecordDecoder
 from kcli.records.serialization.encoder import schema_encoder
-from tests.support.memory_schemas import MemorySchemas
+from tests.support.sample_data.memory_schemas import MemorySchemas
 from tests.support.thorough import seeds
 
 MILLIS = {"type": "long", "logicalType": "timestamp-millis"}

@@ -11,8 +11,8 @@ from confluent_kafka import Producer
 
 from kcli import cli
 from kcli.records.serialization import framing
-from tests.support.broker import Broker
-from tests.support.nodes import free_port
+from tests.support.servers.broker import Broker
+from tests.support.servers.nodes import free_port
 
 START_MS, MINUTE_MS = 1_767_225_600_000, 60_000  # 2026-01-01
 

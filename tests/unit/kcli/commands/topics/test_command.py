@@ -10,8 +10,8 @@ import yaml
 
 from kcli.client.model import Reassignment
 from kcli.topics.render.topics import listed_names, question
-from tests.support.terminal import TerminalText
-from tests.support.world import Script, World, run
+from tests.support.fake_admin.world import Script, World, run
+from tests.support.running.terminal import TerminalText
 
 SCHEMA = json.loads((Path(__file__).parents[5] / "schemas/output/topics.schema.json").read_text())
 

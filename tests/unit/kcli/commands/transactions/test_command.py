@@ -7,7 +7,7 @@ from typing import Any
 import jsonschema
 import pytest
 
-from tests.support.world import Script, World, run
+from tests.support.fake_admin.world import Script, World, run
 
 SCHEMA = json.loads((Path(__file__).parents[5] / "schemas/output/transactions.schema.json").read_text())
 

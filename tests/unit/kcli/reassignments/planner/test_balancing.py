@@ -12,8 +12,7 @@ from kcli.reassignments.planner.balancing import balance, copied_bytes, place
 from kcli.reassignments.planner.balancing.shares import fair_shares
 from kcli.reassignments.planner.balancing.skew import Overload, measure_skew
 from kcli.reassignments.plans.controller_rules import controller_of, find_obstacle
-from tests.support.thorough import seeds
-from tests.support.uneven_clusters import (
+from tests.support.sample_data.uneven_clusters import (
     GOAL,
     MIXED_DISKS_GOAL,
     balance_of,
@@ -22,6 +21,7 @@ from tests.support.uneven_clusters import (
     stored_bytes,
     uneven_cluster,
 )
+from tests.support.thorough import seeds
 
 GB = 10**9
 KINDS = {

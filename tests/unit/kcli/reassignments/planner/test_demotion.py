@@ -7,7 +7,7 @@ from kcli.client.model.moves import RecordedReassignment, TargetReplicas
 from kcli.errors import Failure
 from kcli.reassignments.model import Release, TopicRule
 from kcli.reassignments.planner.demotion import demote, remaining_leaderships, restore_orders
-from tests.support.replica_layouts import text
+from tests.support.sample_data.replica_layouts import text
 
 T0, T1 = TopicPartition("t", 0), TopicPartition("t", 1)
 

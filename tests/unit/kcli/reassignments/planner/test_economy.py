@@ -11,8 +11,7 @@ from kcli.reassignments.planner.balancing import balance, copied_bytes
 from kcli.reassignments.planner.balancing.noise import standing, worth_in_bytes
 from kcli.reassignments.planner.balancing.numbered import NumberedLayout
 from kcli.reassignments.planner.balancing.replicas import ReplicaAssignment
-from tests.support.thorough import seeds
-from tests.support.uneven_clusters import (
+from tests.support.sample_data.uneven_clusters import (
     balance_of,
     carried_out,
     copied_share,
@@ -20,6 +19,7 @@ from tests.support.uneven_clusters import (
     uneven_cluster,
     with_noise,
 )
+from tests.support.thorough import seeds
 
 GB = 10**9
 

@@ -16,7 +16,7 @@ from kcli.reassignments.planner.balancing.skew import measure_skew
 from kcli.reassignments.planner.replica_placement import apply_rules, drain, set_replication_factor, with_rules
 from kcli.reassignments.plans.controller_rules import controller_of, find_obstacle
 from kcli.reassignments.plans.directories import broker_disks, order_moves
-from tests.support.replica_layouts import text
+from tests.support.sample_data.replica_layouts import text
 from tests.support.thorough import seeds
 
 GB = 10**9

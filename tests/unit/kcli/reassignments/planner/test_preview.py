@@ -3,7 +3,7 @@
 from kcli.client.model import TopicPartition
 from kcli.reassignments.model import BrokerChange, BrokerLoad, Disk, MovePreview
 from kcli.reassignments.planner.preview import preview
-from tests.support.replica_layouts import text
+from tests.support.sample_data.replica_layouts import text
 
 LAYOUT = text("0:12 1:23", "1a 2b 3c", "0:100 1:50")
 

@@ -12,7 +12,7 @@ from kcli.commands.reassign_partitions.plan.equal_counts import balance, balance
 from kcli.errors import Failure
 from kcli.reassignments.model import PlacementRule, ReplicaLayout, Replicas
 from kcli.reassignments.planner.replica_placement import BrokerLoads, apply_rules, drain, set_replication_factor
-from tests.support.replica_layouts import text
+from tests.support.sample_data.replica_layouts import text
 from tests.support.thorough import tries
 
 RACKS = ("a", "b", "c", None)

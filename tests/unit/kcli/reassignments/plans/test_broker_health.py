@@ -13,7 +13,7 @@ from kcli.reassignments.planner.obstacles import left_out_brokers
 from kcli.reassignments.planner.preview import disk_limit_warnings, preview
 from kcli.reassignments.planner.replica_placement import drain
 from kcli_protocol.errors import ErrorCode
-from tests.support.uneven_clusters import carried_out, uneven_cluster
+from tests.support.sample_data.uneven_clusters import carried_out, uneven_cluster
 
 GB = 10**9
 OFFLINE = LogDirectory("/failed", ErrorCode.KAFKA_STORAGE_ERROR, ())

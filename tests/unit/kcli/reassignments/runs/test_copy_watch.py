@@ -7,8 +7,8 @@ from kcli.client.model.moves import ANY, LogDirectory, ReassignmentPlan, StoredR
 from kcli.reassignments.runs import journal
 from kcli.reassignments.runs.apply_options import ApplyOptions
 from kcli.reassignments.throttles.throttle_configs import LEADER_RATE
-from tests.support.operator import Operator
-from tests.support.world import World
+from tests.support.fake_admin.world import World
+from tests.support.running.operator import Operator
 
 MB = 1_000_000
 KEY, BROKERS = TopicPartition("orders", 0), (1, 2, 3)

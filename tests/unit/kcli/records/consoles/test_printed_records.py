@@ -12,7 +12,7 @@ from kcli.records.serialization import framing
 from kcli.records.serialization.decoder import RecordDecoder
 from kcli.records.serialization.encoder import schema_encoder
 from kcli_protocol.records.batch import Record
-from tests.support.memory_schemas import MemorySchemas
+from tests.support.sample_data.memory_schemas import MemorySchemas
 
 EVENTS = 'syntax = "proto3"; package shop; message Opened { string id = 1; } message Closed { string id = 1; }'
 NOTE = {

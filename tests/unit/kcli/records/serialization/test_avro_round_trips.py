@@ -16,7 +16,7 @@ import pytest
 from kcli.records.serialization import Notation
 from kcli.records.serialization.avro_codec import AvroCodec
 from kcli.text import exact_json
-from tests.support.edge_values import DOUBLES, FLOATS, integers
+from tests.support.sample_data.edge_values import DOUBLES, FLOATS, integers
 from tests.support.thorough import tries
 
 # Use few names and strings, so that branches often look alike and fields are named like branches.

@@ -19,7 +19,7 @@ from kcli.records.serialization.decoder import Decoded, RecordDecoder
 from kcli.records.serialization.encoder import format_encoder, schema_encoder
 from kcli.records.serialization.formats import Format
 from kcli_schemas.proto_compiler import compile_schema
-from tests.support.memory_schemas import MemorySchemas
+from tests.support.sample_data.memory_schemas import MemorySchemas
 from tests.support.thorough import tries
 
 USER = {"type": "record", "name": "shop.User", "fields": [{"name": "name", "type": "string"}]}

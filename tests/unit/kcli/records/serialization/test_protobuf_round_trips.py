@@ -12,7 +12,7 @@ from kcli.records.serialization import Notation
 from kcli.records.serialization.protobuf_codec import ProtobufSchema
 from kcli.text import exact_json
 from kcli_schemas.proto_compiler import compile_schema
-from tests.support.edge_values import DOUBLES, FLOATS, integers
+from tests.support.sample_data.edge_values import DOUBLES, FLOATS, integers
 
 MESSAGES = 40
 KEYS = ("int32", "int64", "uint32", "uint64", "sint32", "sint64", "fixed32", "sfixed64", "bool", "string")

@@ -24,8 +24,8 @@ from kcli_server.metadata.image import Topic
 from kcli_server.model.coordination import Cancel, Decision, Entry, Now, Producer, Respond, Timer
 from kcli_server.model.log_configs import LogConfig
 from tests.sim.loop import simulate
-from tests.support.broker_partition import World, registered
-from tests.support.logs import FixedClock
+from tests.support.server_parts.broker_partition import World, registered
+from tests.support.server_parts.logs import FixedClock
 
 TWO = NodeId(2)
 

@@ -8,7 +8,7 @@ from kcli_protocol.messages.produce import PartitionProduceResponse, ProduceResp
 from kcli_protocol.records.batch import Record
 from kcli_protocol.records.build import build
 from kcli_server.broker.partitions.delayed_produce import ALL, DelayedProduce
-from tests.support.broker_partition import TWO, World, registered
+from tests.support.server_parts.broker_partition import TWO, World, registered
 
 MINE, THEIRS = registered(replicas=(1, 2), isr=(1, 2)), registered(2, 1, (1, 2), (1, 2), partition_epoch=1)
 

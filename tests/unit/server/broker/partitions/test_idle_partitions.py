@@ -14,7 +14,7 @@ from kcli_server.replication.fetch_sessions import (
     SessionPartition,
 )
 from kcli_server.replication.partition_leader import ProposeIsr
-from tests.support.broker_partition import ID, TWO, US, World, registered
+from tests.support.server_parts.broker_partition import ID, TWO, US, World, registered
 
 AT_START = FetchPartition(0, 4, 0)
 

@@ -11,7 +11,7 @@ from kcli_server.broker.partitions.purgatory import DelayedFetch, ReplicationWai
 from kcli_server.log.partition_log import AppendOrigin
 from kcli_server.model.log_configs import LogConfig
 from kcli_server.replication.partition_leader import ProposeIsr
-from tests.support.broker_partition import TWO, US, World, registered
+from tests.support.server_parts.broker_partition import TWO, US, World, registered
 
 
 def code(act: Callable[[], object]) -> ErrorCode:

@@ -14,7 +14,7 @@ from kcli_protocol.messages.alter_partition import (
 from kcli_server.broker.partitions.partition import Partition
 from kcli_server.broker.replication.alter_partition_manager import AlterPartitionManager
 from kcli_server.net.node_client import Unreachable
-from tests.support.broker_partition import ID, THREE, TWO, US, World, registered
+from tests.support.server_parts.broker_partition import ID, THREE, TWO, US, World, registered
 
 
 class Controller:

@@ -18,7 +18,7 @@ from kcli_server.metadata import metadata_records as r
 from kcli_server.metadata.controller import brokers, reassignments
 from kcli_server.metadata.delta import apply_records
 from kcli_server.metadata.image import RECOVERED, Image
-from tests.support.partition_moves import BAD, DONE, cancelled, listed, move, moved, synced
+from tests.support.server_parts.partition_moves import BAD, DONE, cancelled, listed, move, moved, synced
 from tests.unit.server.metadata.controller.partition_images import (
     FIVE,
     FOUR,

@@ -10,7 +10,7 @@ from kcli_protocol.messages.unregister_broker import UnregisterBrokerRequest
 from kcli_server.metadata.controller import brokers, topics
 from kcli_server.metadata.delta import apply_records
 from kcli_server.metadata.image import Image
-from tests.support.partition_moves import BAD, cancelled, listed, move, moved, synced
+from tests.support.server_parts.partition_moves import BAD, cancelled, listed, move, moved, synced
 from tests.unit.server.metadata.controller.partition_images import (
     FIVE,
     FOUR,

@@ -27,12 +27,13 @@ from kcli.records.serialization import VALUE
 from kcli.records.serialization.decoder import record_decoder
 from kcli.records.serialization.framing import HEADERS, header_value, prefix
 from kcli_protocol.special_timestamps import EARLIEST
-from tests.support import clones
-from tests.support.broker import ROOT, Broker
-from tests.support.clients import produce
-from tests.support.clones import RandomTopics, admin_of, ends
-from tests.support.schemas import validate
+from tests.support import ROOT
+from tests.support.project.schemas import validate
+from tests.support.servers.broker import Broker
 from tests.support.waiting import free_port
+from tests.support.workloads import clones
+from tests.support.workloads.clients import produce
+from tests.support.workloads.clones import RandomTopics, admin_of, ends
 
 SCHEMA = json.loads((ROOT / "schemas" / "output" / "cluster.schema.json").read_text())
 
@@ -113,7 +114,7 @@ def stopped_clone(cluster: LocalCluster, source: Broker, *topics: str) -> None:
 
 
 def test_clone_of_a_time_range_has_the_source_records_before_and_after_a_pull(kcli: Kcli, source: Broker) -> None:
-    """`python -m tests.chaos.cloning` tries more seeds, with several brokers and with kills."""
+    """`python -m tests.campaigns.chaos.cloning` tries more seeds, with several brokers and with kills."""
     topics = RandomTopics(source.bootstrap, seed=1)
     topics.write(rounds=2)
     topics.delete_some()

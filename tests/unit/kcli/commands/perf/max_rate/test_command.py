@@ -8,11 +8,11 @@ from subprocess import PIPE, Popen
 
 import pytest
 
-from tests.support.broker import kcli
-from tests.support.consoles import SCHEMAS, SECONDS
-from tests.support.nodes import Node
-from tests.support.schemas import validate
-from tests.support.world import run
+from tests.support.fake_admin.world import run
+from tests.support.project.schemas import validate
+from tests.support.running.consoles import SCHEMAS, SECONDS
+from tests.support.servers.broker import kcli
+from tests.support.servers.nodes import Node
 
 BRIEF = ("--p99", "20s", "--max-rate", "100", "--step-duration", "40ms", "--duration", "40ms")
 

@@ -6,7 +6,7 @@ import pytest
 
 from kcli.commands.perf.max_rate import render
 from kcli.commands.perf.plan import compare_searches
-from tests.support.modelled_cluster import ModelledCluster
+from tests.support.sample_data.modelled_cluster import ModelledCluster
 
 MINUTE_MS = 60_000
 

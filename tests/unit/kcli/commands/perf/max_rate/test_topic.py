@@ -6,7 +6,7 @@ from kcli.client.connection import Connection
 from kcli.commands.perf.max_rate.topic import SearchTopic
 from kcli.errors import Failure
 from kcli.perf.disk_check import Disk, bytes_until_full
-from tests.support.world import Script
+from tests.support.fake_admin.world import Script
 
 GB = 10**9
 

@@ -1,0 +1,1 @@
+"""Benchmarks that compare kcli with Apache Kafka: `make bench`."""

@@ -1,0 +1,170 @@
+"""Measures both systems in turn, round by round, so that a change of the machine's speed affects both.
+
+A table row has two series of measurements, one value per round. Its ratio is the ratio of the medians. The spread of
+the per-round ratios shows how reliable that ratio is.
+"""
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import ExitStack
+from enum import StrEnum
+from pathlib import Path
+from statistics import median
+from typing import NamedTuple, TypeVar
+
+from benchmarks.measures import Ran, level
+from benchmarks.stock import StockKafka
+from tests.support.servers.broker import Broker
+from tests.support.servers.nodes import Node
+
+K = TypeVar("K")
+T = TypeVar("T")
+AT_ONCE = {"log.segment.delete.delay.ms": "1000"}  # the data of one round is deleted before the next round
+Figures = tuple[Sequence[float], Sequence[float]]  # ours and Kafka's, one value per round
+
+
+class Table(StrEnum):
+    """A table of docs/performance.md: what its rows measure, and the titles of its two sides."""
+
+    subject: str
+    columns: tuple[str, ...]
+
+    def __new__(cls, name: str, subject: str, *columns: str) -> "Table":
+        table = str.__new__(cls, name)
+        table._value_ = name
+        table.subject = subject
+        table.columns = columns
+        return table
+
+    BROKER = "broker", "Brokers, with the same client", "kcli", "Apache Kafka"
+    BROKER_CPU = "broker_cpu", "Broker CPU time per producer flush", "kcli", "Apache Kafka"
+    TOOLS = "tools", "Tools, with the same broker", "kcli", "Apache Kafka"
+    PRODUCERS = "producers", "producer-perf-test and other tools, with the same broker", "kcli", "Other tool"
+    TOOL_CPU = "tool_cpu", "Tool CPU time per record", "kcli", "Apache Kafka"
+    LIBRDKAFKA = "librdkafka", "Tools and librdkafka, with the same broker", "kcli", "librdkafka"
+    SQL = "sql", "SQL on a topic, and DuckDB on a file", "kcli sql", "DuckDB"
+    PLANNER = "planner", "The reassignment planner"
+
+
+class Row(NamedTuple):
+    """One line of the results, with a figure for each round.
+
+    more_is_better  it is a throughput, and not a time or a size
+    table           where docs/performance.md shows it, if at all
+    headline        its label in the README, if it is shown there
+    compiled        the figures of the compiled build, if it was measured
+    """
+
+    what: str
+    unit: str
+    figures: Figures  # Kafka's series is empty if Kafka has no equivalent
+    more_is_better: bool = False
+    memory: Figures | None = None  # in MB, where it is meaningful
+    note: str = ""
+    table: Table | None = None
+    headline: str = ""
+    compiled: Sequence[float] = ()
+
+    @property
+    def of_compiled_build(self) -> "Row":
+        """The same comparison for the compiled build."""
+        return self._replace(figures=(self.compiled, self.figures[1]), compiled=())
+
+    @property
+    def ratio(self) -> float:
+        """How many times better our result is."""
+        return self._better(*map(median, self.figures))
+
+    @property
+    def spread(self) -> tuple[float, float]:
+        """The worst and the best round's ratio."""
+        ratios = [self._better(*pair) for pair in zip(*self.figures, strict=True)]
+        return min(ratios), max(ratios)
+
+    def _better(self, ours: float, theirs: float) -> float:
+        first, second = (ours, theirs) if self.more_is_better else (theirs, ours)
+        return first / second if second else float("inf")
+
+    def __str__(self) -> str:
+        ours, theirs = self.figures
+        start = f"{self.what:52}  {median(ours):10.2f} "
+        memory = "  {:6.0f} {:6.0f}".format(*map(median, self.memory)) if self.memory else ""
+        note = f"  {self.note}" if self.note else ""
+        if not theirs:
+            return f"{start}{'-':>10} {self.unit}{note}"
+        low, high = self.spread
+        spread = f"({low:.1f}..{high:.1f})"
+        if self.compiled:
+            note = f"  compiled: {median(self.compiled):.2f} {self.unit}, {self.of_compiled_build.ratio:.2f}x{note}"
+        return f"{start}{median(theirs):10.2f} {self.unit:4} {self.ratio:6.2f}x {spread:14}{memory}{note}".rstrip()
+
+
+def in_turn(
+    rounds: int, ours: Callable[[], T], theirs: Callable[[], T], *, written: int = 0
+) -> tuple[list[T], list[T]]:
+    """Call both sides alternately, `rounds` times, and return the results of each side.
+
+    written  bytes that a call writes, if that is a lot; the machine is then reset to the same state for each call
+    """
+    runs = in_turns(rounds, {"ours": ours, "theirs": theirs}, written=written)
+    return runs["ours"], runs["theirs"]
+
+
+def in_turns(rounds: int, sides: Mapping[K, Callable[[], T]], *, written: int = 0) -> dict[K, list[T]]:
+    """The same as `in_turn`, for any number of sides."""
+    runs: dict[K, list[T]] = {key: [] for key in sides}
+    for _ in range(rounds):
+        for key, call in sides.items():
+            if written:
+                level(written)
+            runs[key].append(call())
+    return runs
+
+
+def each(runs: tuple[Sequence[T], Sequence[T]], pick: Callable[[T], float]) -> Figures:
+    """Return one figure from each run of both sides."""
+    ours, theirs = runs
+    return [pick(run) for run in ours], [pick(run) for run in theirs]
+
+
+def processes(what: str, runs: tuple[Sequence[Ran], Sequence[Ran]]) -> Row:
+    """Return a row with the duration and the peak memory of whole processes."""
+    return Row(what, "s", each(runs, lambda run: run.seconds), False, each(runs, lambda run: run.peak_mb))
+
+
+def rates(what: str, size_mb: float, runs: tuple[Sequence[Ran], Sequence[Ran]]) -> Row:
+    """Return a row with the throughput for `size_mb`, and the peak memory."""
+    speeds, memory = each(runs, lambda run: size_mb / run.seconds), each(runs, lambda run: run.peak_mb)
+    return Row(what, "MB/s", speeds, True, memory)
+
+
+class Bench:
+    """The context of a benchmark section: its directory, its scale, and a lazily started node of each system."""
+
+    def __init__(self, stack: ExitStack, directory: Path, rounds: int, scale: float) -> None:
+        self.rounds, self.scale, self.directory, self.stack = rounds, scale, directory, stack
+        self._nodes: dict[type[Node], Node] = {}
+
+    def records(self, count: int) -> int:
+        """Return `count` scaled by the benchmark's scale, but at least 1000."""
+        return max(1000, int(count * self.scale))
+
+    @property
+    def ours(self) -> Node:
+        return self._node(Broker)
+
+    @property
+    def theirs(self) -> Node:
+        return self._node(StockKafka)
+
+    def both(self, do: Callable[[Node], T], *, written: int = 0) -> tuple[list[T], list[T]]:
+        """Call `do` with our node and with Kafka's, alternately (see `in_turn`)."""
+        ours, theirs = self.ours, self.theirs
+        return in_turn(self.rounds, lambda: do(ours), lambda: do(theirs), written=written)
+
+    def _node(self, kind: type[Node]) -> Node:
+        if kind not in self._nodes:
+            self._nodes[kind] = self.stack.enter_context(kind(self.directory / kind.__name__, AT_ONCE))
+        return self._nodes[kind]
+
+
+Section = Callable[[Bench], Iterator[Row]]

@@ -1,0 +1,154 @@
+"""Invariants that must hold after every run, checked against the cluster's actual state."""
+
+import re
+
+from tests.campaigns.interrupted_changes.runs import (
+    BEFORE_START,
+    ERROR,
+    OTHER_CLUSTER,
+    PROMPT,
+    REPLACED_TOPIC,
+    TIMEOUT,
+    changed_keys,
+)
+from tests.campaigns.interrupted_changes.site import CRASHED
+
+# A command that overwrites a change which it has seen must say so.
+REPORTED = "Somebody else"
+# A command may omit what it could not read from its plan or the journal, but must say so. A drain also works for a user
+# who may not cordon the broker.
+LEFT_OUT = re.compile("Stays: |cannot be undone|is not cordoned")
+# A planner avoids a broker whose log directories it could not read, so it makes another plan.
+OTHER_PLAN = "does not report its disk space"
+IDENTIFYING = ("Metadata", "DescribeCluster", "GET /v1/metadata/id")
+
+
+class Judge:
+    """Checks a run against the runs `clean` and `colleague_first`.
+
+    `clean` is the undisturbed run. `colleague_first` has the runs that start after each kind of concurrent change.
+    """
+
+    def __init__(self, stage, clean, colleague_first):
+        self._stage = stage
+        self._start = stage.start
+        self._clean = clean
+        self._colleague_first = colleague_first
+        self._planned = changed_keys(self._start, clean.facts)
+        # The plan includes what the command sets on its way, such as a throttle.
+        self._touched = self._planned.union(*(changed_keys(self._start, facts) for facts in clean.trace))
+
+    def violations(self, case, observed):
+        results = [observed.result, *(step[0] for step in observed[-3:] if step)]
+        if any(result.code == CRASHED or "Traceback" in result.output for result in results):
+            yield "a traceback"
+        if observed.result.code > 0 and not observed.result.output.strip():
+            yield "a failure without a message"
+        if case.interference in (ERROR, TIMEOUT) and OTHER_PLAN in observed.result.output:
+            return
+        if case.interference in (ERROR, TIMEOUT) and LEFT_OUT.search(observed.result.output):
+            yield from self._check_scope(observed)
+            return
+        if case.interference == OTHER_CLUSTER:
+            yield from self._check_takeover(case, observed)
+        elif observed.before is None:
+            yield from self._check_result(observed)
+        else:
+            yield from self._check_colleague(case, observed)
+        if observed.before is None and not observed.other:
+            yield from self._check_history(observed)
+            yield from self._check_recovery(observed)
+
+    def _check_takeover(self, case, observed):
+        """Check a run in which another cluster took over the address.
+
+        A command cannot detect this before it has seen a cluster ID.
+        """
+        if any(point.name in IDENTIFYING for point in observed.points[: case.position]):
+            if observed.other:
+                yield f"the other cluster was changed: {sorted(observed.other, key=str)}"
+            yield from self._check_result(observed)
+
+    def _check_result(self, observed):
+        if observed.result.code == 0 and observed.facts != self._clean.facts:
+            yield f"exit code 0 without the result: {_differences(self._clean.facts, observed.facts)}"
+        yield from self._check_scope(observed)
+
+    def _check_scope(self, observed):
+        if outside := changed_keys(self._start, observed.facts) - self._touched:
+            yield f"changed outside the plan: {sorted(outside, key=str)}"
+
+    def _check_history(self, observed):
+        if not self._clean.history:
+            return
+        outcomes = [entry.get("outcome", "done") for entry in observed.history]
+        has_result = all(observed.facts.get(key) == self._clean.facts.get(key) for key in self._planned)
+        if not outcomes and changed_keys(self._start, observed.facts) & self._planned:
+            yield "the history lacks a change that was made"
+        if outcomes == ["done"] and not has_result:
+            yield "the history calls a change done that was not made"
+        if observed.result.code == 0 and outcomes != [entry.get("outcome", "done") for entry in self._clean.history]:
+            yield f"exit code 0, but the history has {outcomes}"
+
+    def _check_recovery(self, observed):
+        if observed.repeated and observed.repeated[1] != self._clean.facts:
+            result, facts = observed.repeated
+            yield f"repeating does not finish it: {_differences(self._clean.facts, facts)}\n{result.output}"
+        for name, step in (("undo", observed.undone), ("undo after repeating", observed.undone_again)):
+            if step and step[0].code == 0 and self._clean.undone:
+                restored = (self._start, self._clean.undone[1])
+                if left := [
+                    key for key in self._touched if all(step[1].get(key) != facts.get(key) for facts in restored)
+                ]:
+                    yield f"{name} exits with 0, and leaves {sorted(left, key=str)}\n{step[0].output}"
+
+    def _check_colleague(self, case, observed):
+        theirs = changed_keys(observed.before, observed.after)
+        if case.interference == REPLACED_TOPIC:
+            topic = self._stage.scenario.topic
+            theirs |= {key for key in observed.after.keys() | observed.facts.keys() if topic in key}
+        first = self._colleague_first[case.interference]
+        ours = changed_keys(observed.after, observed.facts)
+        allowed = self._touched | changed_keys(first.after, first.facts) | theirs
+        if outside := ours - allowed:
+            yield f"changed outside the plan: {sorted(outside, key=str)}"
+        seen_before, seen_after = self._visibility(case, observed)
+        if seen_before and not seen_after:
+            return  # Kafka has no compare-and-set
+        if seen_before and ours & theirs and REPORTED not in observed.result.output:
+            yield f"overwritten in silence: {_differences(observed.after, observed.facts, theirs)}"
+        states = (observed.before, observed.facts)
+        has_result = all(any(facts.get(key) == self._clean.facts.get(key) for facts in states) for key in self._planned)
+        # Offsets that were chosen for a new topic are not those of the undisturbed run.
+        is_for_new_topic = (
+            not seen_before and case.interference == REPLACED_TOPIC and REPORTED in observed.result.output
+        )
+        if observed.result.code == 0 and not (has_result or observed.facts == first.facts or is_for_new_topic):
+            yield f"exit code 0 without the result: {_differences(first.facts, observed.facts)}"
+        is_left_alone = observed.undone and case.interference == REPLACED_TOPIC and not ours & theirs
+        if is_left_alone and (touched := changed_keys(observed.facts, observed.undone[1]) & theirs):
+            yield f"undo has changed the colleague's topic: {sorted(touched, key=str)}"
+
+    def _visibility(self, case, observed):
+        """Return whether the command had read the resource before the change, and could see the change in time.
+
+        These are two separate results, both about the concurrent change.
+
+        It could if it was at a prompt, if it reads the resource again before it sends a change, or if it sends none.
+        """
+        if case.position == BEFORE_START:
+            return True, True  # the user's earlier change has seen the previous topic
+        seen_by = self._stage.colleague(case.interference).seen_by
+        earlier, later = observed.points[: case.position], observed.points[case.position :]
+        seen_before = any(point.name.startswith(seen_by) for point in earlier)
+        for point in later:
+            if point.name == PROMPT or point.name.startswith(seen_by):
+                return seen_before, True
+            if point.is_change:
+                return True, False
+        return seen_before, True
+
+
+def _differences(expected, actual, keys=None):
+    different = changed_keys(expected, actual) if keys is None else changed_keys(expected, actual) & keys
+    return "; ".join(f"{key} is {actual.get(key)}, not {expected.get(key)}" for key in sorted(different, key=str))

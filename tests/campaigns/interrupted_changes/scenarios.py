@@ -1,0 +1,401 @@
+"""A scenario for each command that changes a cluster: a command line, a cluster, and a colleague's change.
+
+The colleague's change is concurrent with the command.
+"""
+
+import asyncio
+import json
+from collections.abc import Callable
+from typing import NamedTuple
+
+from kcli_protocol.messages import init_producer_id, produce
+from kcli_protocol.messages.create_topics import (
+    CreatableReplicaAssignment,
+    CreatableTopic,
+    CreatableTopicConfig,
+    CreateTopicsRequest,
+)
+from kcli_protocol.messages.delete_topics import DeleteTopicsRequest, DeleteTopicState
+from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest
+from kcli_protocol.messages.streams_group_heartbeat import (
+    StreamsGroupHeartbeatRequest,
+    Subtopology,
+    TopicInfo,
+    Topology,
+)
+from kcli_protocol.records.batch import Record
+from kcli_protocol.records.build import build
+from tests.campaigns.interrupted_changes.cluster import Layout
+
+
+class Colleague(NamedTuple):
+    """A concurrent change by another user: the command `line`, or without a line, a replacement of the topic.
+
+    The change is visible to requests whose name begins with `seen_by`.
+    """
+
+    seen_by: str
+    line: str | None = None
+
+
+class Scenario(NamedTuple):
+    """One call of a command.
+
+    command        the command's name in the table of conventions
+    given          the command lines that set up the cluster
+    prepare        further setup that needs raw requests of other clients
+    before         the user's own earlier changes, which an undo reverts
+    topic          the topic that a colleague replaces; None if the command is not about a topic
+    is_repeatable  whether a second call requests the same state, rather than a further change
+    ignored        kinds of facts that a repeated request may change
+    """
+
+    command: str
+    line: str
+    colleague: Colleague | None = None
+    given: tuple[str, ...] = ()
+    prepare: Callable | None = None
+    before: tuple[str, ...] = ()
+    topic: str | None = "orders"
+    layout: Layout = Layout()
+    is_repeatable: bool = True
+    ignored: tuple[str, ...] = ()
+
+
+async def replace_topic(cluster, name):
+    """Delete a topic and recreate it, again with two partitions, but with different records."""
+    replicas = [[0], [0]] if cluster.layout.brokers == 1 else [[0, 1], [1, 0]]
+    assignments = [CreatableReplicaAssignment(index, brokers) for index, brokers in enumerate(replicas)]
+    topic = CreatableTopic(name, -1, -1, assignments, [CreatableTopicConfig("retention.ms", "777600000")])
+    await cluster.call(DeleteTopicsRequest([DeleteTopicState(name)], [name], 5000))
+    await cluster.call(CreateTopicsRequest([topic], 5000))
+    await asyncio.sleep(0.5)
+    await _produce(cluster, name, 8)
+
+
+async def _produce(cluster, topic, count, transactional_id=None, **batch):
+    """Write to partition 0, which node 0 leads."""
+    now_ms = cluster.nodes[0].clock.timestamp_ms()
+    records = build([Record(offset, now_ms, b"key", b"v") for offset in range(count)], **batch)
+    topic_id = cluster[0].broker.image.topics[topic].topic_id
+    data = produce.TopicProduceData(topic, topic_id, [produce.PartitionProduceData(0, records)])
+    response = await cluster.call(produce.ProduceRequest(transactional_id, -1, 5000, [data]))
+    assert response.responses[0].partition_responses[0].error_code == 0, response
+
+
+def _records(count):
+    return "".join(f'{{"key": "k{number}", "value": "v", "partition": {number % 2}}}\n' for number in range(count))
+
+
+def _plan(*replicas):
+    partitions = [
+        {"topic": "orders", "partition": index, "replicas": assignment} for index, assignment in enumerate(replicas)
+    ]
+    return json.dumps({"version": 1, "partitions": partitions})
+
+
+def _schema(*fields):
+    field_definitions = [{"name": name, "type": "int", "default": 0} for name in fields]
+    return json.dumps({"type": "record", "name": "Order", "fields": field_definitions})
+
+
+FILES = {
+    "records.json": _records(10),
+    "dead-letters.json": '{"key": "ann", "value": "17", "headers": {"__streams.errors.topic": "orders"}}\n' * 2,
+    "plan.json": _plan([0, 2], [2, 0]),
+    "other-plan.json": _plan([1, 2]),
+    "reordered.json": _plan([1, 0], [0, 1]),
+    "rules.json": '{"rules": [{"topics": "orders", "brokers": [1, 2]}]}',
+    "a.avsc": _schema("a"),
+    "b.avsc": _schema("a", "b"),
+    "c.avsc": _schema("a", "c"),
+    "kafka.yaml": "topics:\n  orders: {partitions: 2, retention.ms: 5d}\n  refunds: {partitions: 1}\n",
+    "worker.properties": "bootstrap.servers={address}\ngroup.id=connect\n"
+    + "".join(
+        f"{kind}.storage.topic=connect-{kind}\n{kind}.storage.replication.factor=1\n"
+        for kind in ("config", "offset", "status")
+    )
+    + "offset.storage.partitions=1\nstatus.storage.partitions=1\n"
+    + "".join(f"{part}.converter=org.apache.kafka.connect.json.JsonConverter\n" for part in ("key", "value")),
+}
+
+
+async def start_streams_group(cluster):
+    """Create the streams group `app`, which consumes `orders`, has an internal topic, and has no members left."""
+    topology = Topology(0, [Subtopology("0", ["orders"], state_changelog_topics=[TopicInfo("app-totals-changelog")])])
+    tasks = {"active_tasks": [], "standby_tasks": [], "warmup_tasks": []}
+    join = StreamsGroupHeartbeatRequest("app", "me", 0, rebalance_timeout_ms=60_000, topology=topology, **tasks)
+    for request in (
+        FindCoordinatorRequest(coordinator_keys=["app"]),
+        join,
+        StreamsGroupHeartbeatRequest("app", "me", -1),
+    ):
+        response = await cluster.call(request)
+        assert not getattr(response, "error_code", 0), response
+        await asyncio.sleep(1)
+
+
+async def _open_transaction(cluster):
+    """Open a transaction with transactional ID `shop`, at offset 5 of orders-0."""
+    await cluster.call(FindCoordinatorRequest(key_type=1, coordinator_keys=["shop"]))
+    await asyncio.sleep(1)
+    producer = await cluster.call(init_producer_id.InitProducerIdRequest("shop", 900_000))
+    ids = {"producer_id": producer.producer_id, "producer_epoch": producer.producer_epoch, "base_sequence": 0}
+    await _produce(cluster, "orders", 1, "shop", transactional=True, **ids)
+
+
+async def _stop_last_node(cluster):
+    await cluster.stop(len(cluster.nodes) - 1)
+    await asyncio.sleep(10)
+
+
+REPLACEMENT = Colleague("DescribeTopicPartitions")
+FILL = "produce orders --input json < records.json"
+ORDERS = ("topics create orders --partitions 2 --config retention.ms=7d", FILL, "topics create bystander")
+SPREAD = ("topics create orders --replica-assignment 0:1,1:0", FILL, "topics create bystander --replica-assignment 2")
+THREE = Layout(brokers=3)
+SET_RETENTION = "configs alter orders --add-config retention.ms=5d"
+OTHER_RETENTION = Colleague("DescribeConfigs", "configs alter orders --add-config retention.ms=99d")
+SET_QUOTA = "configs alter --user ann --add-config producer_byte_rate=1000"
+OTHER_QUOTA = Colleague("DescribeClientQuotas", "configs alter --user ann --add-config producer_byte_rate=77")
+ADD_ACL = "acls add --allow-principal User:bob --operation Read --operation Write --topic orders"
+REMOVE_ACL = "acls remove --allow-principal User:bob --operation Read --topic orders --force"
+DOWNGRADE = "features downgrade --feature transaction.version=1"
+OTHER_LEVEL = Colleague("ApiVersions", "features disable --feature transaction.version")
+OTHER_MOVE = Colleague("DescribeTopicPartitions", "reassign apply other-plan.json --yes")
+SLOW_MOVE = "reassign --execute --reassignment-json-file plan.json --throttle 1"
+DELETE_SUBJECT = "schemas delete orders-value --permanent --yes"
+
+
+def reset(tool, group, offset):
+    option = "--input-topic" if tool == "streams-groups" else "--topic"
+    target = offset if str(offset).startswith("--") else f"--to-offset {offset}"
+    return f"{tool} --reset-offsets --group {group} {option} orders {target} --execute"
+
+
+def _group_scenarios(tool, group, seen_by):
+    setup = (*ORDERS, reset(tool, group, 1))
+    other = Colleague(seen_by, reset(tool, group, 3))
+    change = reset(tool, group, "--to-latest")
+    return [
+        Scenario(tool, change, other, setup),
+        Scenario(tool, f"{tool} --delete-offsets --group {group} --topic orders", other, setup),
+        Scenario(tool, f"{tool} --delete --all-groups", other, setup, topic=None),
+        Scenario(f"{tool} undo", f"{tool} undo", other, setup, before=(change,)),
+    ]
+
+
+def _of_any_group(subcommand, arguments):
+    setup = (*ORDERS, reset("consumer-groups", "billing", 1))
+    other = Colleague("OffsetFetch", reset("consumer-groups", "billing", 3))
+    return Scenario(f"groups {subcommand}", f"groups {subcommand} {arguments}", other, setup)
+
+
+def _streams_scenario(command, line):
+    setup = (*ORDERS, reset("consumer-groups", "app", 1))
+    other = Colleague("OffsetFetch", reset("consumer-groups", "app", 3))
+    return Scenario(command, line, other, setup, start_streams_group)
+
+
+def _reassignment(subcommand, arguments, other=OTHER_MOVE, given=SPREAD, before=()):
+    command = f"reassign-partitions {subcommand}".strip()
+    return Scenario(command, f"{command} {arguments}", other, given, before=before, layout=THREE)
+
+
+def _of_registry(subcommand, line, other):
+    setup = ("schemas register orders-value a.avsc",)
+    return Scenario(f"schemas {subcommand}", line, other, setup, topic=None, layout=Layout(has_registry=True))
+
+
+def _of_quorum(command, line, given=(), prepare=None):
+    return Scenario(command, line, None, given, prepare, topic=None, layout=Layout(observers=1))
+
+
+ADD_CONTROLLER = "metadata-quorum --command-config {cluster}/node1.properties add-controller"
+SCENARIOS = [
+    Scenario(
+        "topics",
+        "topics create refunds --partitions 2 --config retention.ms=1d",
+        Colleague("DescribeTopicPartitions", "topics create refunds --partitions 3 --if-not-exists"),
+        ORDERS,
+        topic=None,
+    ),
+    Scenario(
+        "topics",
+        "topics alter orders --partitions 4",
+        Colleague("DescribeTopicPartitions", "topics alter orders --partitions 5"),
+        ORDERS,
+    ),
+    Scenario("topics", "topics delete orders", OTHER_RETENTION, ORDERS),
+    Scenario("topics", "topics --delete --topic 'orders|byst.*'", OTHER_RETENTION, ORDERS),
+    Scenario("topics undo", "topics undo", None, ORDERS, before=("topics delete orders",), topic=None),
+    Scenario(
+        "topics undo",
+        "topics undo",
+        Colleague("ListOffsets", FILL),
+        before=("topics create orders --partitions 2",),
+    ),
+    Scenario("configs", SET_RETENTION, OTHER_RETENTION, ORDERS),
+    Scenario(
+        "configs", "configs alter orders --add-config cleanup.policy=compact,retention.ms=8d", OTHER_RETENTION, ORDERS
+    ),
+    Scenario("configs", SET_QUOTA, OTHER_QUOTA, topic=None),
+    Scenario("configs", "configs alter --user bob --add-config 'SCRAM-SHA-256=[password=secret]'", topic=None),
+    Scenario(
+        "configs",
+        "configs alter --broker 0 --add-config log.cleaner.threads=2",
+        Colleague("DescribeConfigs", "configs alter --broker 0 --add-config log.cleaner.threads=1"),
+        topic=None,
+    ),
+    Scenario("configs copy", "configs copy bystander orders", OTHER_RETENTION, ORDERS),
+    Scenario("configs undo", "configs undo", OTHER_QUOTA, before=(SET_QUOTA,), topic=None),
+    Scenario("undo", "undo", OTHER_RETENTION, ORDERS, before=(SET_RETENTION,)),
+    Scenario(
+        "acls",
+        ADD_ACL,
+        Colleague("DescribeAcls", "acls add --allow-principal User:bob --operation Read --topic orders"),
+        topic=None,
+    ),
+    Scenario(
+        "acls", "acls remove --topic orders --force", Colleague("DescribeAcls", REMOVE_ACL), (ADD_ACL,), topic=None
+    ),
+    Scenario("acls undo", "acls undo", Colleague("DescribeAcls", REMOVE_ACL), before=(ADD_ACL,), topic=None),
+    Scenario("delete-records", "delete-records orders --before latest", None, ORDERS),
+    *_group_scenarios("consumer-groups", "billing", "OffsetFetch"),
+    *_group_scenarios("share-groups", "jobs", "DescribeShareGroupOffsets"),
+    Scenario(
+        "consumer-groups",
+        reset("consumer-groups", "billing", "--shift-by 1"),
+        Colleague("OffsetFetch", reset("consumer-groups", "billing", 3)),
+        (*ORDERS, reset("consumer-groups", "billing", 1)),
+        is_repeatable=False,
+    ),
+    Scenario(
+        "consumer-groups copy",
+        "consumer-groups copy billing twin",
+        Colleague("OffsetFetch", reset("consumer-groups", "twin", 3)),
+        (*ORDERS, reset("consumer-groups", "billing", 1)),
+    ),
+    _of_any_group("reset", "billing --to latest"),
+    _of_any_group("delete", "billing")._replace(topic=None),
+    _streams_scenario("streams-groups", reset("streams-groups", "app", "--to-latest")),
+    _streams_scenario("streams-groups", "streams-groups --delete --group app --delete-all-internal-topics")._replace(
+        topic="app-totals-changelog", is_repeatable=False
+    ),
+    Scenario(
+        "streams-application-reset",
+        "streams-application-reset --application-id app --input-topics orders --to-latest",
+        Colleague("OffsetFetch", reset("consumer-groups", "app", 3)),
+        (*ORDERS, "topics create app-totals-changelog", reset("consumer-groups", "app", 1)),
+    ),
+    Scenario("features downgrade", DOWNGRADE, OTHER_LEVEL, topic=None),
+    Scenario(
+        "features upgrade", "features upgrade --feature transaction.version=2", OTHER_LEVEL, (DOWNGRADE,), topic=None
+    ),
+    Scenario(
+        "features disable",
+        "features disable --feature transaction.version",
+        Colleague("ApiVersions", DOWNGRADE),
+        topic=None,
+    ),
+    Scenario("features undo", "features undo", OTHER_LEVEL, before=(DOWNGRADE,), topic=None),
+    _of_registry("register", "schemas register orders-value b.avsc", None),
+    _of_registry(
+        "compatibility",
+        "schemas compatibility orders-value --set FULL",
+        Colleague("GET /config", "schemas compatibility orders-value --set NONE"),
+    ),
+    _of_registry(
+        "delete",
+        DELETE_SUBJECT,
+        Colleague("GET /subjects/orders-value/versions", "schemas register orders-value c.avsc"),
+    ),
+    Scenario("manifest apply", "manifest apply kafka.yaml --yes", OTHER_RETENTION, ORDERS),
+    Scenario(
+        "manifest undo", "manifest undo --yes", OTHER_RETENTION, ORDERS, before=("manifest apply kafka.yaml --yes",)
+    ),
+    Scenario("console-producer", FILL, None, ORDERS, is_repeatable=False),
+    Scenario("copy", "copy orders --to-topic bystander", None, ORDERS, topic="bystander"),
+    Scenario(
+        "dead-letters replay",
+        "dead-letters replay orders.DLT",
+        None,
+        (*ORDERS, "topics create orders.DLT", "produce orders.DLT --input json < dead-letters.json"),
+    ),
+    Scenario(
+        "client-metrics",
+        "client-metrics alter all --interval 5000 --metrics '*'",
+        Colleague("DescribeConfigs", "client-metrics alter all --interval 7000"),
+        topic=None,
+    ),
+    Scenario(
+        "connect-internal-topics create", "connect-internal-topics create --worker-config worker.properties", topic=None
+    ),
+    Scenario(
+        "delegation-tokens",
+        "delegation-tokens --create --max-life-time-period -1",
+        topic=None,
+        layout=Layout(has_authentication=True),
+        is_repeatable=False,
+    ),
+    Scenario(
+        "transactions abort",
+        "transactions abort --topic orders --partition 0 --start-offset 5",
+        None,
+        ORDERS,
+        _open_transaction,
+        ignored=("records",),  # a second marker takes an offset, and ends nothing
+    ),
+    Scenario(
+        "transactions forceTerminateTransaction",
+        "transactions forceTerminateTransaction --transactionalId shop",
+        None,
+        ORDERS,
+        _open_transaction,
+        topic=None,
+    ),
+    _of_quorum("metadata-quorum add-controller", ADD_CONTROLLER),
+    _of_quorum(
+        "metadata-quorum remove-controller",
+        "metadata-quorum remove-controller --controller-id 1 --controller-directory-id {observer}",
+        (ADD_CONTROLLER,),
+    ),
+    _of_quorum("cluster unregister-controller", "cluster unregister-controller --id 1", prepare=_stop_last_node),
+    Scenario(
+        "cluster unregister", "cluster unregister --id 1", None, (), _stop_last_node, topic=None, layout=Layout(2)
+    ),
+    Scenario(
+        "leader-election",
+        "leader-election --election-type preferred --topic orders --partition 0",
+        None,
+        (*SPREAD, "reassign --execute --reassignment-json-file reordered.json"),
+        layout=THREE,
+    ),
+    Scenario(
+        "doctor",
+        "doctor leaders --fix --yes",
+        None,
+        (*SPREAD, "reassign --execute --reassignment-json-file reordered.json"),
+        layout=THREE,
+    ),
+    _reassignment("", "--execute --reassignment-json-file plan.json"),
+    _reassignment("apply", "plan.json --throttle 10MB --yes"),
+    _reassignment("rollback", "--yes", before=("reassign apply plan.json --yes",)),
+    _reassignment("balance", "--execute --yes", given=("topics create orders --replica-assignment 0:1,1:0,0:1", FILL)),
+    _reassignment("demote", "1 --yes"),
+    # A colleague's new topic is on the brokers 0 and 1, so these must not be cordoned.
+    _reassignment("drain", "2 --yes", given=("topics create orders --replica-assignment 0:2,2:0", FILL)),
+    _reassignment("place", "--rules rules.json --yes"),
+    _reassignment("set-rf", "--topic orders 3 --yes"),
+    _reassignment("stop", "--yes", None, before=(SLOW_MOVE,)),
+    _reassignment("throttle", "2", None, before=(SLOW_MOVE,)),
+    _reassignment(
+        "unthrottle", "", None, before=("reassign --execute --reassignment-json-file plan.json --throttle 10MB",)
+    ),
+]
+# These commands change files and processes, by ssh or on this machine. Their own tests interrupt them.
+WITHOUT_SCENARIO = {
+    "storage format",
+    *(f"cluster {name}" for name in ("add", "remove", "wipe", "user", "compact", "reset")),
+    *(f"hosts {name}" for name in ("up", "start", "stop", "restart", "add", "drain", "remove", "upgrade")),
+}

@@ -1,0 +1,231 @@
+"""python -m tests.campaigns.kafka_releases [VERSION...]: throttled reassignments on releases of Apache Kafka.
+
+On each release, kcli applies a plan while the receiving broker restarts, drains that broker, and rolls the drain back.
+The throttle is measured on the brokers' segment files, so the result depends on nothing that kcli reports.
+"""
+
+import argparse
+import json
+import os
+import sys
+import tempfile
+import threading
+import traceback
+from collections import Counter
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from itertools import combinations
+from pathlib import Path
+from time import monotonic
+from typing import NamedTuple, Self
+
+from kcli.client.model import ConfigResource
+from kcli.printing import print_result
+from kcli.text.units import format_size
+from tests.support.apache_kafka.kafka_releases import RELEASES, ReleaseCluster
+from tests.support.servers.broker import RunningKcli
+from tests.support.waiting import SLOW_STEP_S, until
+from tests.support.workloads.clients import consume, produce
+
+TOPIC = "orders"
+FIRST_REPLICAS = [(0, 1), (1, 0), (0, 1), (1, 0)]
+PLANNED_REPLICAS = [(0, 2), (2, 0), (0, 2), (2, 0)]
+RECEIVER = 2
+RECORDS = 500
+RECORD_BYTES = 10_000
+TOTAL_BYTES = len(FIRST_REPLICAS) * RECORDS * RECORD_BYTES
+THROTTLE = 400_000
+# A broker enforces the mean rate over its quota window, and checks it only before a fetch. So it may be ahead of the
+# throttle by one window, and one fetch of each partition. Both are smaller here than by default, to measure closely.
+QUOTA_WINDOW_S = 3
+FETCH_BYTES = 100_000
+MAX_BURST_BYTES = QUOTA_WINDOW_S * THROTTLE + len(FIRST_REPLICAS) * FETCH_BYTES
+# A KRaft broker fetches more than that just after its start. Each of the two leaders has an unused window by then.
+MAX_BURST_AFTER_RESTART_BYTES = MAX_BURST_BYTES + QUOTA_WINDOW_S * THROTTLE
+BROKER_CONFIGS = {"replication.quota.window.num": str(QUOTA_WINDOW_S), "replica.fetch.max.bytes": str(FETCH_BYTES)}
+SAMPLE_S = 0.25
+COMMAND_S = 600
+METADATA_S = 30
+
+
+class Sample(NamedTuple):
+    seconds: float
+    received: Counter[int]  # the bytes that each broker has copied so far
+
+
+class CopyMeter:
+    """Samples how the segment files of the topic grow, during a `with` block."""
+
+    def __init__(self, cluster: ReleaseCluster) -> None:
+        self._brokers = cluster.brokers
+        self._sizes = dict(self._segment_sizes())
+        self._stopped = threading.Event()
+        self._thread = threading.Thread(target=self._sample_until_stopped)
+        self.samples = [Sample(monotonic(), Counter())]
+
+    def __enter__(self) -> Self:
+        self._thread.start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._stopped.set()
+        self._thread.join()
+        self._sample()
+
+    @property
+    def received(self) -> Counter[int]:
+        return self.samples[-1].received
+
+    def largest_burst(self) -> float:
+        """The most bytes by which a broker was ahead of the throttle, over all intervals."""
+        return max(
+            end.received[broker] - start.received[broker] - THROTTLE * (end.seconds - start.seconds)
+            for start, end in combinations(self.samples, 2)
+            for broker in end.received
+        )
+
+    def _sample_until_stopped(self) -> None:
+        while not self._stopped.wait(SAMPLE_S):
+            self._sample()
+
+    def _sample(self) -> None:
+        sizes = dict(self._segment_sizes())
+        received = self.received.copy()
+        for (broker, path), size in sizes.items():
+            received[broker] += max(0, size - self._sizes.get((broker, path), 0))
+        self._sizes = sizes
+        self.samples.append(Sample(monotonic(), received))
+
+    def _segment_sizes(self) -> Iterator[tuple[tuple[int, Path], int]]:
+        for broker in self._brokers:
+            for partition in range(len(FIRST_REPLICAS)):
+                path = broker.data / f"{TOPIC}-{partition}" / f"{0:020}.log"
+                with suppress(FileNotFoundError):
+                    yield (broker.node_id, path), path.stat().st_size
+
+
+class Campaign:
+    def __init__(self, cluster: ReleaseCluster, directory: Path) -> None:
+        self._cluster = cluster
+        self._directory = directory
+
+    def run(self) -> None:
+        assignment = ",".join(":".join(map(str, replicas)) for replicas in FIRST_REPLICAS)
+        with self._start("topics", "--create", "--topic", TOPIC, "--replica-assignment", assignment) as command:
+            _expect_success(command)
+        self._cluster.wait_until_in_sync()
+        values = [os.urandom(RECORD_BYTES) for _ in range(RECORDS)]
+        for partition in range(len(FIRST_REPLICAS)):
+            # A broker returns whole batches, so a larger batch would exceed replica.fetch.max.bytes.
+            sent = produce(
+                self._cluster.bootstrap, TOPIC, values, partition=partition, config={"batch.size": FETCH_BYTES}
+            )
+            assert not sent.errors, {*sent.errors.values()}
+
+        plan = [
+            {"topic": TOPIC, "partition": index, "replicas": replicas}
+            for index, replicas in enumerate(PLANNED_REPLICAS)
+        ]
+        (self._directory / "plan.json").write_text(json.dumps({"version": 1, "partitions": plan}))
+        self._reassign("apply", "plan.json", "--throttle", str(THROTTLE), restarts_receiver=True)
+        self._expect(lambda: self._replicas() == PLANNED_REPLICAS, "the replicas of the plan")
+
+        self._reassign("drain", str(RECEIVER), "--throttle", str(THROTTLE))
+        self._expect(lambda: all(RECEIVER not in replicas for replicas in self._replicas()), "an empty broker")
+
+        # A rollback has the throttle of the run that it undoes.
+        self._reassign("rollback")
+        self._expect(lambda: self._replicas() == PLANNED_REPLICAS, "the replicas from before the drain")
+        self._expect(lambda: self._leaders() == [replicas[0] for replicas in PLANNED_REPLICAS], "the preferred leaders")
+
+        for partition in range(len(FIRST_REPLICAS)):
+            assert [record.value for record in consume(self._cluster.bootstrap, TOPIC, partition=partition)] == values
+
+    def _reassign(self, *arguments: str, restarts_receiver: bool = False) -> None:
+        with CopyMeter(self._cluster) as meter, self._start("reassign", *arguments, "--yes") as command:
+            if restarts_receiver:
+                self._restart_receiver(meter, command)
+            _expect_success(command)
+        seconds = meter.samples[-1].seconds - meter.samples[0].seconds
+        most_received = max(meter.received.values())
+        burst = meter.largest_burst()
+        print_result(
+            f"{self._cluster.version} {arguments[0]}: {format_size(most_received)} to one broker in {seconds:.0f} s, "
+            f"{format_size(round(most_received / seconds))}/s; at most {format_size(round(burst))} ahead of "
+            f"{format_size(THROTTLE)}/s"
+        )
+        assert meter.received.total() >= TOTAL_BYTES, f"only these bytes were measured: {meter.received}"
+        max_burst = MAX_BURST_AFTER_RESTART_BYTES if restarts_receiver else MAX_BURST_BYTES
+        assert burst <= max_burst, f"the throttle allows a burst of only {format_size(max_burst)}"
+        self._expect(lambda: not self._throttle_configs(), "all throttles to be cleared")
+
+    def _restart_receiver(self, meter: CopyMeter, command: RunningKcli) -> None:
+        """Restart the receiving broker in mid-copy.
+
+        At startup, the broker exits if it cannot parse the throttled replica lists.
+        """
+        until(
+            lambda: meter.received[RECEIVER] > TOTAL_BYTES / 4 or command.process.poll() is not None,
+            COMMAND_S,
+            "a quarter of the copy",
+            SAMPLE_S,
+        )
+        assert command.process.poll() is None, f"kcli has ended early:\n{(command.stdout + command.stderr).decode()}"
+        assert self._throttle_configs(), "the copy is not throttled"
+        self._cluster.brokers[RECEIVER].restart()
+
+    def _start(self, *arguments: str) -> RunningKcli:
+        return RunningKcli(
+            *arguments,
+            cwd=self._directory,
+            KCLI_BOOTSTRAP_SERVER=self._cluster.bootstrap,
+            XDG_STATE_HOME=str(self._directory),
+        )
+
+    def _expect(self, condition: Callable[[], bool], description: str) -> None:
+        """Wait for a condition, because the broker that responds may not have the latest metadata yet."""
+        until(condition, METADATA_S, description, SLOW_STEP_S)
+
+    def _replicas(self) -> list[tuple[int, ...]]:
+        with self._cluster.admin() as admin:
+            return [partition.replicas for partition in admin.describe_topics([TOPIC])[0].partitions]
+
+    def _leaders(self) -> list[int | None]:
+        with self._cluster.admin() as admin:
+            return [partition.leader for partition in admin.describe_topics([TOPIC])[0].partitions]
+
+    def _throttle_configs(self) -> list[str]:
+        brokers = [ConfigResource("broker", str(broker.node_id)) for broker in self._cluster.brokers]
+        with self._cluster.admin() as admin:
+            configs_by_resource = admin.describe_configs([ConfigResource("topic", TOPIC), *brokers])
+        return [
+            config.name
+            for configs in configs_by_resource.values()
+            for config in configs
+            if ".throttled." in config.name and config.source.startswith("DYNAMIC")
+        ]
+
+
+def _expect_success(command: RunningKcli) -> None:
+    result = command.wait(COMMAND_S)
+    assert result.returncode == 0, f"kcli {' '.join(result.args)}:\n{(result.stdout + result.stderr).decode()}"
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("versions", nargs="*", metavar="VERSION", default=RELEASES)
+    failed_versions = []
+    for version in parser.parse_args().versions:
+        with tempfile.TemporaryDirectory(prefix="kcli-releases-") as name:
+            try:
+                with ReleaseCluster(version, Path(name), brokers=3, properties=BROKER_CONFIGS) as cluster:
+                    Campaign(cluster, Path(name)).run()
+            except (AssertionError, TimeoutError):
+                traceback.print_exc()
+                failed_versions.append(version)
+    print_result(f"Failed on {', '.join(failed_versions)}." if failed_versions else "The throttle held.")
+    return 1 if failed_versions else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,66 @@
+"""Play many seeds of both campaigns on the model, or one with its output (--seed S).
+
+Usage: python -m tests.campaigns.reassignments
+"""
+
+import argparse
+import sys
+import tempfile
+import traceback
+from collections import Counter
+from pathlib import Path
+
+from kcli.printing import print_result
+from tests.campaigns.reassignments.campaign import Campaign
+from tests.campaigns.reassignments.layouts import SIZES
+from tests.campaigns.reassignments.maintenance import Maintenance
+
+
+def size_of(seed):
+    """Return a seed's cluster size.
+
+    Of 100 seeds, one has 100 brokers and 20,000 partitions, and nine have up to 30 brokers.
+    """
+    return "large" if seed % 100 == 99 else "medium" if seed % 10 == 9 else "small"
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seeds", type=int, default=1000)
+    parser.add_argument("--first", type=int, default=0)
+    parser.add_argument("--seed", type=int)
+    parser.add_argument("--size", choices=SIZES, help="default: by the seed")
+    parser.add_argument("--only", choices=["plans", "maintenance"])
+    options = parser.parse_args()
+    seeds = range(options.first, options.first + options.seeds) if options.seed is None else [options.seed]
+    campaigns = {
+        "plans": lambda seed, home: Campaign(seed, options.size or size_of(seed), home),
+        "maintenance": Maintenance,
+    }
+    names = [options.only] if options.only else campaigns
+    failures = [play(name, campaigns[name], seeds, explains=options.seed is not None) for name in names]
+    return 1 if any(failures) else 0
+
+
+def play(name, make_campaign, seeds, *, explains):
+    """Run a campaign for each seed, print a summary, and return the number of failed seeds."""
+    counts = Counter()
+    for seed in seeds:
+        with tempfile.TemporaryDirectory() as home:
+            campaign = make_campaign(seed, Path(home))
+            try:
+                campaign.play()
+            except Exception as error:
+                counts["FAILED"] += 1
+                print_result(f"{name}, seed {seed}: {type(error).__name__}: {error}")
+                if explains:
+                    traceback.print_exception(error)
+        counts.update(campaign.counts)
+    print_result(
+        f"{name}, {len(seeds)} seeds: " + ", ".join(f"{count} {kind}" for kind, count in sorted(counts.items()))
+    )
+    return counts["FAILED"]
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,157 @@
+"""Each reassignment run owns the throttles that it sets, and an interruption never adds load."""
+
+import pytest
+
+from kcli.errors import BrokerError
+from kcli.reassignments.runs.throttles import unthrottle_cluster
+from kcli_protocol.errors import ErrorCode
+from tests.campaigns.reassignments.cluster import FOLLOWER_RATE, FOLLOWERS, LEADER_RATE, LEADERS
+from tests.campaigns.reassignments.layouts import MB
+from tests.campaigns.reassignments.stories import options, plan
+
+
+def rate(story, topic, broker, index=0):
+    """Return the follower throttle of a new replica, in MB/s."""
+    bytes_per_s = story.cluster.throttle(story.cluster.partition((topic, index)), broker, "follower")
+    return bytes_per_s and bytes_per_s // MB
+
+
+@pytest.mark.parametrize("standing_list", ["*", "0:0,0:1", "7:1"])
+def test_preexisting_throttles_are_restored_even_by_a_resumed_run(standing_list, story):
+    story.topic("t", (0,))
+    story.cluster.configs["broker", "1"][FOLLOWER_RATE] = str(70 * MB)
+    story.cluster.configs["topic", "t"][FOLLOWERS] = standing_list
+    standing = story.configs()
+    story.ann.apply(plan(t=[(1,)]), options(2))
+    story.play(3, story.ann)
+    story.ann.kill()
+    story.ann.apply(plan(t=[(1,)]))
+    story.play(3, story.ann)
+    assert rate(story, "t", 1) == 2
+    assert not story.finish(story.ann).failed
+    assert story.configs() == standing
+
+
+@pytest.mark.parametrize(("bobs_rate", "joint_rate"), [(1, 1), (2, 2), (50, 2), (None, 2)])
+def test_short_reassignment_does_not_clear_the_throttle_of_a_long_one(bobs_rate, joint_rate, story):
+    story.topic("t", (0,), (0,))
+    story.cluster.topics["t"][1].size = 5 * MB
+    story.ann.apply(plan(t=[(1,)]), options(2))
+    story.play(2, story.ann)
+    story.bob.apply(plan(t=[None, (1,)]), options(bobs_rate))
+    story.play(1, story.bob, story.ann)
+    assert rate(story, "t", 1) == joint_rate
+    assert not story.finish(story.bob).failed
+    assert rate(story, "t", 1) == 2
+    story.finish(story.ann)
+    assert story.configs() == {}
+
+
+def test_lower_throttle_of_a_finished_reassignment_stays_while_another_is_running(story):
+    story.topic("short", (0,), megabytes=10)
+    story.topic("long", (0,))
+    story.cluster.configs["broker", "1"][FOLLOWER_RATE] = str(70 * MB)
+    standing = story.configs()
+    story.ann.apply(plan(short=[(1,)]), options(2))
+    story.play(1, story.ann)
+    story.bob.apply(plan(long=[(1,)]), options(4))
+    story.finish(story.ann, story.bob)
+    assert story.ann.output[-1].startswith("The throttle on brokers 0,1 remains for other reassignments.")
+    story.play(1, story.bob)
+    assert rate(story, "long", 1) == 2
+    story.finish(story.bob)
+    story.ann.clear_leftovers()
+    assert story.configs() == standing
+
+
+def test_the_throttle_stays_after_an_interruption_until_the_moves_are_stopped(story):
+    story.topic("t", (2, 0))
+    story.ann.apply(plan(t=[(0, 1)]), options(1))
+    story.play(2, story.ann)
+    story.ann.interrupt()
+    assert (rate(story, "t", 1), story.ann.output[-4]) == (1, "Interrupted. Still moving, with the throttle: t-0.")
+    story.ann.stop()
+    story.finish(story.ann)
+    assert (story.replicas("t"), story.configs(), story.ann.entries()[0].outcome) == ([(2, 0)], {}, "stopped")
+
+
+@pytest.mark.parametrize(("standing_list", "final_list"), [(None, None), ("*", "*"), ("7:1", None)])
+def test_a_throttle_that_kafkas_tool_has_cleared_is_set_again(standing_list, final_list, story):
+    story.topic("t", (0,))
+    story.cluster.configs["topic", "t"] |= {FOLLOWERS: standing_list} if standing_list else {}
+    story.ann.apply(plan(t=[(1,)]), options(1))
+    story.play(2, story.ann)
+    story.cluster.clear_throttles(["t"])
+    story.play(1, story.ann)
+    assert rate(story, "t", 1) == 1
+    assert story.ann.output[-1].endswith("was set to 1.0 MB/s again. To change it: kcli reassign throttle RATE")
+    story.finish(story.ann)
+    assert story.configs() == ({"t": {FOLLOWERS: final_list}} if final_list else {})
+
+
+def test_a_recreated_topic_does_not_get_the_wildcard_list_of_its_predecessor(story):
+    story.topic("t", (0,))
+    story.cluster.configs["topic", "t"][FOLLOWERS] = "*"
+    story.ann.apply(plan(t=[(1,)]), options(1))
+    story.play(2, story.ann)
+    story.cluster.delete_topic("t")
+    story.topic("t", (0,))
+    story.finish(story.ann)
+    assert story.configs() == {}
+
+
+@pytest.mark.parametrize(("others_rate", "resulting_rate"), [(50, 2), (1, 1)])
+def test_reassignment_lowers_a_raised_throttle_but_keeps_a_lower_one(others_rate, resulting_rate, story):
+    story.topic("t", (0,))
+    story.ann.apply(plan(t=[(1,)]), options(2))
+    story.play(2, story.ann)
+    story.cluster.configs["broker", "1"][FOLLOWER_RATE] = str(others_rate * MB)
+    story.play(1, story.ann)
+    assert rate(story, "t", 1) == resulting_rate
+    story.finish(story.ann)
+    assert story.configs() == {}
+
+
+def test_unthrottle_lifts_the_throttle_of_a_reassignment_run_from_the_same_machine(story):
+    story.topic("t", (0,), (0,), megabytes=400)
+    story.ann.apply(plan(t=[(1,), (2,)]), options(1, batch_size=1))
+    story.play(2, story.ann)
+    with story.ann.machine():
+        unthrottle_cluster(story.ann.admin, force=True)
+    story.play(8, story.ann)
+    assert (story.replicas("t"), story.configs()) == ([(1,), (2,)], {})
+
+
+def test_reassignment_adopts_and_finally_clears_a_throttle_set_by_kafkas_tool(story):
+    story.topic("t", (0,), (0,), megabytes=10)
+    story.cluster.reassign(story.cluster.partition(("t", 0)), (1,))
+    story.cluster.configs["topic", "t"] |= {LEADERS: "0:0", FOLLOWERS: "0:1"}
+    for broker in "01":
+        story.cluster.configs["broker", broker] |= dict.fromkeys((LEADER_RATE, FOLLOWER_RATE), str(2 * MB))
+    story.ann.apply(plan(t=[(1,), (2,)]))
+    story.play(1, story.ann)
+    assert rate(story, "t", 2, index=1) == 2
+    story.finish(story.ann)
+    assert story.configs() == {}
+
+
+def test_overlong_throttled_replica_list_becomes_a_wildcard_during_the_run(story):
+    story.topic("t", *[(0, 1, 2)] * 2000, megabytes=0)
+    story.ann.apply(plan(t=[(1, 2, 3)] * 2000), options(1, batch_size=2000))
+    story.play(1, story.ann)
+    assert story.configs()["t"][LEADERS] == "*"
+    story.finish(story.ann)
+    assert story.configs() == {}
+
+
+def test_reassignment_does_not_start_if_the_cluster_rejects_throttles(story):
+    def reject(name, arguments, is_done):
+        if name == "incremental_alter_configs":
+            raise BrokerError(ErrorCode.POLICY_VIOLATION, "Not here.")
+
+    story.topic("t", (0,))
+    story.ann.admin.interfere = reject
+    story.ann.apply(plan(t=[(1,)]), options(1))
+    assert story.finish(story.ann).failed
+    assert story.ann.output == ["This cluster does not support throttles: Not here."]
+    assert (story.replicas("t"), story.ann.entries()) == ([(0,)], [])

@@ -1,8 +1,0 @@
-import pytest
-
-from tests.moves.stories import Story
-
-
-@pytest.fixture
-def story(tmp_path):
-    return Story(tmp_path)

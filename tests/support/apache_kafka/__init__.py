@@ -1,0 +1,1 @@
+"""Apache Kafka itself, and what was recorded from it for comparison."""

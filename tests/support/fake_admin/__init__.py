@@ -1,0 +1,1 @@
+"""A cluster in memory that implements kcli's Admin."""

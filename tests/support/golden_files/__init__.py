@@ -1,0 +1,1 @@
+"""The formats of the golden files, and how they are played."""

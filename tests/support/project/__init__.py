@@ -1,0 +1,1 @@
+"""The repository's own pages, JSON schemas and source, as tests read them."""

@@ -1,0 +1,1 @@
+"""Inputs for tests: records, batches, messages, files and models of clusters."""

@@ -1,0 +1,1 @@
+"""Nodes and parts of the server, assembled in the test's process."""

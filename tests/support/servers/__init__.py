@@ -1,0 +1,1 @@
+"""Brokers, clusters and security services that run beside a test."""

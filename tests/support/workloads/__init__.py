@@ -1,0 +1,1 @@
+"""Clients other than kcli's, and the checks of what they produced and consumed."""

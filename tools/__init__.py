@@ -1,0 +1,1 @@
+"""Programs for maintainers: the demo, the generators and the vocabulary linter."""
