@@ -43,6 +43,13 @@ TIMEOUTS = {
 CONNECTION_TIMEOUT = "call_timeout_ms"
 
 
+def also_for_first_broker(context: click.Context, parameter: click.Parameter, wait_s: float | None) -> float | None:
+    """The callback of a command's own --wait option, which makes it cover the wait for the first broker, too."""
+    if wait_s is not None:
+        context.meta[WAIT] = wait_s
+    return wait_s
+
+
 def with_wait(connection: Connection) -> Connection:
     """Return a copy of `connection` with the running command's timeout for reaching the first broker.
 

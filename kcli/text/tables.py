@@ -11,6 +11,8 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from itertools import zip_longest
 
+from kcli.text.wrapping import wrap_notice
+
 # This marks the active controller in a table of nodes.
 ACTIVE = "*"
 GAP = "  "
@@ -77,6 +79,13 @@ def table_text(
     """Return the table of `table_lines` as one string, with a line break after each line."""
     lines = table_lines(headings, rows, right=right, spacious=spacious, optional=optional, continued=continued)
     return "".join(f"{line}\n" for line in lines)
+
+
+def wrapped_text(lines: Iterable[str]) -> str:
+    """Join the lines of a view. On a terminal, long sentences break between words, and commands can still be pasted."""
+    text = "".join(f"{line}\n" for line in lines)
+    columns = _terminal_columns.get()
+    return text if columns is None else wrap_notice(text, columns)
 
 
 def labelled_lines(label: str, text: str) -> list[str]:

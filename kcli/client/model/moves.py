@@ -1,4 +1,4 @@
-"""Elections and reassignments: plans, progress and history; and replicas on disk."""
+"""Reassignments: plans, progress and history; and replicas on disk."""
 
 from collections.abc import Mapping
 from typing import NamedTuple, TypedDict
@@ -27,38 +27,6 @@ class ReplicaKey(NamedTuple):
     @property
     def topic_partition(self) -> TopicPartition:
         return TopicPartition(self.topic, self.partition)
-
-
-class LeaderChange(NamedTuple):
-    """A partition whose leader an election would change. `leader` is None if it has no leader now."""
-
-    topic: str
-    partition: int
-    leader: int | None
-    elected: int
-
-    @property
-    def topic_partition(self) -> TopicPartition:
-        return TopicPartition(self.topic, self.partition)
-
-
-class SkippedElection(NamedTuple):
-    """A partition for which an election would fail, and why."""
-
-    topic: str
-    partition: int
-    why: str
-
-    @property
-    def topic_partition(self) -> TopicPartition:
-        return TopicPartition(self.topic, self.partition)
-
-
-class ElectionPreview(NamedTuple):
-    """The effects of an election. Partitions that already have the right leader are in neither list."""
-
-    turns: tuple[LeaderChange, ...]
-    skipped: tuple[SkippedElection, ...]
 
 
 class StoredReplica(NamedTuple):

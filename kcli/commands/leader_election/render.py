@@ -1,99 +1,86 @@
 """The output of kafka-leader-election.sh, plus kcli's election previews and summaries."""
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 
-from kcli.client.model import Topic, TopicPartition
-from kcli.client.model.moves import ElectionPreview
-from kcli.errors import BrokerError, exception_class, few_of
+from kcli.client.model import TopicPartition
+from kcli.client.model.moves import ReplicaKey
+from kcli.commands.leader_election import plan
+from kcli.commands.leader_election.plan import ElectionPreview, ElectionRequest, ElectionResults, LeaderChange
+from kcli.errors import exception_class, few_lines, few_of
+from kcli.presentation import Presentation
 from kcli.text.java import partition_order
-from kcli.text.units import count_of, count_with_s
+from kcli.text.tables import table_lines, wrapped_text
+from kcli.text.units import count_of, count_with_s, format_size
+from kcli.topics.plan.internal_topics import internal_last
 from kcli_protocol.errors import ErrorCode
 
-UNCLEAN = "Records that these replicas do not have are lost permanently, even if the offline replicas have them."
-ELECTION_NAMES = {"PREFERRED": "a preferred election", "UNCLEAN": "an unclean election"}
-PartitionErrors = Mapping[TopicPartition, BrokerError | None]
+LOSS = "Records that a new leader does not have are lost permanently, even if other replicas have them."
+HIDDEN = "Warning: this leaves out the topics that this user is not authorized to describe."
+ELECTION_NAMES = {plan.PREFERRED: "a preferred election", plan.UNCLEAN: "an unclean election"}
+MAX_ROWS = 15  # of a dry run on a terminal
+REORDERING_PLAN = "largest-first.json"
 
 
-def elected(election_type: str, results: PartitionErrors) -> str:
-    """Format the results of an election as Kafka's tool prints them."""
-    completed = [partition for partition, rejected in results.items() if rejected is None]
-    unneeded = [
-        partition for partition, error in results.items() if error and error.code == ErrorCode.ELECTION_NOT_NEEDED
-    ]
+def kafka_text(request: ElectionRequest, preview: ElectionPreview | None, results: ElectionResults) -> str:
+    """Format the results of an election as Kafka's tool prints them, followed by the changes of a dry run."""
+    election = f"leader election ({request.election_type})"
     lines = []
-    if completed:
-        lines.append(f"Successfully completed leader election ({election_type}) for partitions {_names(completed)}")
-    if unneeded:
+    if elected := _elected(results):
+        lines.append(f"Successfully completed {election} for partitions {_names(elected)}")
+    if unneeded := plan.with_error(results, ErrorCode.ELECTION_NOT_NEEDED):
         lines.append(f"Valid replica already elected for partitions {_names(unneeded)}")
-    failed = failures(results)
+    failed = plan.failures(results)
     for partition in partition_order(failed):
-        rejected = failed[partition]
-        error = f"{exception_class(rejected.code)}: {rejected.message}"
-        lines.append(f"Error completing leader election ({election_type}) for partition: {partition}: {error}")
-    return "".join(f"{line}\n" for line in lines)
-
-
-def failures(results: PartitionErrors) -> Mapping[TopicPartition, BrokerError]:
-    """Return the partitions whose election failed, except those with ELECTION_NOT_NEEDED."""
-    return {
-        partition: error
-        for partition, error in results.items()
-        if error and error.code != ErrorCode.ELECTION_NOT_NEEDED
-    }
-
-
-def preview(election_type: str, preview: ElectionPreview) -> str:
-    """Format the leader changes that an election would make."""
-    lines = [
-        f"{change.topic_partition}: leader {'none' if change.leader is None else change.leader} -> {change.elected}"
-        for change in preview.turns
-    ]
-    lines.append(
-        f"{count_with_s(len(preview.turns), 'leader')} would change in a leader election ({election_type}); "
-        "nothing was changed."
-    )
-    return "".join(f"{line}\n" for line in lines)
-
-
-def skipped(preview: ElectionPreview) -> list[str]:
-    """Return a line for each partition that the election skips, with the reason."""
-    return [f"Skipping {skip.topic}-{skip.partition}: {skip.why}" for skip in preview.skipped]
-
-
-def skipped_by_reason(preview: ElectionPreview) -> list[str]:
-    """Return a line for each reason why the election skips partitions."""
-    return [f"Skipping {line}" for line in _by_reason({skip.topic_partition: skip.why for skip in preview.skipped})]
-
-
-def losses(preview: ElectionPreview, topics: Iterable[Topic]) -> list[str]:
-    """Describe what an unclean election may lose: a line per partition, with the replicas that were last in sync."""
-    partitions = {
-        TopicPartition(topic.name, partition.id): partition for topic in topics for partition in topic.partitions
-    }
-    lines = []
-    for change in preview.turns:
-        partition = partitions[change.topic_partition]
-        last_in_sync = partition.isr or partition.elr or partition.last_known_elr
-        note = f"; last in sync: {','.join(map(str, last_in_sync))}" if last_in_sync else ""
+        error = f"{exception_class(failed[partition].code)}: {failed[partition].message}"
+        lines.append(f"Error completing {election} for partition: {partition}: {error}")
+    if preview and request.dry_run:
+        lines += [_change_line(partition, change) for partition, change in preview.changes.items()]
         lines.append(
-            f"{change.topic_partition}: leader none -> {change.elected}, which may lack the newest records{note}"
+            f"{count_with_s(len(preview.changes), 'leader')} would change in a {election}; nothing was changed."
         )
-    return [*lines, UNCLEAN]
+    return "".join(f"{line}\n" for line in lines)
 
 
-def summary(election_type: str, results: PartitionErrors, failure_reasons: Mapping[TopicPartition, str]) -> str:
-    """Summarize the results of an election in kcli's format: one line per outcome rather than per partition."""
-    completed = sorted(partition for partition, rejected in results.items() if rejected is None)
-    lines = [f"Elected a new leader for {few_of(completed)}."] if completed else []
-    lines += [f"Could not elect a leader for {line}" for line in _by_reason(failure_reasons)]
-    return "".join(f"{line}\n" for line in lines or [f"No partition needs {ELECTION_NAMES[election_type]}."])
+def summary(
+    request: ElectionRequest,
+    preview: ElectionPreview | None,
+    results: ElectionResults,
+    failure_reasons: Mapping[TopicPartition, str],
+) -> str:
+    """Format the terminal view: one line per outcome rather than per partition."""
+    election = ELECTION_NAMES[request.election_type]
+    lines = []
+    if preview and preview.changes and request.dry_run:
+        # The partitions of an unclean election are in the table of `losses`.
+        partitions = () if request.is_unclean else sorted(preview.changes, key=internal_last)
+        lines += few_lines([_change_line(partition, preview.changes[partition]) for partition in partitions], MAX_ROWS)
+        lines.append(f"{count_of(len(preview.changes), 'leader')} would change in {election}.")
+    if elected := _elected(results):
+        lines.append(f"Elected a new leader for {few_of(sorted(elected, key=internal_last))}.")
+    lines += [f"Could not elect a leader for {line}" for line in by_reason(failure_reasons)]
+    other = "other " if preview and (preview.skipped or preview.has_hidden_topics) else ""
+    return wrapped_text(lines or [f"No {other}partition needs {election}."])
 
 
-def _by_reason(reasons: Mapping[TopicPartition, str]) -> list[str]:
+def _change_line(partition: TopicPartition, change: LeaderChange) -> str:
+    leader = change.partition.leader
+    return f"{partition}: leader {'none' if leader is None else leader} -> {change.elected}"
+
+
+def omissions(request: ElectionRequest, preview: ElectionPreview, presentation: Presentation) -> list[str]:
+    """Describe the partitions that the election skips, and the topics that its preview could not see."""
+    skipped = preview.skipped if request.may_skip else {}
+    reasons = by_reason(skipped) if presentation.is_terminal_view else [f"{tp}: {why}" for tp, why in skipped.items()]
+    lines = [f"Skipping {reason}" for reason in reasons]
+    return [*lines, HIDDEN] if preview.has_hidden_topics else lines
+
+
+def by_reason(reasons: Mapping[TopicPartition, str]) -> list[str]:
+    """Return a line for each reason, which names its first partition and counts the others."""
     partitions_by_reason = defaultdict[str, list[TopicPartition]](list)
-    for partition, reason in sorted(reasons.items()):
-        partitions_by_reason[reason].append(partition)
+    for partition in sorted(reasons, key=internal_last):
+        partitions_by_reason[reasons[partition]].append(partition)
     return [
         f"{first}: {reason.removesuffix('.')}."
         + (f" The same for {count_of(len(others), 'more partition')}." if others else "")
@@ -101,32 +88,68 @@ def _by_reason(reasons: Mapping[TopicPartition, str]) -> list[str]:
     ]
 
 
-def data(election_type: str, results: PartitionErrors, preview: ElectionPreview | None, *, dry_run: bool) -> object:
+def losses(request: ElectionRequest, preview: ElectionPreview, suggest_command: Callable[..., str]) -> list[str]:
+    """Describe what an unclean election may lose, and how to lose less."""
+    rows = []
+    for tp in sorted(preview.changes, key=internal_last):
+        partition, live_replicas = preview.changes[tp]
+        elected, *others = (_with_size(ReplicaKey(*tp, broker), preview.sizes) for broker in live_replicas)
+        last_in_sync = _ids(partition.isr or partition.elr or partition.last_known_elr or ())
+        rows.append((str(tp), elected, ", ".join(others) or "none", last_in_sync or "unknown"))
+    lines = [*table_lines(("PARTITION", "NEW LEADER", "OTHER LIVE REPLICAS", "LAST IN SYNC"), rows), "", LOSS]
+    if reorderings := [*_reordering_commands(preview)]:
+        lines.append("A larger replica usually has more records. To elect the largest instead:")
+        lines += [f"  {suggest_command(*words)}" for words in (*reorderings, _unclean_election_command(request))]
+    return lines
+
+
+def _with_size(replica: ReplicaKey, sizes: Mapping[ReplicaKey, int]) -> str:
+    return f"{replica.broker} ({format_size(sizes[replica]) if replica in sizes else 'size unknown'})"
+
+
+def _reordering_commands(preview: ElectionPreview) -> Iterator[tuple[str, ...]]:
+    for (topic, order), partitions in plan.largest_first(preview).items():
+        selection = ("--topic", topic, "-p", _ids(partitions))
+        yield "reassign", "generate", *selection, "--replicas", _ids(order), "--plan-file", REORDERING_PLAN
+        yield "reassign", "apply", REORDERING_PLAN, "--no-elections"
+
+
+def _unclean_election_command(request: ElectionRequest) -> tuple[str, ...]:
+    selection = [*request.topic]
+    if request.partition is not None:
+        selection += ["-p", str(request.partition)]
+    if request.path_to_json_file is not None:
+        selection += ["--path-to-json-file", request.path_to_json_file]
+    return "leader-election", "unclean", *(selection or ["--all"])
+
+
+def data(request: ElectionRequest, preview: ElectionPreview | None, results: ElectionResults) -> object:
     """Return the document for --output json, as defined by schemas/output/leader-election.schema.json."""
-    codes = {partition: error and error.code for partition, error in sorted(results.items())}
+    skipped = preview.skipped if preview and request.may_skip else {}
+    changes = preview.changes if preview and request.dry_run else {}
     return {
-        "electionType": election_type,
-        "dryRun": dry_run,
-        "elected": [_partition_data(partition) for partition, code in codes.items() if code is None],
-        "alreadyValid": [
-            _partition_data(partition) for partition, code in codes.items() if code == ErrorCode.ELECTION_NOT_NEEDED
-        ],
+        "electionType": request.election_type,
+        "dryRun": request.dry_run,
+        "elected": [tp._asdict() for tp in sorted(_elected(results))],
+        "alreadyValid": [tp._asdict() for tp in sorted(plan.with_error(results, ErrorCode.ELECTION_NOT_NEEDED))],
         "failed": [
-            {**_partition_data(partition), "error": rejected.name, "message": rejected.message}
-            for partition, rejected in sorted(failures(results).items())
+            {**tp._asdict(), "error": error.name, "message": error.message}
+            for tp, error in sorted(plan.failures(results).items())
         ],
-        "skipped": [
-            {**_partition_data(skip.topic_partition), "why": skip.why} for skip in (preview.skipped if preview else ())
-        ],
+        "skipped": [{**tp._asdict(), "why": why} for tp, why in skipped.items()],
         "moves": [
-            {**_partition_data(change.topic_partition), "leader": change.leader, "elected": change.elected}
-            for change in (preview.turns if preview and dry_run else ())
+            {**tp._asdict(), "leader": change.partition.leader, "elected": change.elected}
+            for tp, change in changes.items()
         ],
     }
 
 
-def _partition_data(partition: TopicPartition) -> dict[str, object]:
-    return {"topic": partition.topic, "partition": partition.partition}
+def _elected(results: ElectionResults) -> list[TopicPartition]:
+    return [partition for partition, error in results.items() if error is None]
+
+
+def _ids(numbers: Iterable[int]) -> str:
+    return ",".join(map(str, numbers))
 
 
 def _names(partitions: Collection[TopicPartition]) -> str:

@@ -41,3 +41,9 @@ def ends_compaction(new_configs: Mapping[str, object]) -> bool:
     """
     policy = new_configs.get(POLICY, "compact")
     return policy is None or "delete" in str(policy)
+
+
+def internal_last(partition: tuple[str, int]) -> tuple[bool, str, int]:
+    """Return a sort key that puts the partitions of the user's topics before those of internal topics."""
+    topic, index = partition
+    return is_internal(topic), topic, index

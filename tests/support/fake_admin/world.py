@@ -11,6 +11,7 @@ lasts 3                                     all reassignments end after they hav
 rack 1 a                                    the rack of a broker
 dirs 1 /data/a /data/b                      the log directories of a broker; `offline /data/b` is one that failed
 place orders 0 1 /data/b                    the directory of a replica, on a broker; `future`: the one that it moves to
+size orders 0 1 5000                        the bytes of a replica, on a broker
 refuse CODE METHOD                          the broker responds to METHOD with this error, once
 voter 2 1700000000000                       a controller, and when it was up to date; the first broker leads them
 old                                         brokers that know neither topic ids nor ELRs

@@ -39,6 +39,7 @@ class Moving:
         self.silent = 0  # after this many polls, one poll raises Unreachable
         self.settle_dirs = False  # moves between directories end with the next poll
         self.room: dict[int, tuple[int, int]] = {}
+        self.replica_sizes: dict[tuple[str, int, int], int] = {}
         self.places: dict[tuple[str, int, int], str] = {}
         self.futures: dict[tuple[str, int, int], str] = {}
 
@@ -176,7 +177,7 @@ class Moving:
             for partition in topic.partitions:
                 replica_key = (topic.name, partition.id, broker)
                 move = self.moves.get(replica_key[:2])
-                size = COPIED if move and broker in move.adding else SIZE
+                size = COPIED if move and broker in move.adding else self.replica_sizes.get(replica_key, SIZE)
                 if broker in partition.replicas and self.places.get(replica_key, self._disks(broker)[0]) == path:
                     replicas.append(StoredReplica(topic.name, partition.id, size, 0, False))
                 if self.futures.get(replica_key) == path:
@@ -230,6 +231,9 @@ class MovesScript:
         partitions = list(topic.partitions)
         partitions[int(index)] = partitions[int(index)]._replace(isr=tuple(map(int, brokers)))
         self.world.topics[name] = topic._replace(partitions=tuple(partitions))
+
+    def _size(self, name: str, index: str, broker: str, size: str) -> None:
+        self.world.replica_sizes[name, int(index), int(broker)] = int(size)
 
     def _signal(self, name: str) -> None:
         signal.raise_signal(signal.Signals[name])
