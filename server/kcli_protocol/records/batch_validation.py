@@ -1,7 +1,7 @@
 """The rules for record batches of clients, and their check.
 
 A new rule needs a member of `Rule`, a line in `check_batch`, and an example of its violation in
-tests/unit/server/log/test_batch_rules.py.
+tests/unit/server/log/test_batch_rules.py. That test also requires the fast path `stage_plain` to obey it.
 
 These rules concern the header and the CRC. `record_validation` checks the records.
 Source: KIP-98 (format), KIP-110 (zstd).

@@ -26,28 +26,32 @@ def check_records(data: Buffer, head: Header, keyed: bool = False, times: TimeRa
     keyed   whether each record must have a key, as in compacted topics
     raises  RecordsRejected: INVALID_RECORD, INVALID_TIMESTAMP
     """
+    max_timestamp = scan_records(data, head.base_offset, keyed, times[0], times[1])
+    return _check_in_detail(bytes(data[HEADER_SIZE:]), head, keyed, times) if max_timestamp is None else max_timestamp
+
+
+def scan_records(data: Buffer, base_offset: int, keyed: bool, oldest: int, newest: int) -> int | None:
+    """Check all records with the compiled reader. Return their largest timestamp, or None if any may be invalid."""
     reader, reader_errors = fast_reader.batch_reader()
-    offset = head.base_offset
+    offset = base_offset
     max_timestamp = NO_TIMESTAMP
     try:
         for record in reader(data):
             if record.offset != offset or (keyed and record.key is None):
-                break
+                return None
             offset += 1
             if record.timestamp == max_timestamp:  # most records of a batch are from the same millisecond
                 continue
             timestamp = record.timestamp
             if timestamp is None or timestamp == NO_TIMESTAMP:
                 continue
-            if not times[0] <= timestamp <= times[1]:
-                break
+            if not oldest <= timestamp <= newest:
+                return None
             if timestamp > max_timestamp:
                 max_timestamp = timestamp
-        else:
-            return max_timestamp
     except reader_errors:
-        pass  # the next check finds out what is wrong
-    return _check_in_detail(bytes(data[HEADER_SIZE:]), head, keyed, times)
+        return None
+    return max_timestamp
 
 
 def _check_in_detail(data: bytes, head: Header, keyed: bool, times: TimeRange) -> int:

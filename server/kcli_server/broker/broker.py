@@ -93,6 +93,7 @@ class Broker:
         self.authorizer = configured_authorizer(config, environment.image)
         self.quotas = ClientQuotas(config, self.image.quotas, self.clock)
         self.telemetry = ClientTelemetry(self.clock, config.number("telemetry.max.bytes"))
+        self.stages_plain_batches = "plain-batches" not in config.words("fast.paths.off")
         self.request_metrics = RequestMetrics()
         self.loop_turns = LoopTurns()
         self.request_turns = LoopTurns()

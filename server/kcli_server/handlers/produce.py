@@ -38,7 +38,7 @@ from kcli_protocol.messages.produce import (
     TopicProduceResponse,
 )
 from kcli_protocol.records import batch
-from kcli_protocol.records.batch import ATTRIBUTES_AT, HEADER_SIZE, TRANSACTIONAL, RecordsRejected
+from kcli_protocol.records.batch import ATTRIBUTES_AT, HEADER_SIZE, NO_TIMESTAMP, TRANSACTIONAL, RecordsRejected
 from kcli_protocol.records.record_validation import KEYLESS
 from kcli_server.broker.broker import Broker
 from kcli_server.broker.partitions import rejected_batches
@@ -210,11 +210,28 @@ class Staging:
         name = topic.topic_id if self.ctx.api_version >= FIRST_ID_VERSION else topic.name
         replicas = self.broker.replica_manager.replicas_of(name)
         results: list[PartitionProduceResponse] = []
+        has_fast_path = self.broker.stages_plain_batches and self.checks is None
         for data in topic.partition_data:
-            result = PartitionProduceResponse(data.index)
-            results.append(result)
-            self._stage(result, name, replicas.get(data.index), data.records or b"", None)
+            partition = replicas.get(data.index)
+            records = data.records
             data.records = None  # a view of the receive buffer, which is reused after the write
+            if (
+                has_fast_path
+                and partition is not None
+                and type(records) is memoryview
+                and partition.topic not in INTERNAL_TOPICS
+                and self.checked_records < RECORDS_PER_TURN
+                and not self.has_rejected_batches
+                and (count := partition.stage_plain(records, self.timestamp_ms))
+            ):
+                log = partition.log
+                result = PartitionProduceResponse(data.index, 0, log.leo - count, NO_TIMESTAMP, log.log_start_offset)
+                self.checked_records += count
+                self.staged.append((result, partition, partition.leader_epoch, log.leo))
+            else:
+                result = PartitionProduceResponse(data.index)
+                self._stage(result, name, partition, records or b"", None)
+            results.append(result)
         self.topics.append(TopicProduceResponse(topic.name, topic.topic_id, results))
 
     def _stage(

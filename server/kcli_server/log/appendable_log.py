@@ -14,9 +14,10 @@ from typing import Final, NamedTuple, cast
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records import batch
-from kcli_protocol.records.batch import CONTROL, LENGTH_END, Header
+from kcli_protocol.records.batch import CONTROL, CRC_FROM, HEADER_SIZE, LENGTH_END, MAGIC, Header, header_fields
+from kcli_protocol.records.record_validation import scan_records
 from kcli_server.log.batch_examination import ExamineBatch, ExaminedBatch
-from kcli_server.log.batch_validator import validator_for, writable
+from kcli_server.log.batch_validator import MAX_RECORDS, validator_for, writable
 from kcli_server.log.producer_state_entry import BatchMetadata
 from kcli_server.log.producer_state_manager import CLIENT, AppendOrigin, read_marker
 from kcli_server.log.truncatable_log import TruncatableLog
@@ -24,6 +25,7 @@ from kcli_server.model.log_configs import LogConfig
 
 # The first three fields of a batch are not part of its CRC: base offset, length, leader epoch.
 _stamp: Final = Struct(">qii").pack_into
+_crc32c: Final = batch.bound_crc32c()
 
 
 class Appended(NamedTuple):
@@ -91,6 +93,41 @@ class AppendableLog(TruncatableLog):
             self.producers.update(head, base)
         append_time_ms = timestamp_ms if self._validator.append_time else -1
         return _appended((base, self.leo - 1, append_time_ms, self.log_start_offset, False))
+
+    def stage_plain(self, data: memoryview, leader_epoch: int, timestamp_ms: int) -> int:
+        """The fast path of `stage` for a client's plain batch. Return its number of records, or 0 if it needs `stage`.
+
+        A plain batch is valid, uncompressed, not transactional and the next of its producer, and the active segment
+        takes it unchanged. This makes every check of `stage`, without the calls and tuples that its errors need.
+        """
+        validator = self._validator
+        size = len(data)
+        if self.failed or self.epochs.latest != leader_epoch or not HEADER_SIZE <= size <= validator.max_plain_bytes:
+            return 0
+        fields = header_fields(data)
+        offset, length, _, magic, crc, attributes, delta, _, max_timestamp, producer_id, epoch, sequence, count = fields
+        if attributes or offset or magic != MAGIC or length != size - LENGTH_END or data.readonly:
+            return 0
+        producer = self.producers.expecting(producer_id, epoch, sequence)
+        base = self.leo
+        oldest = timestamp_ms - validator.before_max_ms
+        newest = timestamp_ms + validator.after_max_ms
+        if not (
+            (producer is not None or producer_id < 0)
+            and 0 < count == delta + 1 <= MAX_RECORDS
+            and max_timestamp >= 0
+            and _crc32c(data[CRC_FROM:], 0) == crc
+            and scan_records(data, 0, validator.compacted, oldest, newest) == max_timestamp
+            # This must be last, because it changes the segment.
+            and self._active.note_if_fits(size, base + delta, max_timestamp, self._room)
+        ):
+            return 0
+        _stamp(data, 0, base, length, leader_epoch)
+        self._pending.append(data)
+        self.leo = base + count
+        if producer is not None:
+            producer.note_batch(sequence, delta, base, max_timestamp)
+        return self.leo - base
 
     def _stage_marker(self, data: Buffer, head: Header, leader_epoch: int, timestamp_ms: int) -> int:
         marker = read_marker(data, 0, head)

@@ -26,7 +26,7 @@ class BatchValidator:
     def __init__(self, config: LogConfig) -> None:
         self._segment_bytes = config.segment_bytes
         self.append_time = config.message_timestamp_type == "LogAppendTime"
-        self._compacted = "compact" in config.cleanup_policy
+        self.compacted = "compact" in config.cleanup_policy
         compression = {"uncompressed": "none"}.get(config.compression_type, config.compression_type)
         # None: keep the producer's codec
         self._codec = batch.CODECS.index(compression) if compression in batch.CODECS else None
@@ -40,8 +40,9 @@ class BatchValidator:
         self._max_message_bytes = config.max_message_bytes
         # The largest batch that is stored as it is; 0: the topic may change all batches.
         self._max_unchanged_bytes = 0 if self.append_time or self._codec is not None else config.segment_bytes
-        self._before_max_ms = config.message_timestamp_before_max_ms
-        self._after_max_ms = config.message_timestamp_after_max_ms
+        self.max_plain_bytes = min(self._max_unchanged_bytes, config.max_message_bytes)
+        self.before_max_ms = config.message_timestamp_before_max_ms
+        self.after_max_ms = config.message_timestamp_after_max_ms
 
     def validate_client_batch(
         self, data: Buffer, timestamp_ms: int, zstd: bool, examined: ExaminedBatch | None
@@ -58,7 +59,7 @@ class BatchValidator:
                 raise record_validation.append_time_rejection(head)
             times = ANY_TIME
         else:
-            times = timestamp_ms - self._before_max_ms, timestamp_ms + self._after_max_ms
+            times = timestamp_ms - self.before_max_ms, timestamp_ms + self.after_max_ms
         try:
             if examined is not None and examined.demands == self._requirements(head):
                 max_timestamp = examined.max_timestamp
@@ -71,7 +72,7 @@ class BatchValidator:
             elif attributes & CODEC_MASK:
                 max_timestamp = self._check_compressed_records(data, head, times)
             else:
-                max_timestamp = record_validation.check_records(data, head, self._compacted, times)
+                max_timestamp = record_validation.check_records(data, head, self.compacted, times)
             # Lookups by time and retention rely on the header, where some clients leave this field unset.
             if max_timestamp != head.max_timestamp or attributes & APPEND_TIME:
                 data = writable(data)
@@ -89,7 +90,7 @@ class BatchValidator:
         Raises Rejected, or TooLarge if the check would take too long.
         """
         plain = decompressed(data, head, MAX_BYTES)
-        max_timestamp = record_validation.check_records(plain, head, self._compacted, times)
+        max_timestamp = record_validation.check_records(plain, head, self.compacted, times)
         if self._max_record_bytes is not None:
             record_validation.check_record_sizes(plain, head.count, self._max_record_bytes)
         return max_timestamp
@@ -109,7 +110,7 @@ class BatchValidator:
     def _requirements(self, head: Header) -> BatchRequirements:
         codec, level = (self._codec, self._level) if self._needs_recompression(head) else (None, None)
         # As in Apache Kafka, only compressed batches have a limit for their records.
-        return BatchRequirements(self._compacted, self._max_record_bytes if head.codec else None, codec, level)
+        return BatchRequirements(self.compacted, self._max_record_bytes if head.codec else None, codec, level)
 
     def _examination(self, data: Buffer, head: Header, times: TimeRange) -> ExamineBatch:
         return ExamineBatch(bytes(data), self._requirements(head), times)

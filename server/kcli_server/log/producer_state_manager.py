@@ -94,6 +94,13 @@ class ProducerStateManager:
             )
         return None
 
+    def expecting(self, producer_id: int, epoch: int, sequence: int) -> ProducerStateEntry | None:
+        """Return the producer's state if a batch with these numbers is simply its next, outside any transaction."""
+        producer = self._producers.get(producer_id)
+        if producer is None or producer.txn_first_offset >= 0 or self.verifications.by_producer:
+            return None
+        return producer if 0 <= epoch == producer.epoch and sequence == producer.last_sequence + 1 else None
+
     def check_pending_verification(self, head: Header) -> None:
         """Reject a batch that would overtake an earlier batch awaiting transaction verification. Raises Rejected."""
         producer = self._producers.get(head.producer_id)

@@ -287,6 +287,18 @@ class Partition:
             self._host.staged_writes.partitions[self] = None
         return appended
 
+    def stage_plain(self, data: memoryview, timestamp_ms: int) -> int:
+        """The fast path of `stage` for a client's batch. Return its number of records, or 0 if it needs `stage`."""
+        leader = self.leader
+        if leader is None or leader.below_min_isr:
+            return 0
+        count = self.log.stage_plain(data, leader.epoch, timestamp_ms)
+        if count:
+            self.metrics.produces += 1
+            self._staged_bytes += len(data)
+            self._host.staged_writes.partitions[self] = None
+        return count
+
     def write(self) -> None:
         """Write the buffered record batches to the partition's log. After a storage error, `log.failed` is set."""
         log = self.log

@@ -7,7 +7,7 @@ from kcli_server.model.configs.declare import HONOURED, LOW, NO_RULE, boolean, l
 from kcli_server.model.configs.definition import Table, table
 from kcli_server.model.configs.validators import AT_LEAST_0, AddressOrNone, EachOf
 
-FAST_PATHS = ("produce", "follower-fetch", "fetch-from-leader", "consumer-fetch")
+FAST_PATHS = ("produce", "follower-fetch", "fetch-from-leader", "consumer-fetch", "plain-batches")
 PREVIOUS_FAST_PATHS = ("read-ahead", "idle-partitions")  # accepted, as existing files may have them
 
 EXTENSIONS: Table = table(

@@ -96,3 +96,10 @@ def test_a_batch_that_breaks_a_rule_is_rejected_with_its_message(rule: Rule) -> 
 def test_a_batch_that_breaks_no_rule_is_accepted(data: bytearray) -> None:
     """Makes sure that an example violates only its own rule, not for example the producer's sequence."""
     assert leader().stage(data, 0, NOW).base_offset == 1
+
+
+@pytest.mark.parametrize("rule", Rule)
+def test_the_fast_path_takes_no_batch_that_breaks_a_rule(rule: Rule) -> None:
+    log = leader()
+    assert log.stage_plain(memoryview(bytearray(EXAMPLES[rule]())), 0, NOW) == 0
+    assert log.stage_plain(memoryview(good()), 0, NOW) == 1
