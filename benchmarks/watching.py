@@ -25,6 +25,7 @@ from kcli.client.admin import connect
 from kcli.client.connection import Connection, properties
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset
+from kcli.client.model.results import require
 from kcli.monitor import samples
 from kcli.monitor.doctor_loop import DoctorLoop
 from kcli.monitor.history import History
@@ -51,7 +52,13 @@ def fill(bootstrap: str) -> None:
     with connect(Connection(properties.parse_addresses(bootstrap), {})) as admin:
         for number in range(TOPICS):
             offsets = {TopicPartition(f"topic-{number}", index): CommittedOffset(0) for index in range(PARTITIONS)}
-            rejected = [error for error in admin.alter_group_offsets(f"group-{number}", offsets).values() if error]
+            rejected = [
+                error
+                for error in require(
+                    admin.alter_group_offsets({f"group-{number}": offsets})[f"group-{number}"]
+                ).values()
+                if error
+            ]
             assert not rejected, rejected
 
 

@@ -1,7 +1,7 @@
 """The open files, the stray logs and the memory of this machine, if brokers run on it. Source: proc(5)."""
 
 import os
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 
 from kcli.client.model import Broker
@@ -12,7 +12,9 @@ LOOPBACK_NAMES = ("localhost", "127.0.0.1", "::1")
 STRAY_SUFFIX = "-stray"
 
 
-def local_machine(brokers: Sequence[Broker], log_dirs_of: Callable[[int], Iterable[str]]) -> LocalMachine | None:
+def local_machine(
+    brokers: Sequence[Broker], log_dirs_of: Callable[[Collection[int]], Mapping[int, Iterable[str]]]
+) -> LocalMachine | None:
     """Return the resource usage of the brokers that run on this machine, or None if there are none or /proc is missing.
 
     `log_dirs_of` is called only for local brokers.
@@ -21,11 +23,11 @@ def local_machine(brokers: Sequence[Broker], log_dirs_of: Callable[[int], Iterab
         return None
     local_names = {*LOOPBACK_NAMES, os.uname().nodename}
     pids = {broker.id: ports.listening_pid(broker.port) for broker in brokers if broker.host in local_names}
-    processes = tuple(
-        _process(broker, pid, log_dirs_of(broker)) for broker, pid in sorted(pids.items()) if pid is not None
-    )
-    if not processes:
+    running = {broker: pid for broker, pid in sorted(pids.items()) if pid is not None}
+    if not running:
         return None
+    log_dirs = log_dirs_of(running)
+    processes = tuple(_process(broker, pid, log_dirs.get(broker, ())) for broker, pid in running.items())
     memory = {line.split(":")[0]: int(line.split()[1]) * 1024 for line in _lines("/proc/meminfo")}
     return LocalMachine(processes, memory.get("MemTotal"), memory.get("MemAvailable"))
 

@@ -1,9 +1,7 @@
 """The requests for each part of a snapshot. Errors of single brokers, groups or partitions are added to `failed`."""
 
 import time
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
-from functools import partial
+from collections.abc import Callable, Collection, Mapping, Sequence
 from itertools import chain
 from typing import TypeVar
 
@@ -11,10 +9,9 @@ from kcli.access import hidden
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, Reassignment, TopicPartition
 from kcli.client.model.groups import FailedItem
-from kcli.client.model.moves import LogDirectory
 from kcli.client.model.offsets import LogPosition
 from kcli.client.model.quotas import CLIENT, USER, Entity
-from kcli.client.transport import parallel
+from kcli.client.model.results import as_broker_error, broker_errors, successes
 from kcli.clock import wall_clock_ms
 from kcli.doctor import processes
 from kcli.doctor.group_progress import group_progress
@@ -24,7 +21,7 @@ from kcli.doctor.plan.configs import BROKER_CONFIGS, TOPIC_CONFIGS
 from kcli.doctor.plan.partitions import REPLICATION_OF_INTERNAL_TOPICS
 from kcli.doctor.plan.unused_topics import UNUSED_MS
 from kcli.doctor.topic_use import topic_use
-from kcli.errors import BrokerError, Failure
+from kcli.errors import BrokerError, Failure, Unreachable
 from kcli.reassignments.layout import query_release
 from kcli.reassignments.model import Release
 from kcli.reassignments.rates import write_rates
@@ -71,7 +68,7 @@ def topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
         moves = admin.list_partition_reassignments()
         release = query_release(admin) if moves else release
     except Failure as failure:  # this needs more permissions than describing topics, and a controller
-        failed[REASSIGNMENTS] = _as_broker_error(failure)
+        failed[REASSIGNMENTS] = as_broker_error(failure)
     return lambda snapshot: snapshot._replace(
         topics=combine_descriptions(topics, lambda name: configs.get(name, ()), moves or ()),
         reassignments_known=moves is not None,
@@ -86,16 +83,7 @@ def groups(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
 
 
 def directories(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
-    admin.describe_cluster()  # the threads below must not all look for the brokers
-
-    def log_directories(broker: int) -> tuple[LogDirectory, ...] | BrokerError:
-        try:
-            return admin.describe_log_dirs(broker)
-        except Failure as failure:
-            return _as_broker_error(failure)
-
-    results = parallel.run_all({broker: partial(log_directories, broker) for broker in snapshot.reachable})
-    directories = _successful(results, failed)
+    directories = _successful(admin.describe_log_dirs(snapshot.reachable), failed)
     failed |= _unreachable_broker_errors(snapshot)
     has_hidden_topics = snapshot.topics is not None and hidden.has_hidden_topics(
         admin, chain(*directories.values()), [description.topic.name for description in snapshot.topics]
@@ -265,23 +253,19 @@ def _values(
 
 
 def machine(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
-    def log_dirs_of(broker: int) -> list[str]:
-        with suppress(Failure):  # the query for the log directories reports it
-            return [log_dir.path for log_dir in admin.describe_log_dirs(broker)] if broker in snapshot.reachable else []
-        return []
+    def log_dirs_of(brokers: Collection[int]) -> dict[int, list[str]]:
+        results = admin.describe_log_dirs(snapshot.reachable.intersection(brokers))
+        # The query for the log directories reports the errors.
+        return {broker: [log_dir.path for log_dir in log_dirs] for broker, log_dirs in successes(results).items()}
 
     machine = processes.local_machine([broker for broker in snapshot.brokers if not broker.fenced], log_dirs_of)
     return lambda snapshot: snapshot._replace(machine=machine)
 
 
-def _successful(results: Mapping[Key, Result | BrokerError], failed: Failed) -> dict[Key, Result]:
+def _successful(results: Mapping[Key, Result | BrokerError | Unreachable], failed: Failed) -> dict[Key, Result]:
     """Return the successful results, and add the errors to `failed`."""
-    failed.update({key: result for key, result in results.items() if isinstance(result, BrokerError)})
-    return {key: result for key, result in results.items() if not isinstance(result, BrokerError)}
-
-
-def _as_broker_error(failure: Failure) -> BrokerError:
-    return failure if isinstance(failure, BrokerError) else BrokerError(ErrorCode.NETWORK_EXCEPTION, failure.message)
+    failed.update(broker_errors(results).items())
+    return successes(results)
 
 
 def _unreachable_broker_errors(snapshot: Snapshot) -> Failed:

@@ -14,6 +14,7 @@ from kcli.client.admin import Admin
 from kcli.client.connection import Address, Connection
 from kcli.client.connection.broker_wait import is_unknown_host
 from kcli.client.model import Broker, Cluster
+from kcli.client.model.results import require
 from kcli.client.transport import parallel, sockets
 from kcli.doctor.model import NO_NAME, NO_RESPONSE, NOT_AUTHENTICATED, TOO_SLOW, ConnectionProblem, Snapshot
 from kcli.errors import ClusterChanged, ConfigurationError, Failure, HungUp
@@ -99,9 +100,9 @@ def _broker_responses(
         own_connection = connection._replace(bootstrap=((broker.host, broker.port),))
         with connect(own_connection) as admin, admin.within(RESPONSE_TIMEOUT_MS):
             cluster = admin.describe_cluster(fenced=True)
-            features = admin.describe_features(broker.id)
+            features = require(admin.describe_node_features([broker.id])[broker.id])
             metadata_offset = -1 if features.epoch is None else features.epoch
-            return BrokerResponse(admin.api_versions(broker.id), metadata_offset, cluster)
+            return BrokerResponse(require(admin.api_versions([broker.id])[broker.id]), metadata_offset, cluster)
 
     return parallel.run_all({broker.id: partial(_try, partial(contact, broker)) for broker in brokers if broker.host})
 

@@ -13,6 +13,7 @@ from kcli.brokers.offered import is_not_offered, require_replicas
 from kcli.brokers.plan.outages import UNRELIABLE_VOTER_MS, Outage, predict_outage, rules_from_configs, silent_voters
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection
+from kcli.client.model.results import require
 from kcli.command_line import options
 from kcli.doctor import plan
 from kcli.doctor.model import Snapshot
@@ -104,7 +105,9 @@ def _require_visible_topics(connection: Connection, forecast: Forecast) -> None:
     with _open_admin(connection, snapshot) as admin:
         try:
             brokers = sorted(snapshot.reachable.intersection(forecast.outage.nodes))
-            directories = [directory for broker in brokers for directory in admin.describe_log_dirs(broker)]
+            directories = [
+                directory for result in admin.describe_log_dirs(brokers).values() for directory in require(result)
+            ]
         except Failure as failure:
             if is_not_offered(admin, failure):
                 return

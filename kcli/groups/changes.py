@@ -39,17 +39,18 @@ def flattened(groups: Mapping[str, Mapping[TopicPartition, Item]]) -> dict[Group
     return {(group, partition): value for group, values in groups.items() for partition, value in values.items()}
 
 
-def errors_of_group(
-    group: str, partitions: Collection[TopicPartition], send: Callable[[], Errors[TopicPartition]]
+def send_by_group(
+    groups: Mapping[str, Mapping[TopicPartition, Item]],
+    send: Callable[[Mapping[str, Mapping[TopicPartition, Item]]], Mapping[str, Errors[TopicPartition] | BrokerError]],
 ) -> dict[GroupPartition, BrokerError | None]:
-    """Send a group's offset request by calling `send`, and return the error for each (group, partition).
-
-    Nothing is sent if `partitions` is empty. A group-level error is reported for every partition.
-    """
-    try:
-        return flattened({group: send()}) if partitions else {}
-    except BrokerError as error:
-        return flattened({group: dict.fromkeys(partitions, error)})
+    """Call the Admin method `send`, unless `groups` is empty. A group's error is returned for all its partitions."""
+    results = send(groups) if groups else {}
+    return flattened(
+        {
+            group: dict.fromkeys(groups[group], result) if isinstance(result, BrokerError) else result
+            for group, result in results.items()
+        }
+    )
 
 
 class GroupOffsets(ClusterResources[GroupPartition, Value]):
@@ -84,18 +85,10 @@ class CommittedOffsets(GroupOffsets[CommittedOffset | None]):
         return (actual and actual.offset) == (requested and requested.offset)
 
     def send(self, values: Mapping[GroupPartition, CommittedOffset | None]) -> Errors[GroupPartition]:
-        errors: dict[GroupPartition, BrokerError | None] = {}
-        for group, offsets in by_group(values).items():
-            errors |= self._send_for_group(group, offsets)
-        return errors
-
-    def _send_for_group(
-        self, group: str, offsets: Mapping[TopicPartition, CommittedOffset | None]
-    ) -> Errors[GroupPartition]:
-        committed = {partition: offset for partition, offset in offsets.items() if offset is not None}
-        deleted = [partition for partition in offsets if partition not in committed]
-        errors = errors_of_group(group, committed, lambda: self.admin.alter_group_offsets(group, committed))
-        deletions = errors_of_group(group, deleted, lambda: self.admin.delete_group_offsets(group, deleted))
+        committed = by_group({key: offset for key, offset in values.items() if offset is not None})
+        deleted = by_group({key: None for key, offset in values.items() if offset is None})
+        errors = send_by_group(committed, self.admin.alter_group_offsets)
+        deletions = send_by_group(deleted, self.admin.delete_group_offsets)
         # A deleted group has no offsets any more.
         return errors | {key: error for key, error in deletions.items() if not _is_unknown_group(error)}
 

@@ -8,6 +8,7 @@ from kcli.changes.resources import Errors, topic_ids
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset
+from kcli.client.model.results import require_all
 from kcli.command_line import dry_runs
 from kcli.errors import BrokerError
 from kcli.groups import lookup
@@ -26,7 +27,7 @@ class _OffsetDeletion(CommittedOffsets):
 
     def send(self, values: Values) -> Errors[GroupPartition]:
         ((group, partitions),) = by_group(values).items()
-        return flattened({group: self.admin.delete_group_offsets(group, [*partitions])})
+        return flattened(require_all(self.admin.delete_group_offsets({group: [*partitions]})))
 
     def to_entry(self, previous: Values, new: Values) -> Document | None:
         return super().to_entry({key: offset for key, offset in previous.items() if offset is not None}, new)

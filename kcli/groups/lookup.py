@@ -8,6 +8,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import Topic, TopicPartition
 from kcli.client.model.groups import SHARE_TYPE, STREAMS_TYPE, CommittedOffset, FailedItem, Group, GroupListing
 from kcli.client.model.offsets import LogPosition
+from kcli.client.model.results import require
 from kcli.errors import BrokerError, Failure, unsupported_groups
 from kcli.groups.plan import groups as plan
 from kcli.text.spelling import did_you_mean
@@ -53,8 +54,8 @@ def list_groups(admin: Admin, failed: Failed, kind: GroupKind | None = None) -> 
         return plan.only_consumer_groups(groups)
     groups = plan.filter_by_type(groups, kind.type, None)
     if not groups:
-        cluster = admin.describe_cluster()
-        if cluster.brokers and kind.describe not in admin.api_versions(cluster.brokers[0].id):
+        first_broker = [broker.id for broker in admin.describe_cluster().brokers[:1]]
+        if any(kind.describe not in require(versions) for versions in admin.api_versions(first_broker).values()):
             raise unsupported_groups(kind.name)
     return groups
 

@@ -13,6 +13,7 @@ from kcli.client.model import ConfigEntry, ConfigResource, TopicPartition
 from kcli.client.model.acls import EVERY, OPERATIONS, ResourcePattern
 from kcli.client.model.features import Feature, Features
 from kcli.client.model.quotas import CLIENT, IP, USER
+from kcli.client.model.results import successes
 from kcli.errors import BrokerError, Failure, UsageError
 from kcli.groups import unread_records
 from kcli.groups.render.lag import partitions_data
@@ -171,7 +172,8 @@ class ClusterQueries:
         with self._admin() as admin:
             resources = [ConfigResource("broker", str(broker)) for broker in alive]
             results = admin.describe_configs(resources) if alive else {}
-            versions = {str(broker): _release(admin.describe_features(broker)) for broker in alive}
+            features = successes(admin.describe_node_features(alive))
+        versions = {str(broker): _release(features[broker]) for broker in features}
         configs = {
             int(resource.name): configs for resource, configs in results.items() if not isinstance(configs, BrokerError)
         }

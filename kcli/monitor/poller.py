@@ -4,7 +4,7 @@ If a single broker, group or partition does not respond, its error is added to t
 """
 
 import time
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from typing import TypeVar
 
 from kcli.brokers.offered import real_failures
@@ -12,6 +12,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import ConfigEntry, ConfigResource, Quorum, Reassignment, Topic, TopicPartition
 from kcli.client.model.groups import FailedItem, Group
 from kcli.client.model.moves import LogDirectory
+from kcli.client.model.results import broker_errors, successes
 from kcli.clock import wall_clock_ms
 from kcli.errors import BrokerError, Unreachable
 from kcli.groups import unread_records
@@ -209,7 +210,7 @@ def _configs(admin: Admin, topics: Iterable[Topic]) -> dict[str, tuple[ConfigEnt
 
 
 def _disks(
-    admin: Admin, brokers: Iterable[int], topics: Iterable[Topic], moves: Iterable[Reassignment], failed: Failed
+    admin: Admin, brokers: Collection[int], topics: Iterable[Topic], moves: Iterable[Reassignment], failed: Failed
 ) -> tuple[dict[int, tuple[Disk, ...]], dict[TopicPartition, int], dict[tuple[TopicPartition, int], int]]:
     """Return the brokers' disks, the sizes of leader replicas, and the sizes of replicas that are being added."""
     adding = {(move.topic_partition, broker) for move in moves for broker in move.adding}
@@ -219,15 +220,9 @@ def _disks(
     disks = {}
     sizes = {}
     copied = {}
-    errors: Failed = {}
-    for broker in brokers:
-        try:
-            with admin.within(SHORT_TIMEOUT_MS):
-                directories = admin.describe_log_dirs(broker)
-        except (Unreachable, BrokerError) as error:
-            no_response = BrokerError(ErrorCode.NETWORK_EXCEPTION, error.message)
-            errors[broker] = error if isinstance(error, BrokerError) else no_response
-            continue
+    with admin.within(SHORT_TIMEOUT_MS):
+        results = admin.describe_log_dirs(brokers)
+    for broker, directories in successes(results).items():
         disks[broker] = tuple(map(_disk, directories))
         for replica in (replica for directory in directories for replica in directory.replicas):
             partition = TopicPartition(replica.topic, replica.partition)
@@ -235,7 +230,7 @@ def _disks(
                 sizes[partition] = replica.size
             if (partition, broker) in adding and not replica.future:
                 copied[partition, broker] = replica.size
-    failed |= real_failures(admin, errors)
+    failed.update(real_failures(admin, broker_errors(results)).items())
     return disks, sizes, copied
 
 

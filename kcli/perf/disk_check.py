@@ -9,6 +9,7 @@ from kcli.client.admin import Admin
 from kcli.client.connection import Connection
 from kcli.client.model import Broker, ConfigResource, NewTopic
 from kcli.client.model.moves import LogDirectory
+from kcli.client.model.results import require_all
 from kcli.command_line import options
 from kcli.errors import BrokerError, Failure
 from kcli.perf import disk_use
@@ -92,7 +93,7 @@ def broker_number(admin: Admin, broker: Broker, name: str, default: int) -> int:
 def describe_disks(admin: Admin, brokers: Sequence[Broker], topics: Sequence[str]) -> list[Disk]:
     """Return the brokers' disks; none if a broker is too old to report them, or this user is not authorized."""
     try:
-        by_broker = {broker.id: admin.describe_log_dirs(broker.id) for broker in brokers}
+        by_broker = require_all(admin.describe_log_dirs([broker.id for broker in brokers]))
     except Failure:
         return []
     directories = [

@@ -2,10 +2,11 @@
 
 from collections.abc import Collection, Iterable, Mapping
 
-from kcli.brokers.offered import is_not_offered
+from kcli.brokers.offered import real_failures
 from kcli.client.admin import Admin
 from kcli.client.model import Cluster, ConfigChange, ConfigResource, Reassignment, Topic, TopicPartition
-from kcli.client.model.moves import CopyProgress, LogDirectory, ReassignmentPlan
+from kcli.client.model.moves import CopyProgress, ReassignmentPlan
+from kcli.client.model.results import require_all, successes
 from kcli.client.model.uncertain_errors import UNCERTAIN
 from kcli.errors import AuthenticationUnavailable, BrokerError, Failure, Unreachable, few_of
 from kcli.reassignments.model import Replicas
@@ -64,15 +65,10 @@ def current_replicas(plan: ReassignmentPlan, topics: Iterable[Topic]) -> dict[To
 
 def describe_log_dirs(admin: Admin, brokers: Iterable[int]) -> LogDirs:
     """The log directories of brokers; None for a broker that cannot be reached, or does not offer them."""
-    log_dirs: dict[int, tuple[LogDirectory, ...] | None] = {}
-    for broker in sorted({*brokers}):
-        try:
-            log_dirs[broker] = admin.describe_log_dirs(broker)
-        except (BrokerError, Unreachable) as failure:
-            if isinstance(failure, BrokerError) and not is_not_offered(admin, failure):
-                raise
-            log_dirs[broker] = None
-    return log_dirs
+    results = admin.describe_log_dirs({*brokers})
+    rejections = {broker: error for broker, error in results.items() if isinstance(error, BrokerError)}
+    require_all(real_failures(admin, rejections))
+    return dict.fromkeys(results) | successes(results)
 
 
 def log_dirs_of_replicas(admin: Admin, cluster: Cluster, replicas: Iterable[Replicas]) -> LogDirs:

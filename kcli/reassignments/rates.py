@@ -113,15 +113,11 @@ def _compacted_and_tiered(admin: Admin, topics: Collection[str]) -> tuple[set[st
 
 
 def _samples(admin: Admin, leaders: Mapping[TopicPartition, int]) -> dict[TopicPartition, LogSample]:
-    """Sample each leader's end offset and log size.
-
-    Each sample has the time of its broker's response, since the brokers of a large cluster respond over seconds.
-    """
+    """Sample each leader's end offset and log size."""
     ends = _positions(admin, dict.fromkeys(leaders, LATEST))
     samples = {}
-    for broker in sorted({leaders[partition] for partition in ends}):
-        directories = queries.describe_log_dirs(admin, [broker])[broker]
-        now_ms = wall_clock_ms()
+    now_ms = wall_clock_ms()  # before the requests, because a silent broker delays the results of all
+    for broker, directories in queries.describe_log_dirs(admin, {leaders[partition] for partition in ends}).items():
         for stored in (stored for directory in directories or () for stored in directory.replicas):
             partition = stored.topic_partition
             if partition in ends and leaders[partition] == broker and not stored.future:

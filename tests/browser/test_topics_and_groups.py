@@ -4,6 +4,7 @@ from playwright.sync_api import expect
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset
+from kcli.client.model.results import require
 from tests.support.workloads.clients import consume, create_topic, produce
 
 NOON_UTC_MS = 1_769_860_800_000  # 2026-01-31T12:00Z
@@ -32,7 +33,7 @@ def test_create_topic_form_requires_a_retention_unit_and_previews_the_retention(
 
 
 def test_internal_topics_are_hidden_until_their_checkbox_is_selected(editor, admin, topic: str) -> None:
-    admin.alter_group_offsets("hidden", {TopicPartition(topic, 0): CommittedOffset(0)})
+    require(admin.alter_group_offsets({"hidden": {TopicPartition(topic, 0): CommittedOffset(0)}})["hidden"])
     editor.go("topics")
     editor.shows(topic)
     expect(editor.main).not_to_contain_text("__consumer_offsets")
@@ -88,7 +89,7 @@ def test_delete_records_dialog_can_delete_all_records_of_a_topic(editor, cluster
 def test_a_group_is_reset_to_a_local_time_an_offset_and_the_beginning(editor, cluster, admin, topic: str) -> None:
     for hour in range(4):
         produce(cluster.bootstrap, topic, [b"%d" % hour], timestamp=NOON_UTC_MS + hour * HOUR_MS)
-    admin.alter_group_offsets("billing", {TopicPartition(topic, 0): CommittedOffset(3)})
+    require(admin.alter_group_offsets({"billing": {TopicPartition(topic, 0): CommittedOffset(3)}})["billing"])
     editor.go("group", name="billing")
     editor.shows(topic)
     editor.press("Reset offsets")
@@ -107,7 +108,7 @@ def test_a_group_is_reset_to_a_local_time_an_offset_and_the_beginning(editor, cl
 
 
 def test_undoing_a_group_deletion_restores_its_offsets(editor, admin, topic: str) -> None:
-    admin.alter_group_offsets("retired", {TopicPartition(topic, 1): CommittedOffset(0)})
+    require(admin.alter_group_offsets({"retired": {TopicPartition(topic, 1): CommittedOffset(0)}})["retired"])
     editor.go("group", name="retired")
     editor.shows(topic)
     editor.change("Delete group")
@@ -116,7 +117,7 @@ def test_undoing_a_group_deletion_restores_its_offsets(editor, admin, topic: str
 
 
 def test_closing_a_dialog_does_not_navigate_away_from_a_newly_opened_view(editor, admin, topic: str) -> None:
-    admin.alter_group_offsets("left", {TopicPartition(topic, 1): CommittedOffset(0)})
+    require(admin.alter_group_offsets({"left": {TopicPartition(topic, 1): CommittedOffset(0)}})["left"])
     editor.go("group", name="left")
     editor.shows(topic)
     editor.preview("Delete group")

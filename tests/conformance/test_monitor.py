@@ -26,6 +26,7 @@ from kcli.client.admin import Admin, connect
 from kcli.client.connection import Connection, properties
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset
+from kcli.client.model.results import require
 from kcli.monitor.poller import Poller
 from kcli.monitor.rates import compute_state
 from kcli.monitor.state import Poll
@@ -180,7 +181,7 @@ def test_monitor_tolerates_a_client_that_disconnects_mid_request(monitor: str) -
 
 
 def test_offsets_are_reset_only_after_the_preview_is_confirmed(editor: MonitorPage, admin: Admin) -> None:
-    admin.alter_group_offsets("idle", {TopicPartition("orders", 0): CommittedOffset(0)})
+    require(admin.alter_group_offsets({"idle": {TopicPartition("orders", 0): CommittedOffset(0)}})["idle"])
     editor.go("group", name="idle")
     editor.shows("Empty")
     expect(editor.preview("Reset offsets", {"the end": True})).to_contain_text("orders-0: 0 -> 1, skips 1 record")
@@ -209,7 +210,7 @@ def test_api_resets_offsets_with_post_requests_that_have_no_body(monitor: str, a
     def running() -> dict:
         return json.loads(response_text(monitor, "running"))
 
-    admin.alter_group_offsets("scripted", {TopicPartition("orders", 0): CommittedOffset(0)})
+    require(admin.alter_group_offsets({"scripted": {TopicPartition("orders", 0): CommittedOffset(0)}})["scripted"])
     post("run?order=reset&group=scripted&to=end")
     until(lambda: running()["asks"], WAIT_S, "the question")
     assert "orders-0: 0 -> 1" in running()["output"]

@@ -17,6 +17,7 @@ from kcli.client.admin import Admin, connect
 from kcli.client.connection import Connection
 from kcli.client.model import NewTopic
 from kcli.client.model.acls import CLUSTER, EVERY, Acl, AclEntry, AclRemoval, ResourcePattern
+from kcli.client.model.results import require
 from kcli.errors import BrokerError
 from tests.support.golden_files import datadriven
 from tests.support.golden_files.questions import RequestRunner, plain
@@ -140,5 +141,5 @@ def test_authorization_error_is_not_mistaken_for_an_unsupported_api(node: Node, 
     with connect(Connection(((HOST, node.port),), {})) as anonymous, super_user(port) as admin:
         assert (anonymous.lacks_cluster_acls(), admin.lacks_cluster_acls()) == (True, False)
         with pytest.raises(BrokerError) as denied:
-            anonymous.describe_log_dirs(node.node_id)
+            require(anonymous.describe_log_dirs([node.node_id])[node.node_id])
         assert not is_not_offered(anonymous, denied.value)

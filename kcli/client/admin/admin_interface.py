@@ -3,6 +3,8 @@
 Methods about several things return a result for each: a value, or the broker's error as a BrokerError (not raised). If
 the only broker that knows a result does not respond, it is BrokerError(NETWORK_EXCEPTION). All other failures are
 raised: Unreachable (none of the needed brokers responds), BrokerError (the whole call), Failure.
+
+Methods that return `ByBroker` contact their brokers in parallel, and return Unreachable for those that do not respond.
 """
 
 from __future__ import annotations
@@ -33,6 +35,7 @@ if TYPE_CHECKING:  # importing these classes takes longer than most commands
     from kcli.client.model.offsets import LogPosition, Place
     from kcli.client.model.quotas import Entity, NewScram, Scram
     from kcli.client.model.replicas import ReplicaData
+    from kcli.client.model.results import ByBroker
     from kcli.client.model.streams import StreamsGroup
     from kcli.client.model.telemetry import ClientTelemetry
     from kcli.client.model.tokens import DelegationToken
@@ -150,18 +153,22 @@ class Admin(Protocol):
         """Reassign each partition to its list of replicas. None instead of a list cancels the ongoing reassignment."""
 
     def describe_log_dirs(
-        self, broker: int, *, partitions: Collection[TopicPartition] | None = None, remote: bool = False
-    ) -> tuple[LogDirectory, ...]:
-        """The log directories of one broker with their contents, from that broker. Raises Unreachable.
+        self,
+        brokers: Collection[int],
+        *,
+        partitions: Mapping[int, Collection[TopicPartition]] | None = None,
+        remote: bool = False,
+    ) -> ByBroker[tuple[LogDirectory, ...]]:
+        """The log directories of each broker, with their contents.
 
-        partitions  the only replicas to list; None: all
+        partitions  the only replicas to list, by broker; a broker without an entry lists all its replicas
         remote      include directories that are URLs: Redpanda lists tiered partitions again, in remote://BUCKET
         """
 
     def alter_replica_log_dirs(
-        self, broker: int, moves: Mapping[TopicPartition, str]
-    ) -> Mapping[TopicPartition, BrokerError | None]:
-        """Move a broker's replicas to the directories with these paths; for future replicas, choose the directory."""
+        self, moves: Mapping[int, Mapping[TopicPartition, str]]
+    ) -> ByBroker[Mapping[TopicPartition, BrokerError | None]]:
+        """Move each broker's replicas to the directories with these paths, or choose those of future replicas."""
 
     def describe_quorum(self) -> Quorum:
         """The quorum of the controllers."""
@@ -209,14 +216,14 @@ class Admin(Protocol):
         """The committed offsets of groups; empty for groups that do not exist."""
 
     def alter_group_offsets(
-        self, group: str, offsets: Mapping[TopicPartition, CommittedOffset]
-    ) -> Mapping[TopicPartition, BrokerError | None]:
-        """Commit offsets for a group without members, or a new one. Raises BrokerError: nothing is committed."""
+        self, offsets: Mapping[str, Mapping[TopicPartition, CommittedOffset]]
+    ) -> Mapping[str, Mapping[TopicPartition, BrokerError | None] | BrokerError]:
+        """Commit offsets for groups without members, or for new groups."""
 
     def delete_group_offsets(
-        self, group: str, partitions: Collection[TopicPartition]
-    ) -> Mapping[TopicPartition, BrokerError | None]:
-        """Delete committed offsets of a group. Raises BrokerError: nothing is deleted."""
+        self, partitions: Mapping[str, Collection[TopicPartition]]
+    ) -> Mapping[str, Mapping[TopicPartition, BrokerError | None] | BrokerError]:
+        """Delete committed offsets of groups."""
 
     def delete_groups(self, groups: Collection[str]) -> Mapping[str, BrokerError | None]:
         """Delete groups without members, with their committed offsets."""
@@ -230,12 +237,9 @@ class Admin(Protocol):
         """The start offsets of share groups; None for a partition from which nothing has been read."""
 
     def alter_share_group_offsets(
-        self, group: str, offsets: Mapping[TopicPartition, int]
-    ) -> Mapping[TopicPartition, BrokerError | None]:
-        """Set the start offsets of a share group without members, or a new one.
-
-        Raises BrokerError: nothing is changed.
-        """
+        self, offsets: Mapping[str, Mapping[TopicPartition, int]]
+    ) -> Mapping[str, Mapping[TopicPartition, BrokerError | None] | BrokerError]:
+        """Set the start offsets of share groups without members, or of new groups."""
 
     def delete_share_group_offsets(self, group: str, topics: Collection[str]) -> Mapping[str, BrokerError | None]:
         """Delete the start offsets of a share group for whole topics. Raises BrokerError: nothing is deleted."""
@@ -317,11 +321,11 @@ class Admin(Protocol):
     def list_config_resources(self, kind: str) -> tuple[str, ...]:
         """List the resources of a kind that have config overrides. Raises BrokerError if the cluster is too old."""
 
-    def api_versions(self, broker: int) -> Mapping[int, tuple[int, int]]:
-        """The oldest and newest version of each request that a node supports, by API key. Raises Unreachable."""
+    def api_versions(self, nodes: Collection[int]) -> ByBroker[Mapping[int, tuple[int, int]]]:
+        """The oldest and newest version of each request that the nodes support, by API key."""
 
-    def read_telemetry(self, broker: int) -> tuple[ClientTelemetry, ...] | None:
-        """The metrics that clients have recently sent to a broker; None if it does not return them."""
+    def read_telemetry(self, brokers: Collection[int]) -> ByBroker[tuple[ClientTelemetry, ...] | None]:
+        """The metrics that clients have recently sent to each broker; None if it does not return them."""
 
     def describe_acls(self, pattern: ResourcePattern | None = None, principal: str | None = None) -> tuple[Acl, ...]:
         """Return the ACLs of these resources and this principal; None matches all.
@@ -361,16 +365,19 @@ class Admin(Protocol):
         """
 
     def read_replicas(
-        self, broker: int, offsets: Mapping[TopicPartition, int], *, max_bytes: int, wait_ms: int
-    ) -> Mapping[TopicPartition, ReplicaData | BrokerError]:
-        """Fetch from one broker's replicas at these offsets. Each partition's last batch may be incomplete.
+        self, offsets: Mapping[int, Mapping[TopicPartition, int]], *, max_bytes: int, wait_ms: int
+    ) -> ByBroker[Mapping[TopicPartition, ReplicaData | BrokerError]]:
+        """Fetch from each broker's replicas at these offsets. Each partition's last batch may be incomplete.
 
         max_bytes  the limit for each partition
         wait_ms    how long the broker may wait if there are no records
         """
 
-    def describe_features(self, node: int | None = None) -> Features:
-        """Return the features that this node reports, or that any node reports if `node` is None."""
+    def describe_features(self) -> Features:
+        """Return the features that any node reports."""
+
+    def describe_node_features(self, nodes: Collection[int]) -> ByBroker[Features]:
+        """Return the features that each of these nodes reports."""
 
     def update_features(
         self, levels: Mapping[str, int], way: str, *, validate_only: bool = False

@@ -7,6 +7,7 @@ Source: KIP-35 (ApiVersions), KIP-219 (quotas), KIP-368 (SASL session expiry).
 import math
 import struct
 import time
+from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 
@@ -22,6 +23,9 @@ from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode, Rejected
 
 MAX_RESPONSE_BYTES = 512 * 1024 * 1024
+# A broker reads no request while it sends a response. So pipelined requests must fit into the socket buffers, or else
+# both sides could wait for the other to read.
+MAX_IN_FLIGHT_BYTES = 64 * 1024
 # Load balancers and firewalls drop unused connections silently, some after a minute; brokers close them after ten.
 # Users whose network drops connections sooner set connections.max.idle.ms.
 IDLE_S = 60.0
@@ -176,24 +180,28 @@ class BlockingConnection:
     def _exchange(
         self, key: int, version: int, bodies: Sequence[Buffer], timeout_s: float, name: str
     ) -> list[memoryview]:
-        """Send a frame for each body, and return the bodies of the responses."""
-        first_id = self._correlation + 1
-        sent = b""
-        for body in bodies:
-            self._correlation += 1
-            header = frames.RequestHeader(key, version, self._correlation, self._client_id)
-            sent += frames.request_frame(header, body)
+        """Send a frame for each body, and return the bodies of the responses. Each may take `timeout_s`."""
         self._wait_for_quota(timeout_s)
-        deadline = Deadline(timeout_s, self._clock)
         header_version = api.header_versions(key, version)[1]
         error_class: type[ConnectionBroken] = RequestNotSent
+        unsent = deque(bodies)
+        in_flight = deque[tuple[int, int]]()  # the correlation id and the size of each request
+        in_flight_bytes = 0
+        responses = []
         try:
-            send(self._socket, sent, deadline)
-            error_class = ConnectionBroken
-            responses = [
-                self._read_response(correlation_id, header_version, deadline)
-                for correlation_id in range(first_id, self._correlation + 1)
-            ]
+            while unsent or in_flight:
+                deadline = Deadline(timeout_s, self._clock)
+                while unsent and (not in_flight or in_flight_bytes + len(unsent[0]) <= MAX_IN_FLIGHT_BYTES):
+                    self._correlation += 1
+                    header = frames.RequestHeader(key, version, self._correlation, self._client_id)
+                    frame = frames.request_frame(header, unsent.popleft())
+                    send(self._socket, frame, deadline)
+                    error_class = ConnectionBroken
+                    in_flight.append((self._correlation, len(frame)))
+                    in_flight_bytes += len(frame)
+                correlation_id, size = in_flight.popleft()
+                in_flight_bytes -= size
+                responses.append(self._read_response(correlation_id, header_version, deadline))
         except TimeoutError as error:
             raise NoResponse(
                 f"The broker at {self.named} did not answer {name} within {in_seconds(timeout_s)}",

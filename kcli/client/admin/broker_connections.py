@@ -13,7 +13,7 @@ sent completely is sent again. A query without a response is repeated; a change 
 been made: see `kcli/client/admin/retries.py`.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from functools import partial
 from types import TracebackType
@@ -181,12 +181,16 @@ class BrokerConnections:
 
         The request is retried only if it was not sent completely.
         """
-        self._approve([request])
+        return self.change_all_at(broker, [request])[0]
+
+    def change_all_at(self, broker: int, requests: Sequence[Any]) -> list[Any]:
+        """As `change_at`, for several requests of one API that are sent together."""
+        self._approve(requests)
         deadline = self._deadline_after(self.request_ms)
         for is_last in (False, True):
             connection = self._connection_to(broker, deadline)
             try:
-                return self._exchange(connection, [request], deadline)[0]
+                return self._exchange(connection, requests, deadline)
             except Unreachable as error:
                 self._close_connection(broker)
                 if broker == ANY and isinstance(error, NoResponse):
@@ -284,6 +288,8 @@ class BrokerConnections:
         self._failed_at[connection.address] = self.clock()
 
     def _open_to_broker(self, broker: int, deadline: float) -> BlockingConnection:
+        if missing := self.look_up([broker]):
+            raise missing[broker]
         address = self.address_of(broker)
         try:
             # A broker that does not even return its API versions in that time is down or overloaded.
@@ -298,14 +304,29 @@ class BrokerConnections:
             raise errors.wrong_advertised_address(error, broker, self._metadata_source) from error
 
     def address_of(self, broker: int) -> Address:
-        """The address of a broker. Raises Unreachable: the metadata has no such broker."""
-        if broker not in self._broker_addresses or broker in self._unreachable_brokers:
+        """The address of a broker that has been looked up."""
+        return self._broker_addresses[broker]
+
+    def look_up(self, brokers: Collection[int]) -> dict[int, Unreachable]:
+        """Find the addresses of brokers, with at most one request. Returns an error for each that has none.
+
+        Parallel calls need this first, because their threads cannot share the connection that has the metadata.
+        """
+        unknown = [
+            broker for broker in brokers if broker not in self._broker_addresses or broker in self._unreachable_brokers
+        ]
+        if unknown:
             if self._needs_bootstrap:
                 self._return_to_bootstrap()
-            self.cluster_and_topics([])
-        if broker not in self._broker_addresses:
-            raise NoSuchBroker(f"Broker {broker} is not in the cluster, or not alive")
-        return self._broker_addresses[broker]
+            try:
+                self.metadata([])
+            except Unreachable as error:
+                return dict.fromkeys(unknown, error)
+        return {
+            broker: NoSuchBroker(f"Broker {broker} is not in the cluster, or not alive")
+            for broker in brokers
+            if broker not in self._broker_addresses
+        }
 
     def _return_to_bootstrap(self) -> None:
         """Make the next request to any broker try the bootstrap addresses first."""

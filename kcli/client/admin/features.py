@@ -3,13 +3,15 @@
 Source: KIP-584, KIP-778.
 """
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
+from functools import partial
 
 from kcli import KAFKA_VERSION
 from kcli.client.admin import response_values
 from kcli.client.admin.broker_connections import ANY
 from kcli.client.admin.routing import Routing
 from kcli.client.model.features import Feature, Features
+from kcli.client.model.results import ByBroker
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 
@@ -17,19 +19,27 @@ VALIDATED_SINCE = 1  # the version of UpdateFeatures
 UPGRADE_TYPES = {"upgrade": 1, "downgrade": 2, "unsafe": 3}
 
 
-def api_versions(kafka: Routing, broker: int) -> Mapping[int, tuple[int, int]]:
+def api_versions(kafka: Routing, nodes: Collection[int]) -> ByBroker[Mapping[int, tuple[int, int]]]:
     if not kafka.supports("Metadata"):
         kafka.find_controllers()
-    return kafka.versions_at(broker)
+    return kafka.at_brokers(nodes, kafka.versions_at)
 
 
-def describe_features(kafka: Routing, node: int | None = None) -> Features:
+def describe_features(kafka: Routing) -> Features:
+    return _features(kafka, ANY)
+
+
+def describe_node_features(kafka: Routing, nodes: Collection[int]) -> ByBroker[Features]:
+    if not kafka.supports("Metadata"):
+        kafka.find_controllers()
+    return kafka.at_brokers(nodes, partial(_features, kafka))
+
+
+def _features(kafka: Routing, node: int) -> Features:
     from kcli_protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 
-    if node is not None and not kafka.supports("Metadata"):
-        kafka.find_controllers()
     request = ApiVersionsRequest("kcli", KAFKA_VERSION)
-    response: ApiVersionsResponse = kafka.request_from(ANY if node is None else node, request)
+    response: ApiVersionsResponse = kafka.request_from(node, request)
     response_values.raise_error(response)
     levels = {feature.name: feature.max_version_level for feature in response.finalized_features}
     return Features(

@@ -22,6 +22,7 @@ from kcli.client.model.groups import (
     GroupListing,
     GroupMember,
 )
+from kcli.client.model.results import as_broker_error
 from kcli.errors import BrokerError, Unreachable
 from kcli_protocol.errors import ErrorCode, Rejected
 
@@ -103,9 +104,8 @@ def list_group_offsets(
 
     def send(broker: int, group_ids: list[str]) -> dict[str, dict[TopicPartition, CommittedOffset] | BrokerError]:
         if kafka.version_at(broker, "OffsetFetch") < SEVERAL_FETCH:
-            results: dict[str, Any] = {
-                group_id: kafka.request_from(broker, OffsetFetchRequest(group_id, None)) for group_id in group_ids
-            }
+            requests = [OffsetFetchRequest(group_id, None) for group_id in group_ids]
+            results = dict(zip(group_ids, kafka.request_all_from(broker, requests), strict=True))
         else:
             request_groups = [OffsetFetchRequestGroup(group_id, topics=None) for group_id in group_ids]
             response: OffsetFetchResponse = kafka.request_from(broker, OffsetFetchRequest(groups=request_groups))
@@ -116,50 +116,58 @@ def list_group_offsets(
 
 
 def alter_group_offsets(
-    kafka: Routing, group: str, offsets: Mapping[TopicPartition, CommittedOffset]
-) -> PartitionErrors:
+    kafka: Routing, offsets: Mapping[str, Mapping[TopicPartition, CommittedOffset]]
+) -> Mapping[str, PartitionErrors | BrokerError]:
     from kcli_protocol.messages.offset_commit import (
         OffsetCommitRequest,
         OffsetCommitRequestPartition,
         OffsetCommitRequestTopic,
     )
 
-    def request_partition(name: str, index: int) -> OffsetCommitRequestPartition:
-        offset = offsets[TopicPartition(name, index)]
+    def request_partition(group: str, name: str, index: int) -> OffsetCommitRequestPartition:
+        offset = offsets[group][TopicPartition(name, index)]
         return OffsetCommitRequestPartition(index, offset.offset, offset.leader_epoch, offset.metadata)
 
-    def send(broker: int, partitions_to_commit: list[TopicPartition]) -> PartitionErrors | BrokerError:
+    def request(group: str, partitions: list[TopicPartition]) -> OffsetCommitRequest:
         topics = [
-            OffsetCommitRequestTopic(name, partitions=[request_partition(name, index) for index in indexes])
-            for name, indexes in partitions_by_topic(partitions_to_commit).items()
+            OffsetCommitRequestTopic(name, partitions=[request_partition(group, name, index) for index in indexes])
+            for name, indexes in partitions_by_topic(partitions).items()
         ]
-        return _common_error(_by_partition(kafka.change_at(broker, OffsetCommitRequest(group, topics=topics))))
+        return OffsetCommitRequest(group, topics=topics)
 
-    def size(partition: TopicPartition) -> int:
-        return RECORD_BYTES + len(group) + len(partition.topic) + len(offsets[partition].metadata)
+    def size(group: str, partition: TopicPartition) -> int:
+        return _record_bytes(group, partition) + len(offsets[group][partition].metadata)
 
-    return _send_to_coordinator(kafka, group, chunks(offsets, MAX_BATCH_BYTES, size), send)
+    batches = {group: [*chunks(offsets[group], MAX_BATCH_BYTES, partial(size, group))] for group in offsets}
+    return change_offsets(kafka, batches, request, lambda response: _common_error(_by_partition(response)))
 
 
-def delete_group_offsets(kafka: Routing, group: str, partitions: Collection[TopicPartition]) -> PartitionErrors:
+def delete_group_offsets(
+    kafka: Routing, partitions: Mapping[str, Collection[TopicPartition]]
+) -> Mapping[str, PartitionErrors | BrokerError]:
     from kcli_protocol.messages.offset_delete import (
         OffsetDeleteRequest,
         OffsetDeleteRequestPartition,
         OffsetDeleteRequestTopic,
     )
 
-    def send(broker: int, partitions_to_delete: list[TopicPartition]) -> PartitionErrors | BrokerError:
+    def request(group: str, partitions_to_delete: list[TopicPartition]) -> OffsetDeleteRequest:
         topics = [
             OffsetDeleteRequestTopic(name, [*map(OffsetDeleteRequestPartition, indexes)])
             for name, indexes in partitions_by_topic(partitions_to_delete).items()
         ]
-        response = kafka.change_at(broker, OffsetDeleteRequest(group, topics))
-        return response_values.error_of(response) or _by_partition(response)
+        return OffsetDeleteRequest(group, topics)
 
-    def size(partition: TopicPartition) -> int:
-        return RECORD_BYTES + len(group) + len(partition.topic)
+    batches = {
+        group: [*chunks(partitions[group], MAX_BATCH_BYTES, partial(_record_bytes, group))] for group in partitions
+    }
+    return change_offsets(
+        kafka, batches, request, lambda response: response_values.error_of(response) or _by_partition(response)
+    )
 
-    return _send_to_coordinator(kafka, group, chunks(partitions, MAX_BATCH_BYTES, size), send)
+
+def _record_bytes(group: str, partition: TopicPartition) -> int:
+    return RECORD_BYTES + len(group) + len(partition.topic)
 
 
 def delete_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, BrokerError | None]:
@@ -206,29 +214,39 @@ def remove_group_members(kafka: Routing, group: str, members: Collection[tuple[s
         raise response
 
 
-def _send_to_coordinator(
+def change_offsets(
     kafka: Routing,
-    group: str,
-    requests: Iterable[list[TopicPartition]],
-    send: Callable[[int, list[TopicPartition]], PartitionErrors | BrokerError],
-) -> PartitionErrors:
-    """Send several requests about one group and merge their results. Raises if the first request fails as a whole."""
-    results: PartitionErrors = {}
+    batches: Mapping[str, list[list[TopicPartition]]],
+    request: Callable[[str, list[TopicPartition]], object],
+    read_errors: Callable[[Any], PartitionErrors | BrokerError],
+) -> dict[str, PartitionErrors | BrokerError]:
+    """Send a request for each batch of each group: the first batches of all groups together, then the second ones.
 
-    def send_one(partitions: list[TopicPartition], broker: int, _: list[str]) -> dict[str, Any]:
-        return {group: send(broker, partitions)}
+    If a group's first request fails as a whole, that error is the group's result, and its other batches are not sent.
+    """
 
-    for partitions in requests:
+    def send(index: int, broker: int, groups: list[str]) -> dict[str, PartitionErrors | BrokerError]:
+        responses = kafka.change_all_at(broker, [request(group, batches[group][index]) for group in groups])
+        return dict(zip(groups, map(read_errors, responses), strict=True))
+
+    errors: dict[str, PartitionErrors] = {group: {} for group in batches}
+    rejected: dict[str, BrokerError] = {}
+    for index in range(max(map(len, batches.values()), default=0)):
+        groups = [group for group in batches if index < len(batches[group]) and group not in rejected]
         try:
-            response = kafka.change_at_coordinators([group], partial(send_one, partitions))[group]
-        except Unreachable as error:
-            if not results:
+            results = kafka.change_at_coordinators(groups, partial(send, index))
+        except (BrokerError, Unreachable) as error:
+            if index == 0 and isinstance(error, Unreachable):
                 raise
-            response = BrokerError(ErrorCode.NETWORK_EXCEPTION, error.message, error.advice)
-        if isinstance(response, BrokerError) and not results:
-            raise response
-        results |= dict.fromkeys(partitions, response) if isinstance(response, BrokerError) else response
-    return results
+            results = dict.fromkeys(groups, as_broker_error(error))
+        for group, result in results.items():
+            if not isinstance(result, BrokerError):
+                errors[group] |= result
+            elif index == 0:
+                rejected[group] = result
+            else:
+                errors[group] |= dict.fromkeys(batches[group][index], result)
+    return {**errors, **rejected}
 
 
 def _type(text: str) -> str:

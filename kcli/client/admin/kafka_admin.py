@@ -94,6 +94,7 @@ class KafkaAdmin(Routing):
     remove_raft_voter = _Method(lambda: cluster.remove_raft_voter)
 
     describe_features = _Method(lambda: features.describe_features)
+    describe_node_features = _Method(lambda: features.describe_node_features)
     update_features = _Method(lambda: features.update_features)
     api_versions = _Method(lambda: features.api_versions)
 

@@ -8,6 +8,7 @@ from kcli.client.admin.routing import MAX_PARTITIONS, Routing, partitions_by_top
 from kcli.client.admin.topics import describe_topics
 from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
+from kcli.client.model.results import ByBroker
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 
@@ -128,7 +129,17 @@ def alter_partition_reassignments(
 
 
 def describe_log_dirs(
-    kafka: Routing, broker: int, *, partitions: Collection[TopicPartition] | None = None, remote: bool = False
+    kafka: Routing,
+    brokers: Collection[int],
+    *,
+    partitions: Mapping[int, Collection[TopicPartition]] | None = None,
+    remote: bool = False,
+) -> ByBroker[tuple[LogDirectory, ...]]:
+    return kafka.at_brokers(brokers, lambda broker: _log_dirs(kafka, broker, (partitions or {}).get(broker), remote))
+
+
+def _log_dirs(
+    kafka: Routing, broker: int, partitions: Collection[TopicPartition] | None, remote: bool
 ) -> tuple[LogDirectory, ...]:
     from kcli_protocol.messages.describe_log_dirs import (
         DescribableLogDirTopic,
@@ -171,6 +182,14 @@ def describe_log_dirs(
 
 
 def alter_replica_log_dirs(
+    kafka: Routing, moves: Mapping[int, Mapping[TopicPartition, str]]
+) -> ByBroker[Mapping[TopicPartition, BrokerError | None]]:
+    if moves:
+        kafka.approve_change()
+    return kafka.at_brokers(moves, lambda broker: _move_replicas(kafka, broker, moves[broker]))
+
+
+def _move_replicas(
     kafka: Routing, broker: int, moves: Mapping[TopicPartition, str]
 ) -> Mapping[TopicPartition, BrokerError | None]:
     from kcli_protocol.messages.alter_replica_log_dirs import (

@@ -13,6 +13,7 @@ from kcli.client.admin.routing import LEADER_ERRORS, Routing, partitions_by_topi
 from kcli.client.model import TopicPartition
 from kcli.client.model.offsets import LogPosition, Place
 from kcli.client.model.replicas import ReplicaData
+from kcli.client.model.results import ByBroker
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import (
@@ -165,10 +166,12 @@ def read_records(
 
 
 def read_replicas(
-    kafka: Routing, broker: int, offsets: Mapping[TopicPartition, int], *, max_bytes: int, wait_ms: int
-) -> Mapping[TopicPartition, ReplicaData | BrokerError]:
-    (data,) = _fetch(kafka, broker, [offsets], max_bytes, reader=DEBUGGING, wait_ms=wait_ms)
-    return data
+    kafka: Routing, offsets: Mapping[int, Mapping[TopicPartition, int]], *, max_bytes: int, wait_ms: int
+) -> ByBroker[Mapping[TopicPartition, ReplicaData | BrokerError]]:
+    def send(broker: int) -> Mapping[TopicPartition, ReplicaData | BrokerError]:
+        return _fetch(kafka, broker, [offsets[broker]], max_bytes, reader=DEBUGGING, wait_ms=wait_ms)[0]
+
+    return kafka.at_brokers(offsets, send)
 
 
 def _samples(

@@ -15,6 +15,7 @@ from typing import TypeVar
 
 from kcli.client.admin.blocking_connection import ConnectionBroken, NoResponse, RequestNotSent
 from kcli.client.admin.broker_connections import ANY, BrokerConnections, NoSuchBroker
+from kcli.client.model.results import ByBroker, as_broker_error
 from kcli.client.transport import parallel
 from kcli.errors import BrokerError, Unreachable
 from kcli.printing import print_message
@@ -49,6 +50,21 @@ class RetryingRequests(BrokerConnections):
     def fail_over_quota(self) -> None:
         """Fail requests that exceed the controller mutation quota, instead of waiting and retrying."""
         self._waits_for_quota = False
+
+    def at_brokers(self, brokers: Collection[int], send: Callable[[int], Result]) -> ByBroker[Result]:
+        """Call `send` for all these brokers in parallel. No other broker can take over, so there is only one round."""
+
+        def send_or_fail(broker: int) -> Result | BrokerError | Unreachable:
+            try:
+                return send(broker)
+            except (BrokerError, Unreachable) as error:
+                return error
+
+        missing = self.look_up(brokers)
+        calls = {broker: partial(send_or_fail, broker) for broker in brokers if broker not in missing}
+        with Wait("the brokers"):
+            results = parallel.run_all(calls)
+        return {broker: missing.get(broker) or results[broker] for broker in sorted(brokers)}
 
     def request_each(
         self,
@@ -124,11 +140,8 @@ class RetryingRequests(BrokerConnections):
                 failures[key] = broker_or_error
             else:
                 keys_by_broker.setdefault(broker_or_error, []).append(key)
-        for broker in keys_by_broker.keys() - {ANY}:  # the calls below run in threads, which must not look up brokers
-            try:
-                self.address_of(broker)
-            except Unreachable as error:
-                failures |= dict.fromkeys(keys_by_broker.pop(broker), error)
+        for broker, error in self.look_up(keys_by_broker.keys() - {ANY}).items():
+            failures |= dict.fromkeys(keys_by_broker.pop(broker), error)
         yield failures, []
         calls = {
             broker: partial(_request_from_broker, send, broker, split(broker_keys), retry_times)
@@ -177,9 +190,7 @@ class RetryingRequests(BrokerConnections):
         if unreachable and len(unreachable) == len(results):
             raise next(iter(unreachable.values()))
         final = {
-            key: BrokerError(ErrorCode.NETWORK_EXCEPTION, result.message, result.advice)
-            if isinstance(result, Unreachable)
-            else result
+            key: as_broker_error(result) if isinstance(result, Unreachable) else result
             for key, result in results.items()
         }
         given_up = {

@@ -81,6 +81,10 @@ class Routing(RetryingRequests):
     _controller: int | None = ANY  # ANY: brokers forward requests; None: the controller has to be looked up
     _kinds_to_look_up: frozenset[int] = frozenset()  # of coordinators
 
+    def approve_change(self) -> None:
+        """Get the guard's approval, which may prompt the user, before threads send changes. Raises ChangeNotAllowed."""
+        guard.approve_change(self._connection)
+
     def at_controller(
         self,
         keys: Collection[Key],
@@ -179,7 +183,7 @@ class Routing(RetryingRequests):
         find_results: FindResults[str, Result] | None = None,
     ) -> dict[str, Result | BrokerError]:
         """Send changes to the coordinator of each group or transactional id. Raises ChangeNotAllowed."""
-        guard.approve_change(self._connection)
+        self.approve_change()
         return self._at_coordinators(keys, send, kind, find_results)
 
     def _at_coordinators(

@@ -4,16 +4,16 @@ Source: KIP-932, KIP-1226 (lag).
 """
 
 from collections.abc import Collection, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
-from kcli.client.admin.groups import delete_groups_of_kind, read_assignment
+from kcli.client.admin.groups import PartitionErrors, change_offsets, delete_groups_of_kind, read_assignment
 from kcli.client.admin.response_values import error_of
 from kcli.client.admin.routing import Routing, partitions_by_topic, unknown_group
 from kcli.client.model import Broker, TopicPartition
 from kcli.client.model.groups import SHARE_TYPE, Group, GroupMember, ShareStart
+from kcli.client.model.results import require
 from kcli.errors import BrokerError
 
-Result = TypeVar("Result")
 Starts = dict[TopicPartition, ShareStart | BrokerError | None]
 
 
@@ -50,8 +50,8 @@ def list_share_group_offsets(kafka: Routing, groups: Collection[str]) -> Mapping
 
 
 def alter_share_group_offsets(
-    kafka: Routing, group: str, offsets: Mapping[TopicPartition, int]
-) -> Mapping[TopicPartition, BrokerError | None]:
+    kafka: Routing, offsets: Mapping[str, Mapping[TopicPartition, int]]
+) -> Mapping[str, PartitionErrors | BrokerError]:
     from kcli_protocol.messages.alter_share_group_offsets import (
         AlterShareGroupOffsetsRequest,
         AlterShareGroupOffsetsRequestPartition,
@@ -59,24 +59,28 @@ def alter_share_group_offsets(
         AlterShareGroupOffsetsResponse,
     )
 
-    topics = [
-        AlterShareGroupOffsetsRequestTopic(
-            name,
-            [AlterShareGroupOffsetsRequestPartition(index, offsets[TopicPartition(name, index)]) for index in indexes],
-        )
-        for name, indexes in partitions_by_topic(offsets).items()
-    ]
+    def request(group: str, partitions: list[TopicPartition]) -> AlterShareGroupOffsetsRequest:
+        starts = offsets[group]
+        topics = [
+            AlterShareGroupOffsetsRequestTopic(
+                name,
+                [
+                    AlterShareGroupOffsetsRequestPartition(index, starts[TopicPartition(name, index)])
+                    for index in indexes
+                ],
+            )
+            for name, indexes in partitions_by_topic(partitions).items()
+        ]
+        return AlterShareGroupOffsetsRequest(group, topics)
 
-    def send(broker: int, group_ids: list[str]) -> dict[str, dict[TopicPartition, BrokerError | None] | BrokerError]:
-        response: AlterShareGroupOffsetsResponse = kafka.change_at(broker, AlterShareGroupOffsetsRequest(group, topics))
-        errors = {
+    def read_errors(response: AlterShareGroupOffsetsResponse) -> PartitionErrors | BrokerError:
+        return error_of(response) or {
             TopicPartition(topic.topic_name, partition.partition_index): error_of(partition)
             for topic in response.responses
             for partition in topic.partitions
         }
-        return {group: error_of(response) or errors}
 
-    return _raise_error(kafka.change_at_coordinators([group], send)[group])
+    return change_offsets(kafka, {group: [[*starts]] for group, starts in offsets.items()}, request, read_errors)
 
 
 def delete_share_group_offsets(kafka: Routing, group: str, topics: Collection[str]) -> Mapping[str, BrokerError | None]:
@@ -98,13 +102,7 @@ def delete_share_group_offsets(kafka: Routing, group: str, topics: Collection[st
         is_deleted = not isinstance(starts, BrokerError) and {topic for topic, _ in starts}.isdisjoint(topics)
         return {group: dict.fromkeys(topics)} if is_deleted else {}
 
-    return _raise_error(kafka.change_at_coordinators([group], send, find_results=find_results)[group])
-
-
-def _raise_error(response: Result | BrokerError) -> Result:
-    if isinstance(response, BrokerError):
-        raise response
-    return response
+    return require(kafka.change_at_coordinators([group], send, find_results=find_results)[group])
 
 
 def _group(group: Any, coordinator: Broker) -> Group:

@@ -4,9 +4,13 @@ ReadTelemetry is an API of kcli's own broker, which lists it only for kcli. Apac
 Java plugins in the broker.
 """
 
+from collections.abc import Collection
+from functools import partial
+
 from kcli import __version__
 from kcli.client.admin import response_values
 from kcli.client.admin.routing import Routing
+from kcli.client.model.results import ByBroker
 from kcli.client.model.telemetry import ClientTelemetry
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.ids import uuid_text
@@ -16,7 +20,11 @@ from kcli_protocol.messages.read_telemetry import ReadTelemetryRequest, ReadTele
 PAGE_BYTES = 4 << 20
 
 
-def read_telemetry(kafka: Routing, broker: int) -> tuple[ClientTelemetry, ...] | None:
+def read_telemetry(kafka: Routing, brokers: Collection[int]) -> ByBroker[tuple[ClientTelemetry, ...] | None]:
+    return kafka.at_brokers(brokers, partial(_read_pushes, kafka))
+
+
+def _read_pushes(kafka: Routing, broker: int) -> tuple[ClientTelemetry, ...] | None:
     listed: ApiVersionsResponse = kafka.request_from(broker, ApiVersionsRequest("kcli", __version__))
     response_values.raise_error(listed)
     if not any(api.api_key == ApiKey.READ_TELEMETRY for api in listed.api_keys):

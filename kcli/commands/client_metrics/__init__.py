@@ -12,6 +12,7 @@ import click
 
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigEntry, ConfigResource
+from kcli.client.model.results import require_all
 from kcli.client.model.telemetry import ClientMetric, ClientTelemetry
 from kcli.command_line import options
 from kcli.command_line.options import GivenOptions
@@ -115,7 +116,7 @@ def command(
 
 
 def _received(admin: Admin, prefixes: str | None) -> Report:
-    responses = [admin.read_telemetry(broker.id) for broker in admin.describe_cluster().brokers]
+    responses = require_all(admin.read_telemetry([broker.id for broker in admin.describe_cluster().brokers])).values()
     if all(pushes is None for pushes in responses):
         raise ConfigurationError(
             "These brokers do not report the metrics that clients send.",

@@ -17,6 +17,7 @@ from kcli.changes.resources import Errors
 from kcli.changes.undo import carry_out_undo, plan_undo
 from kcli.client.admin import Admin
 from kcli.client.model.features import Feature
+from kcli.client.model.results import require
 from kcli.command_line import argparse4j, options
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.features import render
@@ -70,7 +71,9 @@ def command() -> None:
 @options.output
 def describe(admin: Admin, controllers: bool, node_id: int | None) -> Report:
     """Show the supported and finalized level of each feature."""
-    features = admin.describe_features(node_id)
+    features = (
+        admin.describe_features() if node_id is None else require(admin.describe_node_features([node_id])[node_id])
+    )
     return Report(render.description(features, _level_name), render.description_data(features, _level_name))
 
 

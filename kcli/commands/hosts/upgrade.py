@@ -102,7 +102,7 @@ def _enable_features(sessions: Sessions) -> None:
     levels = []
     for node in nodes:
         with connect_admin([node]) as admin:
-            supported = {feature.name: feature.highest for feature in admin.describe_features(node.id).features}
+            supported = {feature.name: feature.highest for feature in admin.describe_features().features}
             levels.append(supported[METADATA_VERSION])
     release = features.release_name(min(levels))
     target = ["--feature", f"{METADATA_VERSION}={min(levels)}"] if release is None else ["--release-version", release]

@@ -9,6 +9,7 @@ import click
 
 from kcli.client.admin import Admin
 from kcli.client.model.moves import LogDirectory
+from kcli.client.model.results import require
 from kcli.command_line import options
 from kcli.command_line.options import GivenOptions
 from kcli.commands.log_dirs import plan, render
@@ -72,11 +73,6 @@ def _describe_log_dirs(
     admin: Admin, brokers: Collection[int], *, remote: bool
 ) -> tuple[Mapping[int, tuple[LogDirectory, ...]], Mapping[int, Failure]]:
     """Return the log directories by broker, and the errors of the brokers that are unreachable."""
-    directories = dict[int, tuple[LogDirectory, ...]]()
-    unreachable = dict[int, Failure]()
-    for broker in brokers:
-        try:
-            directories[broker] = admin.describe_log_dirs(broker, remote=remote)
-        except Unreachable as error:
-            unreachable[broker] = error
-    return directories, unreachable
+    results = admin.describe_log_dirs(brokers, remote=remote)
+    unreachable = {broker: error for broker, error in results.items() if isinstance(error, Unreachable)}
+    return {broker: require(results[broker]) for broker in brokers if broker not in unreachable}, unreachable

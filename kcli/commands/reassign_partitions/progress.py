@@ -5,6 +5,7 @@ from collections.abc import Collection, Sequence
 from kcli.client.admin import Admin
 from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import PlanProgress
+from kcli.client.model.results import require_all
 from kcli.errors import Failure
 from kcli.reassignments import queries
 from kcli.reassignments.plans.copies import Copy
@@ -48,7 +49,8 @@ class MovesProgress:
         moving = {move.topic_partition for move in moves}
         alive = {broker.id for broker in admin.describe_cluster().brokers}
         brokers = alive.intersection(broker for move in moves for broker in move.replicas)
-        sizes = sizes_at({broker: admin.describe_log_dirs(broker, partitions=moving) for broker in brokers}, now_ms)
+        log_dirs = admin.describe_log_dirs(brokers, partitions=dict.fromkeys(brokers, moving))
+        sizes = sizes_at(require_all(log_dirs), now_ms)
         self._partitions |= moving
         self._meter.record(copies, self._partitions - moving, sizes)
         if not self._meter.copies:

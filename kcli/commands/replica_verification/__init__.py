@@ -15,6 +15,7 @@ from kcli.brokers.offered import require_replicas
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, TopicPartition
 from kcli.client.model.replicas import BatchDifference, BatchSummary, ReplicaBatches, ReplicaData
+from kcli.client.model.results import require_all
 from kcli.client.pipeline import decoding
 from kcli.clock import wall_clock_ms
 from kcli.command_line import options
@@ -208,14 +209,16 @@ def _compare(
     partitions = list(offsets)
     for chunk in (partitions[start : start + size] for start in range(0, len(partitions), size)):
         pieces: dict[TopicPartition, list[ReplicaBatches]] = {partition: [] for partition in chunk}
-        for broker in sorted({broker for partition in chunk for broker in replicas[partition]}):
-            to_read = {partition: offsets[partition] for partition in chunk if broker in replicas[partition]}
-            for partition, result in admin.read_replicas(broker, to_read, max_bytes=max_bytes, wait_ms=wait_ms).items():
+        to_read = {
+            broker: {partition: offsets[partition] for partition in chunk if broker in replicas[partition]}
+            for broker in {broker for partition in chunk for broker in replicas[partition]}
+        }
+        for broker, results in require_all(admin.read_replicas(to_read, max_bytes=max_bytes, wait_ms=wait_ms)).items():
+            for partition, result in results.items():
                 if isinstance(result, BrokerError):
                     raise Failure(f"{partition} on broker {broker}: {result.message}", result.advice)
                 pieces[partition].append(_batches(broker, result))
-            # Only the first broker waits for new records.
-            wait_ms = 0
+        wait_ms = 0  # only the first chunk waits for new records
         for partition, replica_batches in pieces.items():
             comparison = plan.compare(partition, replica_batches)
             ends[partition] = max(ends[partition], *(replica.high_watermark for replica in replica_batches))

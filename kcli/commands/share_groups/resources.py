@@ -9,7 +9,7 @@ from kcli.changes.resources import ClusterResources, Errors
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.errors import BrokerError
-from kcli.groups.changes import GroupOffsets, GroupPartition, by_group, errors_of_group, flattened
+from kcli.groups.changes import GroupOffsets, GroupPartition, by_group, flattened, send_by_group
 from kcli_protocol.errors import ErrorCode
 
 JOURNAL = journal_of_changes("share-groups")
@@ -26,10 +26,7 @@ class StartOffsets(GroupOffsets[int | None]):
 
     def send(self, values: Starts) -> Errors[GroupPartition]:
         groups = by_group({key: offset for key, offset in values.items() if offset is not None})
-        return {key: error for group, offsets in groups.items() for key, error in self._alter(group, offsets).items()}
-
-    def _alter(self, group: str, offsets: Mapping[TopicPartition, int]) -> Errors[GroupPartition]:
-        return errors_of_group(group, offsets, lambda: self.admin.alter_share_group_offsets(group, offsets))
+        return send_by_group(groups, self.admin.alter_share_group_offsets)
 
     def to_entry(self, previous: Starts, new: Starts) -> Document | None:
         return (

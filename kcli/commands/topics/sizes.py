@@ -7,9 +7,10 @@ from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import FailedItem
 from kcli.client.model.offsets import LogPosition
+from kcli.client.model.results import broker_errors, successes
 from kcli.command_line import unknown
 from kcli.commands.topics.size_cells import PartitionSize
-from kcli.errors import BrokerError, Unreachable
+from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import EARLIEST, LATEST, MAX_TIMESTAMP
 
@@ -45,23 +46,19 @@ def _positions(
     admin: Admin, partitions: Sequence[TopicPartition], time: int, failed: dict[FailedItem, BrokerError]
 ) -> dict[TopicPartition, LogPosition]:
     results = admin.list_offsets(dict.fromkeys(partitions, time)) if partitions else {}
-    failed.update({partition: result for partition, result in results.items() if isinstance(result, BrokerError)})
-    return {partition: result for partition, result in results.items() if not isinstance(result, BrokerError)}
+    failed.update(broker_errors(results).items())
+    return successes(results)
 
 
 def _leader_bytes(
     admin: Admin, leaders: Mapping[TopicPartition, int | None], failed: dict[FailedItem, BrokerError]
 ) -> dict[TopicPartition, int]:
-    stored: dict[TopicPartition, int] = {}
-    for broker in sorted({leader for leader in leaders.values() if leader is not None}):
-        try:
-            directories = admin.describe_log_dirs(broker)
-        except BrokerError as error:
-            failed[broker] = error
-        except Unreachable as unreachable:
-            failed[broker] = BrokerError(ErrorCode.NETWORK_EXCEPTION, unreachable.message)
-        else:
-            replicas = (replica for directory in directories for replica in directory.replicas if not replica.future)
-            sizes = {TopicPartition(replica.topic, replica.partition): replica.size for replica in replicas}
-            stored |= {partition: size for partition, size in sizes.items() if leaders.get(partition) == broker}
-    return stored
+    results = admin.describe_log_dirs({leader for leader in leaders.values() if leader is not None})
+    failed.update(broker_errors(results).items())
+    return {
+        replica.topic_partition: replica.size
+        for broker, directories in successes(results).items()
+        for directory in directories
+        for replica in directory.replicas
+        if not replica.future and leaders.get(replica.topic_partition) == broker
+    }

@@ -53,7 +53,7 @@ class GoalCheck:
         # The run reports these partitions already.
         reported = decision.state.failed.keys() | decision.skipped.keys()
         purpose = self._purpose._replace(leaders=self._purpose.leaders - reported)
-        log_dirs = {broker: self._observer.log_dirs(broker, None) for broker in (*purpose.drained, *purpose.demoted)}
+        log_dirs = self._observer.log_dirs({*purpose.drained, *purpose.demoted})
         topics = None if log_dirs else sorted({partition.topic for partition in purpose.leaders})
         partitions = end_state.partitions_of(self._observer.describe_topics(topics) if topics != [] else ())
         waits = Waits(self._waiting_since_ms, now_ms)

@@ -3,7 +3,9 @@
 from collections.abc import Mapping
 
 from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, ReplicaKey
+from kcli.client.model.results import require_all
 from kcli.errors import BrokerError, Failure
 from kcli.polling import Polling
 from kcli.printing import print_result
@@ -43,16 +45,20 @@ def move_log_dirs(admin: Admin, moves: Mapping[ReplicaKey, str], timeout_ms: int
     polling = Polling(timeout_ms / 1000, RETRY_S)
     while True:
         started = {}
-        for broker in sorted({replica.broker for replica in pending}):
-            of_broker = {replica.topic_partition: path for replica, path in pending.items() if replica.broker == broker}
-            for (topic, partition), rejected in admin.alter_replica_log_dirs(broker, of_broker).items():
+        paths: dict[int, dict[TopicPartition, str]] = {}
+        for replica, path in pending.items():
+            paths.setdefault(replica.broker, {})[replica.topic_partition] = path
+        rejections = []
+        for broker, results in require_all(admin.alter_replica_log_dirs(paths)).items():
+            for (topic, partition), rejected in results.items():
                 replica_key = ReplicaKey(topic, partition, broker)
                 if rejected is None:
                     started[replica_key] = pending[replica_key]
                 elif rejected.code != ErrorCode.REPLICA_NOT_AVAILABLE:
-                    print_result(render.log_dir_moves_started(started) if is_shown else "", nl=False, text_only=True)
-                    raise Failure(f"Failed to alter dir for {replica_key}", rejected.message)
+                    rejections.append(Failure(f"Failed to alter dir for {replica_key}", rejected.message))
         print_result(render.log_dir_moves_started(started) if is_shown else "", nl=False, text_only=True)
+        if rejections:
+            raise rejections[0]
         pending = {replica: path for replica, path in pending.items() if replica not in started}
         if not pending:
             return

@@ -4,11 +4,12 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 
-from kcli.brokers.offered import is_not_offered
+from kcli.brokers.offered import real_failures
 from kcli.client.admin import Admin
 from kcli.client.model import Partition, Reassignment, Topic, TopicPartition
 from kcli.client.model.moves import LogDirectory, ReplicaKey, TargetReplicas
-from kcli.errors import Failure, Unreachable
+from kcli.client.model.results import require_all, successes
+from kcli.errors import BrokerError, Unreachable
 from kcli.reassignments import queries
 from kcli.reassignments.layout import query_release, unregistered_brokers
 from kcli.reassignments.plans.broker_health import after_catching_up
@@ -162,40 +163,44 @@ class Observer:
             if broker in cluster.replicas(target.topic_partition)
         }
         is_due = self._rounds % ROUNDS_PER_FULL_LISTING == 0
-        log_dirs = {}
-        for broker in sorted(replicas.keys() & self._alive):
-            relocating = self._relocating.get(broker)
-            is_full = relocating is not None and (is_due or broker in own)
-            directories = self.log_dirs(broker, None if is_full else replicas[broker].union(relocating or ()))
-            if directories and len(directories) > 1:
-                if relocating is None:
-                    directories = self.log_dirs(broker, None)
-                if directories:
-                    self._relocating[broker] = {
-                        replica.topic_partition for replica in future_replica_sizes({broker: directories})
-                    }
-            log_dirs[broker] = directories
+        brokers = replicas.keys() & self._alive
+        listed_in_full = self._relocating.keys() & (brokers if is_due else own)
+        partitions = {
+            broker: replicas[broker].union(self._relocating.get(broker, ())) for broker in brokers - listed_in_full
+        }
+        log_dirs = self.log_dirs(brokers, partitions)
+        with_several = {broker for broker, directories in log_dirs.items() if directories and len(directories) > 1}
+        log_dirs |= self.log_dirs(with_several - self._relocating.keys())
+        for broker in with_several:
+            if log_dirs[broker]:
+                futures = future_replica_sizes({broker: log_dirs[broker]})
+                self._relocating[broker] = {replica.topic_partition for replica in futures}
         self._rounds += 1
         if any(self._paths.values()):  # this cluster describes its log directories, so no broker can have none
             return {broker: directories or None for broker, directories in log_dirs.items()}
         return log_dirs
 
-    def log_dirs(self, broker: int, partitions: Collection[TopicPartition] | None) -> tuple[LogDirectory, ...] | None:
-        """Describe a broker's log directories.
+    def log_dirs(
+        self, brokers: Collection[int], partitions: Mapping[int, Collection[TopicPartition]] | None = None
+    ) -> dict[int, tuple[LogDirectory, ...] | None]:
+        """Describe the brokers' log directories. A broker with an entry in `partitions` lists only these replicas.
 
-        Returns None if the broker does not respond or omits a directory, and () if the cluster does not describe them.
+        A broker has None if it does not respond or omits a directory, and () if the cluster does not describe them.
         """
-        try:
-            with self._admin.within(queries.QUERY_TIMEOUT_MS):
-                directories = self._admin.describe_log_dirs(broker, partitions=partitions)
-        except Failure as failure:
-            if queries.is_transient(failure):
-                return None
-            if is_not_offered(self._admin, failure):
-                return ()
-            raise
-        self._paths[broker].update(directory.path for directory in directories)
-        return directories if len(directories) == len(self._paths[broker]) else None
+        with self._admin.within(queries.QUERY_TIMEOUT_MS):
+            results = self._admin.describe_log_dirs(brokers, partitions=partitions)
+        log_dirs: dict[int, tuple[LogDirectory, ...] | None] = dict.fromkeys(results)
+        rejections = {
+            broker: error
+            for broker, error in results.items()
+            if isinstance(error, BrokerError) and not queries.is_transient(error)
+        }
+        require_all(real_failures(self._admin, rejections))
+        for broker, directories in successes(results).items():
+            self._paths[broker].update(directory.path for directory in directories)
+            if len(directories) == len(self._paths[broker]):
+                log_dirs[broker] = directories
+        return log_dirs | dict.fromkeys(rejections, ())
 
 
 def _replicas_to_measure(targets: Iterable[TargetReplicas], cluster: Observation) -> dict[int, set[TopicPartition]]:

@@ -11,6 +11,7 @@ from collections.abc import Collection, Mapping, Sequence
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ReplicaKey
+from kcli.client.model.results import require
 from kcli.command_line import suggestions
 from kcli.errors import BrokerError, ClusterChanged, Failure
 from kcli.printing import print_message
@@ -306,11 +307,8 @@ class Run:
             for broker, path in start.directories.items():
                 paths[broker][start.copy.topic_partition] = path
         responses: dict[TopicPartition, BrokerError | None] = dict.fromkeys(copies)
-        for broker in sorted(paths):
-            try:
-                results = self._admin.alter_replica_log_dirs(broker, paths[broker])
-            except BrokerError as error:
-                results = dict.fromkeys(paths[broker], error)
+        for broker, response in self._admin.alter_replica_log_dirs(paths).items():
+            results = dict.fromkeys(paths[broker], response) if isinstance(response, BrokerError) else require(response)
             for partition, result in results.items():
                 is_new = broker in copies[partition].destinations
                 if result and not (is_new and result.code == ErrorCode.REPLICA_NOT_AVAILABLE):

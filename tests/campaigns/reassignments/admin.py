@@ -10,6 +10,7 @@ from kcli.errors import BrokerError, Unreachable
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 from tests.campaigns.reassignments.cluster import MIN_ISR
+from tests.support.fake_admin.results import result_of_each
 from tests.support.fake_admin.world import World
 
 SOURCES = {"broker": "DYNAMIC_BROKER_CONFIG", "topic": "DYNAMIC_TOPIC_CONFIG"}
@@ -21,11 +22,13 @@ LEVEL_OF_4_2 = 29
 def request(method):
     """Decorate an admin method so that the admin's `interfere` hook runs before and after the request."""
 
+    name = method.__name__.removeprefix("_")
+
     @functools.wraps(method)
     def send(self, *arguments, **keywords):
-        self.interfere(method.__name__, arguments, is_done=False)
+        self.interfere(name, arguments, is_done=False)
         response = method(self, *arguments, **keywords)
-        self.interfere(method.__name__, arguments, is_done=True)
+        self.interfere(name, arguments, is_done=True)
         return response
 
     return send
@@ -137,8 +140,13 @@ class ModelAdmin:
         partition.leader = partition.replicas[0]
         return None
 
+    def describe_log_dirs(self, brokers, *, partitions=None):
+        return result_of_each(
+            brokers, lambda broker: self._describe_log_dirs(broker, partitions=(partitions or {}).get(broker))
+        )
+
     @request
-    def describe_log_dirs(self, broker, *, partitions=None):
+    def _describe_log_dirs(self, broker, *, partitions=None):
         self._check_alive(broker)
         stored = {disk: [] for disk in self.cluster.disks[broker]}
         hosted = filter(
@@ -160,8 +168,11 @@ class ModelAdmin:
             if not disk.is_hidden
         )
 
+    def alter_replica_log_dirs(self, moves):
+        return result_of_each(moves, lambda broker: self._alter_replica_log_dirs(broker, moves[broker]))
+
     @request
-    def alter_replica_log_dirs(self, broker, moves):
+    def _alter_replica_log_dirs(self, broker, moves):
         self._check_alive(broker)
         disks = {disk.path: disk for disk in self.cluster.open_disks(broker)}
         responses = {}

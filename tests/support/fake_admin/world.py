@@ -506,11 +506,11 @@ class CutOff:
         cluster = self._world.describe_cluster(fenced=True)
         return cluster._replace(brokers=tuple(broker._replace(fenced=False) for broker in cluster.brokers))
 
-    def describe_features(self, node: int) -> Features:
-        return Features((), self._world.features_epoch - 1)
+    def describe_node_features(self, nodes):
+        return dict.fromkeys(nodes, Features((), self._world.features_epoch - 1))
 
-    def api_versions(self, broker: int) -> Mapping[int, tuple[int, int]]:
-        return SPOKEN
+    def api_versions(self, nodes):
+        return dict.fromkeys(nodes, SPOKEN)
 
     def describe_quorum(self) -> Quorum:
         raise BrokerError(ErrorCode.REQUEST_TIMED_OUT)

@@ -18,7 +18,10 @@ class FeaturesWorld:
         self.features = {feature.name: feature for feature in features}
         self.features_epoch = 1
 
-    def describe_features(self, node: int | None = None) -> Features:
+    def describe_node_features(self, nodes):
+        return dict.fromkeys(nodes, self.describe_features())
+
+    def describe_features(self) -> Features:
         return Features(tuple(self.features[name] for name in sorted(self.features)), self.features_epoch)
 
     def update_features(

@@ -30,6 +30,7 @@ from kcli.client.model.transactions import ActiveProducer
 from kcli.client.pipeline.encoding import OpenBatch
 from kcli.errors import BrokerError
 from kcli_protocol.special_timestamps import EARLIEST, EARLIEST_LOCAL, LATEST, MAX_TIMESTAMP
+from tests.support.fake_admin.results import result_of_each
 
 OUT_OF_RANGE, UNKNOWN_TOPIC, LEADER_NOT_AVAILABLE, NO_COORDINATOR, UNKNOWN_MEMBER, UNSUPPORTED = 1, 3, 5, 15, 25, 35
 NON_EMPTY, NOT_FOUND, SUBSCRIBED = 68, 69, 86
@@ -138,7 +139,10 @@ class GroupsWorld:
             for name in groups
         }
 
-    def alter_group_offsets(
+    def alter_group_offsets(self, offsets):
+        return result_of_each(offsets, lambda group: self._alter_group_offsets(group, offsets[group]))
+
+    def _alter_group_offsets(
         self, group: str, offsets: Mapping[TopicPartition, CommittedOffset]
     ) -> Mapping[TopicPartition, BrokerError | None]:
         self._called("alter_group_offsets")
@@ -148,7 +152,10 @@ class GroupsWorld:
         self.committed.setdefault(group, {}).update(offsets)
         return dict.fromkeys(offsets)
 
-    def delete_group_offsets(
+    def delete_group_offsets(self, partitions):
+        return result_of_each(partitions, lambda group: self._delete_group_offsets(group, partitions[group]))
+
+    def _delete_group_offsets(
         self, group: str, partitions: Collection[TopicPartition]
     ) -> Mapping[TopicPartition, BrokerError | None]:
         self._called("delete_group_offsets")
@@ -173,7 +180,10 @@ class GroupsWorld:
                 self.committed.pop(name, None)
         return results
 
-    def read_replicas(
+    def read_replicas(self, offsets, **limits):
+        return result_of_each(offsets, lambda broker: self._read_replicas(broker, offsets[broker], **limits))
+
+    def _read_replicas(
         self, broker: int, offsets: Mapping[TopicPartition, int], *, max_bytes: int, wait_ms: int
     ) -> Mapping[TopicPartition, ReplicaData | BrokerError]:
         """Return no data: readers are always at the end of the log."""

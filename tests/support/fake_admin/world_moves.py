@@ -14,6 +14,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from kcli.client.model import Broker, Reassignment, Topic, TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
 from kcli.errors import BrokerError, Unreachable
+from tests.support.fake_admin.results import result_of_each
 
 PREFERRED_NOT_AVAILABLE, ELIGIBLE_NOT_AVAILABLE, NOT_NEEDED = 80, 83, 84
 UNKNOWN_TOPIC, REPLICA_NOT_AVAILABLE, BAD_ASSIGNMENT, BAD_FACTOR, DIR_NOT_FOUND, NO_MOVE = 3, 9, 39, 38, 57, 85
@@ -152,7 +153,12 @@ class Moving:
         partitions[partition[1]] = partitions[partition[1]]._replace(replicas=replicas, isr=isr, leader=leader)
         self.topics[partition[0]] = topic._replace(partitions=tuple(partitions))
 
-    def describe_log_dirs(self, broker: int, *, partitions=None, remote: bool = False) -> tuple[LogDirectory, ...]:
+    def describe_log_dirs(self, brokers, *, partitions=None, remote=False):
+        return result_of_each(
+            brokers, lambda broker: self._describe_log_dirs(broker, partitions=(partitions or {}).get(broker))
+        )
+
+    def _describe_log_dirs(self, broker: int, *, partitions=None) -> tuple[LogDirectory, ...]:
         self._called("describe_log_dirs")
         if broker not in self.brokers:
             raise Unreachable(f"Broker {broker} is not in the cluster, or not alive")
@@ -186,7 +192,10 @@ class Moving:
         is_cordoned = "*" in cordoned or path in cordoned
         return LogDirectory(path, 0, tuple(sorted(replicas)), *self.room.get(broker, (-1, -1)), is_cordoned)
 
-    def alter_replica_log_dirs(
+    def alter_replica_log_dirs(self, moves):
+        return result_of_each(moves, lambda broker: self._alter_replica_log_dirs(broker, moves[broker]))
+
+    def _alter_replica_log_dirs(
         self, broker: int, moves: Mapping[TopicPartition, str]
     ) -> Mapping[TopicPartition, BrokerError | None]:
         self._called("alter_replica_log_dirs")

@@ -10,6 +10,7 @@ from collections.abc import Collection, Mapping
 from kcli.client.model import Broker, Topic, TopicPartition
 from kcli.client.model.groups import EMPTY, SHARE_TYPE, Group, GroupListing, GroupMember, ShareStart
 from kcli.errors import BrokerError
+from tests.support.fake_admin.results import result_of_each
 
 UNKNOWN_TOPIC, NON_EMPTY, NOT_FOUND = 3, 68, 69
 EPOCH = 3
@@ -38,7 +39,10 @@ class SharesWorld:
         self._called("list_share_group_offsets")
         return {name: self._absent(name) or dict(self.begins.get(name, {})) for name in groups}
 
-    def alter_share_group_offsets(
+    def alter_share_group_offsets(self, offsets):
+        return result_of_each(offsets, lambda group: self._alter_share_group_offsets(group, offsets[group]))
+
+    def _alter_share_group_offsets(
         self, group: str, offsets: Mapping[TopicPartition, int]
     ) -> Mapping[TopicPartition, BrokerError | None]:
         self._called("alter_share_group_offsets")

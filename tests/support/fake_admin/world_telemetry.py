@@ -18,8 +18,8 @@ class TelemetryWorld:
     def __init__(self) -> None:
         self.pushes: dict[int, list[ClientTelemetry]] = {}
 
-    def read_telemetry(self, broker: int) -> tuple[ClientTelemetry, ...] | None:
-        return tuple(self.pushes[broker]) if broker in self.pushes else None
+    def read_telemetry(self, brokers):
+        return {broker: tuple(self.pushes[broker]) if broker in self.pushes else None for broker in brokers}
 
 
 class TelemetryScript:

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from kcli.client.model import Broker
 from kcli.errors import Unreachable
 from kcli_protocol.api_keys import ApiKey
+from tests.support.fake_admin.results import result_of_each
 
 SPOKEN = {ApiKey.FETCH: (4, 18), ApiKey.METADATA: (0, 13), ApiKey.API_VERSIONS: (0, 4)}
 
@@ -22,7 +23,10 @@ class VersionsWorld:
     def _called(self, method: str) -> None:
         raise NotImplementedError
 
-    def api_versions(self, broker: int) -> Mapping[int, tuple[int, int]]:
+    def api_versions(self, nodes):
+        return result_of_each(nodes, self._api_versions)
+
+    def _api_versions(self, broker: int) -> Mapping[int, tuple[int, int]]:
         self._called("api_versions")
         if broker in self.mute or broker not in self.brokers:
             raise Unreachable(f"The broker at host{broker}:9092 did not answer ApiVersions within 30 s")

@@ -12,6 +12,7 @@ from kcli.client.admin import Admin
 from kcli.client.connection import Connection, properties
 from kcli.client.model import NewTopic, TopicPartition
 from kcli.client.model.groups import CommittedOffset
+from kcli.client.model.results import require
 from kcli_protocol.records import batch, body
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 from tests.support.waiting import until
@@ -82,7 +83,7 @@ class RandomTopics:
                 offsets[partition] = CommittedOffset(
                     self.rng.randint(starts[partition], end), epoch, f"note {self.rng.random()}"
                 )
-            assert not any(admin.alter_group_offsets(self.group, offsets).values())
+            assert not any(require(admin.alter_group_offsets({self.group: offsets})[self.group]).values())
 
     def delete_some(self) -> None:
         """Advance the log start offset of some partitions, usually into the middle of a batch."""

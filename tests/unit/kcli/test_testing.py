@@ -17,6 +17,7 @@ from confluent_kafka import Consumer, KafkaException, Producer, ShareConsumer, T
 from kcli.client import model
 from kcli.client.model import ConfigResource, NewTopic
 from kcli.client.model.groups import CommittedOffset
+from kcli.client.model.results import require
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.own_client import connect_to_running
 from kcli.errors import Failure
@@ -109,7 +110,11 @@ def read(cluster, topic):
 
 
 def commit(admin, topic, offset, partition=0):
-    admin.alter_group_offsets("billing", {model.TopicPartition(topic, partition): CommittedOffset(offset)})
+    require(
+        admin.alter_group_offsets({"billing": {model.TopicPartition(topic, partition): CommittedOffset(offset)}})[
+            "billing"
+        ]
+    )
 
 
 def transactional_producer(cluster):

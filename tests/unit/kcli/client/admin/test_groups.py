@@ -9,6 +9,7 @@ from kcli.client.admin import groups
 from kcli.client.admin.retries import ELECTION_S, FAILOVER_S
 from kcli.client.model import Broker, TopicPartition
 from kcli.client.model.groups import CommittedOffset, FailedItem, Group, GroupListing, GroupMember
+from kcli.client.model.results import require
 from kcli.errors import BrokerError
 from kcli_protocol.messages import consumer_group_describe as modern
 from kcli_protocol.messages import delete_groups as deleting
@@ -230,8 +231,10 @@ def test_offset_commit_is_retried_after_not_coordinator() -> None:
         ScriptedBroker(coordinated(second)) as first,
         admin(first) as kafka,
     ):
-        results = kafka.alter_group_offsets(
-            "g", {TopicPartition("t", 0): CommittedOffset(5, 2, "n"), TopicPartition("t", 1): CommittedOffset(6)}
+        results = require(
+            kafka.alter_group_offsets(
+                {"g": {TopicPartition("t", 0): CommittedOffset(5, 2, "n"), TopicPartition("t", 1): CommittedOffset(6)}}
+            )["g"]
         )
     assert {partition: error and error.code for partition, error in results.items()} == {("t", 0): None, ("t", 1): 3}
     _, version, request = second.requests[-1]
@@ -269,7 +272,7 @@ def test_many_offsets_are_committed_in_several_requests(monkeypatch: pytest.Monk
         ScriptedBroker(coordinated(second)) as first,
         admin(first) as kafka,
     ):
-        assert kafka.alter_group_offsets("g", offsets) == dict.fromkeys(offsets)
+        assert require(kafka.alter_group_offsets({"g": offsets})["g"]) == dict.fromkeys(offsets)
     sizes = [len(request.topics[0].partitions) for name, _, request in second.requests if name == "OffsetCommit"]
     assert sizes == [2, 2]
 
@@ -285,9 +288,9 @@ def test_offset_delete_returns_partition_errors_and_raises_group_errors() -> Non
         ScriptedBroker(coordinated(second)) as first,
         admin(first) as kafka,
     ):
-        results = kafka.delete_group_offsets("g", [TopicPartition("t", 0), TopicPartition("t", 1)])
+        results = require(kafka.delete_group_offsets({"g": [TopicPartition("t", 0), TopicPartition("t", 1)]})["g"])
         with pytest.raises(BrokerError):
-            kafka.delete_group_offsets("g", [TopicPartition("t", 0)])
+            require(kafka.delete_group_offsets({"g": [TopicPartition("t", 0)]})["g"])
     assert {partition: error and error.code for partition, error in results.items()} == {("t", 0): None, ("t", 1): 86}
 
 

@@ -6,6 +6,7 @@ import pytest
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
+from kcli.client.model.results import require
 from kcli.errors import BrokerError, Unreachable
 from kcli_protocol.messages import alter_partition_reassignments as altering
 from kcli_protocol.messages import alter_replica_log_dirs as placing
@@ -112,9 +113,9 @@ def test_describe_log_dirs_is_sent_to_the_requested_broker() -> None:
     with ScriptedBroker({"DescribeLogDirs": directories(good, bad)}) as second:
         responses = {"Metadata": lambda _: known((2, second))}
         with ScriptedBroker(responses) as first, admin(first) as kafka:
-            log_dirs = kafka.describe_log_dirs(2)
+            log_dirs = require(kafka.describe_log_dirs([2])[2])
             with pytest.raises(Unreachable, match="Broker 3 is not in the cluster, or not alive"):
-                kafka.describe_log_dirs(3)
+                require(kafka.describe_log_dirs([3])[3])
     stored = StoredReplica("orders", 3, 100, 7, True)
     assert log_dirs[0] == LogDirectory("/data/a", 0, (stored,), 1000, 900)
     assert (log_dirs[1].path, log_dirs[1].replicas, log_dirs[1].error_code) == ("/data/b", (), 56)
@@ -125,7 +126,7 @@ def test_describe_log_dirs_is_retried_on_the_same_broker_after_a_disconnect() ->
     with ScriptedBroker({"DescribeLogDirs": lambda _: replies.pop(0)}) as second:
         responses = {"Metadata": lambda _: known((2, second))}
         with ScriptedBroker(responses) as first, admin(first) as kafka:
-            assert kafka.describe_log_dirs(2) == ()
+            assert require(kafka.describe_log_dirs([2])[2]) == ()
     assert [name for name, _, _ in second.requests].count("DescribeLogDirs") == 2
 
 
@@ -140,8 +141,8 @@ def test_alter_replica_log_dirs_returns_a_result_for_each_partition() -> None:
         ScriptedBroker({"Metadata": lambda _: known((2, second))}) as first,
         admin(first) as kafka,
     ):
-        outcomes = kafka.alter_replica_log_dirs(
-            2, {TopicPartition("orders", 0): "/b", TopicPartition("audit", 1): "/a"}
+        outcomes = require(
+            kafka.alter_replica_log_dirs({2: {TopicPartition("orders", 0): "/b", TopicPartition("audit", 1): "/a"}})[2]
         )
     assert {partition: error and error.code for partition, error in outcomes.items()} == {
         ("orders", 0): None,
@@ -157,6 +158,6 @@ def test_closing_the_admin_client_closes_every_connection() -> None:
         ScriptedBroker({"Metadata": lambda _: known((2, second))}) as first,
         admin(first) as kafka,
     ):
-        kafka.describe_log_dirs(2)
+        require(kafka.describe_log_dirs([2])[2])
         wires = [*kafka._connections.values()]
     assert [wire._socket.fileno() for wire in wires] == [-1, -1]

@@ -2,6 +2,7 @@
 
 import pytest
 
+from kcli.client.model.results import require
 from kcli.client.transport import cluster_check
 from kcli.errors import ConfigurationError
 from tests.support.fake_brokers.log_broker import LogCluster
@@ -44,9 +45,9 @@ def test_admin_client_rebootstraps_after_reaching_the_wrong_broker() -> None:
     with LogCluster({}, nodes=2, checks_clients=True) as cluster, admin(cluster.nodes[0]) as kafka:
         cluster.advertised[0] = cluster.nodes[1].address
         with pytest.raises(cluster_check.WrongBroker, match="is not broker 0 of the cluster c"):
-            kafka.api_versions(0)
+            require(kafka.api_versions([0])[0])
         cluster.advertised[0] = cluster.nodes[0].address
-        assert kafka.api_versions(0)
+        assert require(kafka.api_versions([0])[0])
         assert cluster.nodes[0].connections == 3  # twice as a bootstrap server, then as broker 0
 
 
@@ -54,14 +55,14 @@ def test_admin_client_rebootstraps_after_reaching_the_wrong_broker() -> None:
 def test_cluster_check_can_be_disabled(configs: dict[str, str]) -> None:
     with LogCluster({}, nodes=2, checks_clients=True) as cluster, admin(cluster.nodes[0], configs=configs) as kafka:
         cluster.advertised[0] = cluster.nodes[1].address
-        assert kafka.api_versions(0)
+        assert require(kafka.api_versions([0])[0])
     assert named_brokers(cluster.nodes[1]) == []
 
 
 def test_cluster_check_is_skipped_without_api_versions_v5() -> None:
     versions = {"ApiVersions": (0, 4), "Metadata": (0, 13)}
     with LogCluster({}, nodes=2, versions=versions) as cluster, admin(cluster.nodes[0]) as kafka:
-        assert kafka.api_versions(1)
+        assert require(kafka.api_versions([1])[1])
     assert [version for _, version, _ in cluster.nodes[1].requests] == [0]
 
 

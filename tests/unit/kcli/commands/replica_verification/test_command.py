@@ -11,7 +11,7 @@ from tests.support.fake_brokers.readers import batch
 def test_differences_in_a_compacted_topic_are_explained_once(policy, tmp_path):
     script = Script(tmp_path)
     script(f"broker 1 2\ntopic kv 1:12:12 2:21:21\nset kv cleanup.policy={policy}")
-    script.world.read_replicas = lambda broker, offsets, **_: dict.fromkeys(
+    script.world._read_replicas = lambda broker, offsets, **_: dict.fromkeys(
         offsets, ReplicaData(1, batch([b"%d" % broker]))
     )
     out, err, code = run(["replica-verification", "--once"], script.world, tmp_path)

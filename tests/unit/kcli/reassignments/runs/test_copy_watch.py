@@ -38,8 +38,11 @@ class BusyCluster(World):
             journal.record_throttle(entry.id, rate, entry.claims)
         self.operator.step(self.now_ms)
 
-    def describe_log_dirs(self, broker, partitions=None):
-        return (LogDirectory("/data", 0, (StoredReplica(*KEY, self.sizes[broker], 0, False),)),)
+    def describe_log_dirs(self, brokers, partitions=None):
+        return {
+            broker: (LogDirectory("/data", 0, (StoredReplica(*KEY, self.sizes[broker], 0, False),)),)
+            for broker in brokers
+        }
 
     def step(self, *, follower_rate=2 * MB):
         """Advance five seconds, run one round to measure and one to act, and return the throttle in MB/s."""

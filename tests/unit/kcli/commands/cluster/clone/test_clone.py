@@ -15,6 +15,7 @@ from kcli.client.connection import Connection
 from kcli.client.connection.properties import parse_addresses
 from kcli.client.model import ConfigResource, NewTopic, TopicPartition
 from kcli.client.model.groups import CommittedOffset
+from kcli.client.model.results import require
 from kcli.cluster import guard, membership, node_configs
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster
@@ -154,7 +155,7 @@ def test_pull_into_a_partition_with_locally_produced_records_requires_discard_lo
     kcli: Kcli, source: Broker, topic: str
 ) -> None:
     with admin_of(source.bootstrap) as admin:
-        admin.alter_group_offsets("billing", {TopicPartition(topic, 0): CommittedOffset(2)})
+        require(admin.alter_group_offsets({"billing": {TopicPartition(topic, 0): CommittedOffset(2)}})["billing"])
     up = kcli("up", "--from", source.bootstrap, "--group", "billing", "--last", 4, "--port", 0, "--output", "json")
     assert up.logs == {(topic, 0): (6, 10)}
     assert (
