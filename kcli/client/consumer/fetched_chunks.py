@@ -23,14 +23,15 @@ from kcli_protocol.records.batch import (
     TRANSACTIONAL,
     bound_crc32c,
     header,
+    header_fields,
 )
 from kcli_protocol.records.fast_reader import FastRecord
 
 # A chunk ends with the batch that reaches this size, so that the next chunk can reuse the memory of its records.
 CHUNK_BYTES: Final = fast_reader.LIST_BYTES
 _IN_TRANSACTION: Final = CONTROL | TRANSACTIONAL
-# Base offset, length, leader epoch, magic, CRC, attributes, last offset delta, and the number of records.
-_read_fields: Final = struct.Struct(">qiibIhi30xi").unpack_from
+# Length, magic, CRC, attributes, and the number of records.
+_read_fields: Final = struct.Struct(">8xi4xbIh34xi").unpack_from
 
 CorruptBatches = list[tuple[FetchedBatch, Corrupt]]
 
@@ -105,6 +106,7 @@ class ChunkSplitter:
     def __init__(self, fetched: FetchedPartition, position: int, rules: BatchRules) -> None:
         self._fetched = fetched
         self._rules = rules
+        self._crc32c = bound_crc32c()
         self._visibility = VisibleBatches(fetched.aborted if rules.committed else ())
         self.position = position
         self.epoch: int | None = None
@@ -115,40 +117,65 @@ class ChunkSplitter:
         The lengths of the batches have been checked by `decoding.last_header`.
         """
         fetched = self._fetched
-        checks_crcs = self._rules.check_crcs
-        crc32c = bound_crc32c()
-        response_data = fetched.records
-        data_end = len(response_data)
+        data = fetched.records
         chunks: list[FetchedChunk] = []
-        chunk: FetchedChunk | None = None
-        batch_end = chunk_limit = 0
-        while batch_end + HEADER_SIZE <= data_end:
-            batch_start = batch_end
-            base_offset, length, epoch, magic, crc, attributes, last_delta, count = _read_fields(
-                response_data, batch_start
-            )
-            batch_end = batch_start + LENGTH_END + length
-            if batch_end > data_end:
+        at = chunk_limit = 0
+        while at + HEADER_SIZE <= len(data):
+            base_offset, length, epoch, magic, crc, attributes, last_delta, *_, count = header_fields(data, at)
+            batch_start = at
+            at += LENGTH_END + length
+            if at > len(data):
                 break
-            data = response_data[batch_start:batch_end]
-            is_visible = not attributes & _IN_TRANSACTION or self._is_visible(data)
-            if checks_crcs and (magic != MAGIC or crc32c(data[CRC_FROM:], 0) != crc):
-                self._report_corrupt(data)
+            batch_data = data[batch_start:at]
+            is_visible = not attributes & _IN_TRANSACTION or self._is_visible(batch_data)
+            if self._rules.check_crcs and (magic != MAGIC or self._crc32c(batch_data[CRC_FROM:], 0) != crc):
+                self._report_corrupt(batch_data)
                 is_visible = False
-            next_offset = base_offset + last_delta + 1
-            if next_offset <= self.position:
+            start = self.position
+            if base_offset + last_delta < start:
                 continue
-            if is_visible:
-                if chunk is None or batch_start >= chunk_limit or attributes != chunk.attributes:
-                    chunk = FetchedChunk(fetched.topic, fetched.partition, self.position, attributes)
-                    chunks.append(chunk)
-                    chunk_limit = batch_start + CHUNK_BYTES
-                chunk.batch_data.append(data)
-                chunk.stored_count += count
-                chunk.end = next_offset
-            self.position = next_offset
+            self.position = base_offset + last_delta + 1
             self.epoch = epoch
+            if not is_visible:
+                continue
+            if batch_start >= chunk_limit or attributes != chunks[-1].attributes:
+                chunks.append(FetchedChunk(fetched.topic, fetched.partition, start, attributes))
+                chunk_limit = batch_start + CHUNK_BYTES
+            chunk = chunks[-1]
+            chunk.batch_data.append(batch_data)
+            chunk.stored_count += count
+            if not attributes & _IN_TRANSACTION and at < len(data):
+                at = self._add_similar_batches(chunk, at, chunk_limit)
+            chunk.end = self.position
         return chunks
+
+    def _add_similar_batches(self, chunk: FetchedChunk, at: int, chunk_limit: int) -> int:
+        """Add the valid batches from byte `at` on that have the chunk's attributes. Return where they end.
+
+        Nearly all batches take this loop, so it reads the offsets of the last one only.
+        """
+        data = self._fetched.records
+        data_end = len(data)
+        last_start = min(chunk_limit - 1, data_end - HEADER_SIZE)
+        checks_crcs = self._rules.check_crcs
+        crc32c = self._crc32c
+        batches = chunk.batch_data
+        added_count = 0
+        while at <= last_start:
+            length, magic, crc, attributes, count = _read_fields(data, at)
+            end = at + LENGTH_END + length
+            if end > data_end or attributes != chunk.attributes or magic != MAGIC:
+                break
+            if checks_crcs and crc32c(data[at + CRC_FROM : end], 0) != crc:
+                break
+            batches.append(data[at:end])
+            added_count += count
+            at = end
+        chunk.stored_count += added_count
+        last = header(batches[-1])
+        self.position = max(self.position, last.next_offset)
+        self.epoch = last.partition_leader_epoch
+        return at
 
     def _is_visible(self, data: memoryview) -> bool:
         """Return whether the application may see this transactional or control batch.

@@ -1,9 +1,5 @@
 """Decodes record batches (magic 2): splits a response into batches, and reads the records in them.
 
-`FetchedBatch.values` is the fast path for callers that need only values. Records of the same size often follow each
-other. After the first has been parsed, a regular expression built from it finds how many similar records follow, and a
-single unpacking returns all their values. The expression contains every byte that parsing depends on, so it accepts
-exactly what the parser accepts. A thousand values of 100 bytes take 0.1 ms this way, and 1.8 ms with `body.records`.
 Source: KIP-98.
 """
 
@@ -18,7 +14,7 @@ from kcli.client.pipeline.encoding import Batch
 from kcli.errors import Failure
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import Rejected
-from kcli_protocol.records import batch, body
+from kcli_protocol.records import batch, body, fast_reader
 from kcli_protocol.records.batch import (
     CODECS,
     CRC_FROM,
@@ -36,7 +32,6 @@ from kcli_protocol.records.compression import MAX_DECOMPRESSED_BYTES, CorruptDat
 T = TypeVar("T")
 MAGIC_AT = 16
 _SIZE_AND_MAGIC = struct.Struct(">8xi4xb").unpack_from
-_SHORTEST_RUN = 4
 
 
 class Corrupt(Failure):
@@ -71,7 +66,8 @@ class OldMessageFormat(Exception):
 def last_header(data: memoryview) -> Header | None:
     """The header of the last complete batch of a response; None if there is none. Raises OldMessageFormat, Corrupt."""
     position = 0
-    end = len(data) - HEADER_SIZE
+    size = len(data)
+    end = size - HEADER_SIZE
     last_position = -1
     while position <= end:
         length, magic = _SIZE_AND_MAGIC(data, position)
@@ -79,12 +75,13 @@ def last_header(data: memoryview) -> Header | None:
             raise OldMessageFormat
         if length < MIN_BATCH_LENGTH:
             raise Corrupt(f"A record batch has an impossible length, {length}")
-        if position + LENGTH_END + length > end + HEADER_SIZE:
+        batch_end = position + LENGTH_END + length
+        if batch_end > size:
             break
         last_position = position
-        position = position + LENGTH_END + length
+        position = batch_end
     # An old message may be shorter than a batch header.
-    if position > end and position + MAGIC_AT < len(data) and data[position + MAGIC_AT] < MAGIC:
+    if position > end and position + MAGIC_AT < size and data[position + MAGIC_AT] < MAGIC:
         raise OldMessageFormat
     return None if last_position < 0 else batch.header(data, last_position)
 
@@ -150,11 +147,8 @@ class FetchedBatch:
 
     def values(self) -> list[bytes | None]:
         """Return the values of the batch's records from offset `self.start` up to offset `self.end`."""
-        header = self.head
-        if header.count != header.last_offset_delta + 1:  # compaction has removed records: their offsets are needed
-            return [record.value for record in self.records()]
-        values = self._read(_values)
-        return values[max(self.start - header.base_offset, 0) : max(self.end - header.base_offset, 0)]
+        records = self._read(lambda data, head: list(fast_reader.records(data, head)))
+        return [record.value for record in records if self.start <= record.offset < self.end]
 
     def decompressed(self) -> Buffer:
         """All records of the batch as decompressed bytes. Raises Corrupt."""
@@ -231,53 +225,6 @@ def _records_at(data: bytes, head: Header, positions: Iterable[int]) -> list[Rec
     return records
 
 
-def _values(data: bytes, head: Header) -> list[bytes | None]:
-    """Decode the value of every record in `data`, the uncompressed records of a batch."""
-    values: list[bytes | None] = []
-    position = 0
-    end = len(data)
-    while position < end:
-        record_start = position
-        position, record_end = record_bounds(data, position)
-        position += 1  # attributes
-        field_start = position
-        while data[position] & 0x80:  # timestamp delta
-            position += 1
-        position += 1
-        delta_size = position - field_start
-        field_start = position
-        while data[position] & 0x80:  # offset delta
-            position += 1
-        position += 1
-        offset_size = position - field_start
-        keyless = data[position] == 1
-        position = position + 1 if keyless else _skip(data, position)
-        size, position = (
-            (data[position] >> 1 if not data[position] & 1 else -1, position + 1)
-            if data[position] < 0x80
-            else varint(data, position)
-        )
-        if size < 0:
-            values.append(None)
-            check_headers(data, position, record_end, end)
-            position = record_end
-            continue
-        values.append(data[position : position + size])
-        position += size
-        if data[position] or position + 1 != record_end or record_end > end:
-            check_headers(data, position, record_end, end)
-            position = record_end
-            continue
-        position = record_end
-        stride = record_end - record_start
-        later_record = record_start + _SHORTEST_RUN * stride
-        if keyless and later_record < end and data[later_record] == data[record_start] == data[record_end]:
-            position = _read_same_size_run(data, position, stride, size, delta_size, offset_size, values)
-    if len(values) != head.count:
-        raise Corrupt(f"A batch of {head.count} records holds {len(values)}")
-    return values
-
-
 def has_leading_zero(data: bytes) -> bool:
     """Whether a key or a value of these records begins with a zero byte. Raises Corrupt, IndexError, Rejected."""
     position = 0
@@ -299,42 +246,24 @@ def has_leading_zero(data: bytes) -> bool:
         stride = record_end - record_start
         is_simple = key_size < 0 < size and value_at + size + 1 == record_end
         if is_simple and record_end < end and data[record_end] == data[record_start]:
-            pattern, _ = run_pattern(stride, size, offset_at - body_start - 1, key_size_at - offset_at)
+            pattern = _run_pattern(size, offset_at - body_start - 1, key_size_at - offset_at)
             if match := pattern.match(data, position):
+                # Before 3.11.5, Python may return an end inside the record that does not match (gh-106052).
                 position += (match.end() - position) // stride * stride
                 if 0 in data[value_at:position:stride]:
                     return True
     return False
 
 
-def _read_same_size_run(
-    data: bytes, position: int, stride: int, size: int, delta_size: int, offset_size: int, values: list[bytes | None]
-) -> int:
-    """Decode the consecutive equal-size records at `position` into `values`, and return the position after them."""
-    pattern, unpack = run_pattern(stride, size, delta_size, offset_size)
-    match: re.Match[bytes] | None = pattern.match(data, position)
-    if not match:
-        return position
-    # Before 3.11.5, Python may return an end inside the record that does not match (gh-106052).
-    count = (match.end() - position) // stride
-    end = position + count * stride
-    values += [value for (value,) in unpack(data[position:end])] if size else [b""] * count
-    return end
-
-
 @lru_cache(maxsize=4096)
-def run_pattern(
-    stride: int, size: int, delta_size: int, offset_size: int
-) -> tuple[re.Pattern[bytes], Callable[[bytes], Iterator[tuple[bytes]]]]:
-    """Return a regex for a run of equal-size records without key or headers, and a function to unpack the values."""
+def _run_pattern(size: int, delta_size: int, offset_size: int) -> re.Pattern[bytes]:
+    """Return a regex for a run of records without key or headers, whose values all have `size` bytes."""
     value_size = zigzag(size)
     body = 1 + delta_size + offset_size + 1 + len(value_size) + size + 1
     length = zigzag(body)
     number = [b"[\x80-\xff]{%d}[\x00-\x7f]" % (width - 1) for width in (delta_size, offset_size)]
     parts = re.escape(length), number[0], number[1], re.escape(b"\1" + value_size), size
-    pattern = re.compile(rb"(?:%b.%b%b%b.{%d}\x00)++" % parts, re.DOTALL)
-    skipped_bytes = stride - size - 1
-    return pattern, struct.Struct(f"{skipped_bytes}x{size}sx").iter_unpack
+    return re.compile(rb"(?:%b.%b%b%b.{%d}\x00)++" % parts, re.DOTALL)
 
 
 def record_bounds(data: Buffer, position: int) -> tuple[int, int]:
@@ -343,17 +272,3 @@ def record_bounds(data: Buffer, position: int) -> tuple[int, int]:
     if size < 0:
         raise Corrupt("A record has a negative length")
     return position, position + size
-
-
-def _skip(data: Buffer, position: int) -> int:
-    size, position = varint(data, position)
-    return position + max(size, 0)
-
-
-def check_headers(data: Buffer, position: int, record_end: int, end: int) -> None:
-    """Check that headers fill the rest of a record. Raises Corrupt."""
-    count, position = varint(data, position)
-    for _ in range(count):
-        position = _skip(data, _skip(data, position))
-    if position != record_end or record_end > end:
-        raise Corrupt("The length of a record is wrong")
