@@ -5,7 +5,8 @@ depend on the batch are encoded when the record is added to a batch.
 
 Most records from the command line have no key and no headers. `OpenBatch.add_values` encodes thousands of such records
 from lookup tables: in one list, every fourth element is a value, and the three before it are bytes that many records
-share. A thousand values of 100 bytes take 0.02 ms this way, and 0.7 ms one by one.
+share. A thousand values of 100 bytes take 0.02 ms this way, and 0.7 ms one by one. `OpenBatch.add_keyed` passes records
+with keys to a compiled builder.
 Source: KIP-98.
 """
 
@@ -13,8 +14,9 @@ import struct
 from collections.abc import Iterator, Sequence
 from functools import lru_cache
 from itertools import chain, repeat
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, Never
 
+from kcli.client.pipeline import fast_builder
 from kcli_protocol.records.batch import HEADER_SIZE, LENGTH_END, MAGIC, Record, crc32c
 from kcli_protocol.records.body import NO_HEADERS, NUMBERS, header_list, record_content, zigzag
 from kcli_protocol.records.compression import compress
@@ -84,9 +86,11 @@ class Batch(NamedTuple):
 class OpenBatch:
     """A batch that still accepts records. `size` is its size without compression."""
 
-    __slots__ = ("_indexes", "_mark", "_pieces", "base_ms", "count", "marks", "max_ms", "size")
+    __slots__ = ("_builder", "_indexes", "_mark", "_pieces", "base_ms", "count", "marks", "max_ms", "size")
 
     def __init__(self, timestamp_ms: int) -> None:
+        # The records in the builder come before those in the pieces.
+        self._builder: fast_builder.Builder | None = None
         self._pieces: list[bytes] = []
         self.marks: list[MarkedRecords] = []
         # The last element of `marks`, if `add_content` may extend it.
@@ -133,8 +137,41 @@ class OpenBatch:
         self.marks += marks
         self._mark = None
 
+    def add_keyed(self, chunk: RecordChunk, indexes: list[int], timestamp_ms: int, max_size: int, mark: object) -> int:
+        """Add the keys and values at these `indexes` of a chunk, as long as they fit. Return how many were added."""
+        first = self.count
+        keys = chunk.keys
+        values = chunk.values
+        if not first and 0 <= timestamp_ms == self.base_ms and (new_builder := fast_builder.load()):
+            self._builder = new_builder(max_size)
+        if self._builder is None or self._pieces:
+            for index in indexes:
+                content = record_content(keys[index], values[index], NO_HEADERS)
+                if self.count and self.size + len(content) + RECORD_OVERHEAD > max_size:
+                    break
+                self.add_content(content, timestamp_ms, mark, index)
+            return self.count - first
+        append = self._builder.append
+        headers: list[Never] = []
+        count = first
+        for index in indexes:
+            if append(count, timestamp_ms, keys[index], values[index], headers) is None:
+                break
+            count += 1
+        if count > first:
+            self.count = count
+            self.size = self._builder.size()
+            if timestamp_ms > self.max_ms:
+                self.max_ms = timestamp_ms
+            if mark is not None:
+                self.marks.append((mark, indexes[: count - first]))
+        return count - first
+
     def close(self, codec: int, level: int | None = None) -> Batch:
-        records = b"".join(self._pieces)
+        if self._builder is None:
+            records = b"".join(self._pieces)
+        else:
+            records = b"".join([memoryview(self._builder.build())[HEADER_SIZE:], *self._pieces])
         body = compress(codec, records, level) if codec else records
         return Batch(body, codec, self.count, self.base_ms, self.max_ms, tuple(self.marks), len(records))
 

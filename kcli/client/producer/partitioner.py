@@ -11,9 +11,9 @@ import random
 import struct
 import zlib
 from array import array
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import lru_cache
-from itertools import groupby
 from typing import Final
 
 from kcli.client.pipeline.client_configs import JAVA_PARTITIONER
@@ -21,14 +21,15 @@ from kcli.client.pipeline.client_configs import JAVA_PARTITIONER
 _SEED: Final = 0x9747B28C
 _M: Final = 0x5BD1E995
 _MASK: Final = 0xFFFFFFFF
+_POSITIVE: Final = 0x7FFFFFFF  # Java's partitioner clears the sign bit
 _FNV_OFFSET: Final = 0x811C9DC5
 _FNV_PRIME: Final = 0x01000193
 _WORD_BYTES: Final = 4
 _LANE_BYTES: Final = 8  # the product of two words fits
 
 
-def murmur2(keys: Sequence[bytes]) -> Sequence[int]:
-    """The unsigned 32-bit hashes of keys, which must have the same length."""
+def murmur2(keys: Sequence[bytes], result_mask: int = _MASK) -> Sequence[int]:
+    """The unsigned 32-bit hashes of keys, which must have the same length, with only the bits of `result_mask`."""
     size = len(keys[0])
     ones = int.from_bytes(b"\1".ljust(_LANE_BYTES, b"\0") * len(keys), "little")
     mask = ones * _MASK
@@ -41,7 +42,7 @@ def murmur2(keys: Sequence[bytes]) -> Sequence[int]:
     if size % _WORD_BYTES:
         hashes = (hashes ^ next(words)) * _M & mask
     hashes = (hashes ^ hashes >> 13 & mask) * _M & mask
-    hashes = (hashes ^ hashes >> 15) & mask
+    hashes = (hashes ^ hashes >> 15) & ones * result_mask
     return struct.unpack(f"<{len(keys)}Q", hashes.to_bytes(_LANE_BYTES * len(keys), "little"))
 
 
@@ -59,23 +60,31 @@ def _words_in_lanes(keys: Sequence[bytes]) -> Iterator[int]:
         yield int.from_bytes(lanes, "little")
 
 
-def _murmur2_hashes(keys: Collection[bytes]) -> Iterator[tuple[bytes, int]]:
-    for _, group in groupby(sorted(keys, key=len), len):
-        keys_of_one_length = list(group)
-        yield from zip(keys_of_one_length, [value & 0x7FFFFFFF for value in murmur2(keys_of_one_length)], strict=True)
-
-
-def _crc32_hashes(keys: Collection[bytes]) -> Iterator[tuple[bytes, int]]:
-    return ((key, zlib.crc32(key)) for key in keys)
-
-
-def _fnv1a_hashes(keys: Collection[bytes]) -> Iterator[tuple[bytes, int]]:
-    """Yield each key with its FNV-1a hash. Like librdkafka and Sarama, take the absolute value of the signed hash."""
+def _murmur2_hashes(keys: Sequence[bytes]) -> Iterable[int]:
+    lengths = list(map(len, keys))
+    if keys and lengths.count(lengths[0]) == len(keys):
+        return murmur2(keys, _POSITIVE)
+    keys_by_length = defaultdict[int, list[bytes]](list)
     for key in keys:
-        value = _FNV_OFFSET
-        for byte in key:
-            value = (value ^ byte) * _FNV_PRIME & _MASK
-        yield key, min(value, _MASK + 1 - value)
+        keys_by_length[len(key)].append(key)
+    hashes = {length: iter(murmur2(group, _POSITIVE)) for length, group in keys_by_length.items()}
+    return map(next, map(hashes.__getitem__, lengths))
+
+
+def _crc32_hashes(keys: Sequence[bytes]) -> Iterable[int]:
+    return map(zlib.crc32, keys)
+
+
+def _fnv1a_hashes(keys: Sequence[bytes]) -> Iterable[int]:
+    """Yield the FNV-1a hashes. Like librdkafka and Sarama, take the absolute value of the signed hash."""
+    hashes: dict[bytes, int] = {}
+    for key in keys:
+        if key not in hashes:
+            value = _FNV_OFFSET
+            for byte in key:
+                value = (value ^ byte) * _FNV_PRIME & _MASK
+            hashes[key] = min(value, _MASK + 1 - value)
+        yield hashes[key]
 
 
 _HASHES: Final = {"murmur2": _murmur2_hashes, "consistent": _crc32_hashes, "fnv1a": _fnv1a_hashes}
@@ -95,10 +104,19 @@ def partitions_by_key(
     distinct = {key for key in keys if key is not None} if is_random else {key or b"" for key in keys}
     if partitioner == "consistent_random":
         distinct.discard(b"")
-    partitions: dict[bytes | None, int] = {key: value % partition_count for key, value in _HASHES[hash_name](distinct)}
+    hashes = zip(distinct, _HASHES[hash_name](list(distinct)), strict=True)
+    partitions: dict[bytes | None, int] = {key: value % partition_count for key, value in hashes}
     if not is_random and None in keys:
         partitions[None] = partitions[b""]
     return partitions
+
+
+def indexes_by_partition(keys: Sequence[bytes], partition_count: int, partitioner: str) -> list[list[int]]:
+    """Return the ascending indexes of each partition's keys. No key may be empty, and the partitioner must hash."""
+    indexes: list[list[int]] = [[] for _ in range(partition_count)]
+    for index, value in enumerate(_HASHES[partitioner.partition("_")[0]](keys)):
+        indexes[value % partition_count].append(index)
+    return indexes
 
 
 @lru_cache(maxsize=1 << 16)

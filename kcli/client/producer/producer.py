@@ -11,7 +11,6 @@ from functools import partial
 from itertools import accumulate
 from typing import cast
 
-from kcli.client.model import TopicPartition
 from kcli.client.pipeline import encoding
 from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.pipeline.encoding import RECORD_OVERHEAD, SINGLE_RECORD_OVERHEAD, Batch, Headers, RecordChunk
@@ -19,7 +18,12 @@ from kcli.client.pipeline.meter import timing
 from kcli.client.pipeline.network import FOREVER_MS, Network
 from kcli.client.producer.available_partitions import AvailablePartitions
 from kcli.client.producer.partition_queue import PartitionQueue
-from kcli.client.producer.partitioner import RoundRobinPartitioner, StickyPartitioner, partitions_by_key
+from kcli.client.producer.partitioner import (
+    RoundRobinPartitioner,
+    StickyPartitioner,
+    indexes_by_partition,
+    partitions_by_key,
+)
 from kcli.client.producer.producer_id import ProducerIdSource
 from kcli.client.producer.sender import FailedRecords, Sender
 from kcli.clock import wall_clock_ms
@@ -31,6 +35,10 @@ FULL = 7 / 8
 PATIENCE = 1 / 4  # of the delivery timeout: how long records may stay in the buffer while throttled
 BURST_BYTES = 1 << 18  # closed batches are sent when they have this size, or when there are enough of them
 QUEUES_PER_BATCH = 4  # sending examines every active queue, so a burst needs more batches when there are many
+# Grouping a chunk by partition pays from this many records in all, and this many for each partition.
+MIN_GROUPED_RECORDS = 200
+MIN_GROUP_SIZE = 3
+MAX_FIELD_OVERHEAD = 11  # the lengths of the key and the value, and the number of headers
 
 
 class Producer(Sender):
@@ -88,8 +96,35 @@ class Producer(Sender):
             return  # without waiting for the topic, which a broker might create
         if not chunk.keys and self._hashes_null_keys:
             chunk = chunk._replace(keys=[None] * len(chunk.values))
-        if not (_has_only_values(chunk) and self._add_values(topic, cast("Sequence[bytes]", chunk.values), mark)):
+        if self._can_group(topic, chunk):
+            self._add_by_partition(topic, chunk, mark)
+        elif not (_has_only_values(chunk) and self._add_values(topic, cast("Sequence[bytes]", chunk.values), mark)):
             self._add_records(topic, chunk, mark)
+
+    def _can_group(self, topic: str, chunk: RecordChunk) -> bool:
+        """Return whether a chunk has many records of only a key and a value, which are partitioned by their keys."""
+        count = len(chunk.keys)
+        if count < MIN_GROUPED_RECORDS or chunk.timestamps_ms or chunk.partitions or any(chunk.headers):
+            return False
+        hashes_keys = not self._configs.ignore_keys and self._configs.partitioner != "random" and all(chunk.keys)
+        if not hashes_keys or count < MIN_GROUP_SIZE * self.partitions(topic):
+            return False
+        largest = _max_size(chunk.keys) + _max_size(chunk.values)
+        return largest + MAX_FIELD_OVERHEAD + SINGLE_RECORD_OVERHEAD <= self._largest
+
+    def _add_by_partition(self, topic: str, chunk: RecordChunk, mark: object) -> None:
+        """Append keyed records to their batches, with one call for all records of a batch."""
+        keys = cast("Sequence[bytes]", chunk.keys)
+        groups = indexes_by_partition(keys, self.partitions(topic), self._configs.partitioner)
+        time_ms = self._timestamp_ms()
+        now_ms = self._network.now_ms()
+        for partition, indexes in enumerate(groups):
+            while indexes:
+                queue = self._queue_of(topic, partition)
+                batch = queue.open_batch(now_ms, time_ms)
+                del indexes[: batch.add_keyed(chunk, indexes, time_ms, queue.target_size, mark)]
+                if indexes and self._close_batch(queue, batch.size):
+                    now_ms = self._network.now_ms()
 
     def _add_records(self, topic: str, chunk: RecordChunk, mark: object) -> None:
         """Append a chunk's records to their partitions' batches one by one.
@@ -264,8 +299,12 @@ class Producer(Sender):
         return self._sticky[topic]
 
     def _waiting_batches(self, topic: str, partition: int) -> int:
-        queue = self._queues.get(TopicPartition(topic, partition))
+        queue = self._queues.get((topic, partition))
         return queue.waiting_count if queue else 0
+
+
+def _max_size(fields: Sequence[bytes | None]) -> int:
+    return max(map(len, filter(None, fields)), default=0)
 
 
 def _has_only_values(chunk: RecordChunk) -> bool:

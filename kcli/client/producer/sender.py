@@ -84,7 +84,7 @@ class Sender:
         self._configs = config
         self._failed = failed
         self._delivered = delivered
-        self._queues: dict[TopicPartition, PartitionQueue] = {}
+        self._queues: dict[tuple[str, int], PartitionQueue] = {}  # a plain tuple is cheaper to create
         self._active: dict[PartitionQueue, None] = {}  # queues that are not empty, in the order in which they last sent
         self._buffer_use = BufferUse()
         self._partition_senders: dict[PartitionQueue, PartitionSender] = {}
@@ -123,11 +123,9 @@ class Sender:
         return self._network.now_ms() >= self._network.polled_ms + FULL_POLL_MS
 
     def _queue_of(self, topic: str, partition: int) -> PartitionQueue:
-        queue = self._queues.get(TopicPartition(topic, partition))
+        queue = self._queues.get((topic, partition))
         if queue is None:
-            queue = self._queues[TopicPartition(topic, partition)] = PartitionQueue(
-                topic, partition, self._configs, self._buffer_use
-            )
+            queue = self._queues[topic, partition] = PartitionQueue(topic, partition, self._configs, self._buffer_use)
         self._active.setdefault(queue)
         return queue
 

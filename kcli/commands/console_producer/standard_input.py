@@ -9,7 +9,7 @@ from kcli.client.producer.producer import Producer
 from kcli.commands.console_producer.line_editor import STDIN, STDOUT, Editor
 from kcli.records.plan.line_splitter import LineSplitter
 
-CHUNK_BYTES = 1 << 18
+CHUNK_BYTES = 1 << 20
 TERMINAL_LINE_BYTES = 4095  # Linux cuts longer lines that are typed without an editor
 
 

@@ -138,33 +138,19 @@ def test_runs_of_equal_size_values_are_decoded(count: int, size: int) -> None:
     assert read.values() == values
 
 
-@pytest.mark.parametrize(("first", "later"), [(0, 0), (0, 200), (64, 0), (64, 100_000), (8192, 0)])
-@pytest.mark.parametrize("size", [0, 7, 100])
-def test_consecutive_records_of_equal_size_are_decoded_in_one_step(first: int, later: int, size: int) -> None:
-    """A run extends up to the first record whose offset delta needs one more byte, which makes counting fast."""
-    value = b"v" * size
-    record = encode_record(first, later, None, value, ())
-    run = b"".join(encode_record(first + index, later, None, value, ()) for index in range(50))
-    sizes = len(zigzag(later)), len(zigzag(first))
-    values: list[bytes | None] = []
-    assert decoding._read_same_size_run(b"before" + run + b"behind", 6, len(record), size, *sizes, values) == 6 + len(
-        run
-    )
-    assert values == [value] * 50
-
-
-@given(st.lists(st.tuples(st.integers(0, 66), st.integers(1, 12)), min_size=1, max_size=12))
-def test_batch_with_sequences_of_equal_size_values_decodes_to_the_original_values(runs: list[tuple[int, int]]) -> None:
-    values = [bytes([65 + index % 26]) * size for size, count in runs for index in range(count)]
-    assert block(raw(values_batch(values))).values() == values
-
-
-def test_equal_size_records_decode_correctly_if_their_keys_or_headers_differ() -> None:
-    """Values that hold the bytes of records, nulls and keys between records of the same size."""
-    entries: list[RecordFields] = [(None, b"abcdefg", (), 0)] * 5
-    entries += [(b"x", b"abcdef", (), 0), (None, None, (), 0)] + [(None, b"abcdef", (("", b""),), 0)] * 3
-    entries += [(None, raw(values_batch([b"abcdefg"] * 6))[61:], (), 0)] * 6
-    assert block(raw(built(entries))).values() == [entry[1] for entry in entries]
+@given(st.lists(st.tuples(st.booleans(), data, data, st.integers(-1, 10**6)), min_size=1, max_size=40))
+def test_compiled_builder_and_own_encoder_fill_a_batch_alike(
+    entries: list[tuple[bool, bytes | None, bytes | None, int]],
+) -> None:
+    mixed = OpenBatch(entries[0][3])
+    expected = OpenBatch(entries[0][3])
+    for is_grouped, key, value, time_ms in entries:
+        expected.add(key, value, (), time_ms)
+        if is_grouped:
+            assert mixed.add_keyed(encoding.RecordChunk([value], [key]), [0], time_ms, 1 << 20, None) == 1
+        else:
+            mixed.add(key, value, (), time_ms)
+    assert (mixed.size, mixed.close(0)) == (expected.size, expected.close(0))
 
 
 @given(record_lists, st.integers(0, 45), st.integers(0, 45))

@@ -248,6 +248,18 @@ def test_record_over_max_request_size_or_buffer_memory_fails_unsent(limit: str) 
     ]
 
 
+@pytest.mark.parametrize("hash_name", ["murmur2", "consistent", "fnv1a"])
+def test_large_keyed_chunk_keeps_its_order_in_each_partition(hash_name: str) -> None:
+    keys = [b"k%d" % (number * 7 % 150) for number in range(len(VALUES))]
+    with LogCluster({"t": 3}) as cluster, sender(cluster, partitioner=hash_name) as producer:
+        producer.producer.send_chunk("t", RecordChunk(VALUES, keys))
+        producer.producer.flush()
+        for index in range(3):
+            pairs = zip(keys, VALUES, strict=True)
+            expected = [value for key, value in pairs if partition_for_key(key, 3, hash_name) == index]
+            assert cluster.logs["t", index].values() == expected
+
+
 def test_keyed_records_go_to_the_partition_of_their_key_hash() -> None:
     keys = [b"k%d" % number for number in range(30)]
     with LogCluster({"t": 3}) as cluster, sender(cluster) as producer:
