@@ -26,12 +26,13 @@ class Match(Protocol):
     def groupdict(self) -> dict[str, Any]: ...
 
 
-def compile_pattern(text: str) -> Any:
+def compile_pattern(pattern: str | bytes, flags: int = 0) -> Any:
     """Compile a Java regular expression to an object like `re.Pattern`. Raises ValueError if it is invalid."""
     import regex  # here, as few configs have patterns
 
+    text = _ESCAPE.sub(_translate_escape, pattern if isinstance(pattern, str) else pattern.decode())
     try:
-        return regex.compile(_ESCAPE.sub(_translate_escape, text), regex.VERSION1)
+        return regex.compile(text if isinstance(pattern, str) else text.encode(), regex.VERSION1 | flags)
     except regex.error as error:
         raise ValueError(str(error)) from error
 

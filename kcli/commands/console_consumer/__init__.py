@@ -39,6 +39,7 @@ from kcli.records.ranges.source import RangeSource
 from kcli.records.serialization import InvalidValue
 from kcli.records.serialization.formats import Format
 from kcli.text import parse_timestamps as timestamps
+from kcli.text.patterns import compile_pattern
 from kcli_protocol.records import fast_reader
 
 CLIENT_ID = "console-consumer"
@@ -398,6 +399,6 @@ def _start(request: ConsumerRequest, config: FetchConfig) -> plan.StartOffset:
 
 def _expression(text: str) -> re.Pattern[str]:
     try:
-        return re.compile(text)
+        return compile_pattern(text)
     except re.error as error:
         raise ConfigurationError(f"--include: '{text}' is not a regular expression: {error}") from error

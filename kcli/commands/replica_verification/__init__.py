@@ -25,6 +25,7 @@ from kcli.errors import BrokerError, Failure, UsageError
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text.java import partition_order
+from kcli.text.patterns import compile_pattern
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 EXAMPLES = """
@@ -163,7 +164,7 @@ def _replicas(admin: Admin, expression: str) -> dict[TopicPartition, tuple[int, 
     """The replicas of the matching partitions, in the order of Kafka's tool. Raises Failure."""
     text = expression.strip().replace(",", "|").strip("'\"")
     try:
-        pattern = re.compile(text)
+        pattern = compile_pattern(text)
     except re.error as error:
         raise Failure(f"{text} is an invalid regex") from error
     topics = [topic for topic in admin.describe_topics() if pattern.fullmatch(topic.name)]

@@ -14,6 +14,7 @@ from kcli.reassignments.planner import balancing
 from kcli.reassignments.plans.broker_health import brokers_text
 from kcli.reassignments.plans.controller_rules import controller_of, find_obstacle
 from kcli.reassignments.plans.directories import layout_after, order_moves
+from kcli.text.patterns import compile_pattern
 from kcli.text.spelling import did_you_mean
 
 
@@ -244,7 +245,7 @@ def _topic_matcher(text: str, topics: Collection[str]) -> Callable[[str], object
     if text in topics:
         return text.__eq__
     try:
-        return re.compile(text).fullmatch
+        return compile_pattern(text).fullmatch
     except re.error as error:
         raise Failure(f"'{text}' is not a regular expression: {error}") from error
 

@@ -10,6 +10,7 @@ from typing import NamedTuple, Protocol
 from kcli.client.pipeline.encoding import RecordChunk
 from kcli.errors import ConfigurationError, Failure
 from kcli.records.plan.line_splitter import LineSplitter
+from kcli.text.patterns import compile_pattern
 from kcli.text.spelling import did_you_mean
 
 Headers = tuple[tuple[str, bytes | None], ...]
@@ -79,7 +80,7 @@ class RecordParser:
         self._null_marker = properties["null.marker"].encode() if "null.marker" in properties else None
         self._check()
         try:
-            self._split = re.compile(self._header_list_separator)  # a regular expression, as in Kafka's tool
+            self._split = compile_pattern(self._header_list_separator)  # a regular expression, as in Kafka's tool
         except re.error as error:
             raise ConfigurationError(f"headers.separator is not a regular expression: {error}") from error
 

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple, Protocol
 
 from kcli.errors import ConfigurationError
+from kcli.text.patterns import compile_pattern
 
 # A search string that contains `":` is a JSON fragment, and matches with or without whitespace between its tokens.
 _FIELD_NAME_END = re.compile(r'"\s*:')
@@ -154,7 +155,7 @@ def record_filter(
     key_pattern = None
     if key_expression is not None:
         try:
-            key_pattern = re.compile(key_expression.encode(), re.DOTALL)
+            key_pattern = compile_pattern(key_expression.encode(), re.DOTALL)
         except re.error as error:
             raise ConfigurationError(f"--key-regex: '{key_expression}' is not a regular expression: {error}") from error
     return RecordFilter(

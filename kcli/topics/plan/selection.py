@@ -19,6 +19,7 @@ from kcli.client.model import (
     TopicPartition,
 )
 from kcli.errors import Failure
+from kcli.text.patterns import compile_pattern
 from kcli.topics.plan.internal_topics import is_internal
 
 MAX_REPLICATION_FACTOR = 32767
@@ -46,7 +47,7 @@ def topic_matcher(expression: str | None, *, exclude_internal: bool = False) -> 
         return lambda name: not (exclude_internal and name in INTERNAL_TOPICS)
     text = _normalized(expression)
     try:
-        pattern = re.compile(text)
+        pattern = compile_pattern(text)
     except re.error as error:
         raise Failure(f"{text} is an invalid regex.") from error
     return lambda name: bool(pattern.fullmatch(name)) and not (exclude_internal and name in INTERNAL_TOPICS)
