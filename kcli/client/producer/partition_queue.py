@@ -164,6 +164,11 @@ class PartitionQueue:
         return len(self._queue) - self._in_flight_count
 
     @property
+    def unconfirmed_count(self) -> int:
+        """How many of the queued records may already be in the log."""
+        return sum(batch.encoded.count for batch in self._queue if batch.in_flight or batch.may_be_in_log)
+
+    @property
     def next_size(self) -> int:
         """The maximum size of the next batch."""
         if self._recovering and self._queue:  # any of them may have to be sent first
@@ -251,6 +256,7 @@ class PartitionQueue:
         error: NETWORK_EXCEPTION if there will be no response
         """
         batch.in_flight = False
+        batch.may_be_in_log |= error in UNCERTAIN
         self._in_flight_count -= 1
         self._recovering = True
         if self._config.transactional_id and (
@@ -274,7 +280,6 @@ class PartitionQueue:
             self._sequence_is_broken = True
             self._epoch = MAX_EPOCH
         elif error in RETRIABLE:
-            batch.may_be_in_log |= error in UNCERTAIN
             self._schedule_retry(batch, now_ms)
         else:
             return self._give_up(batch)

@@ -55,6 +55,7 @@ class FailedRecords(NamedTuple):
     partition: int
     records: Sequence[tuple[bytes | None, bytes | None, str]]
     error: int  # Kafka's error code
+    may_be_in_log: bool = False  # an attempt had an unknown outcome, so sending them again may duplicate them
 
 
 def _keep_freed_memory() -> None:
@@ -104,6 +105,11 @@ class Sender:
     def has_pending(self) -> bool:
         """Whether any batch is waiting to be sent, or for its response."""
         return bool(self._active)
+
+    @property
+    def unconfirmed_count(self) -> int:
+        """The number of pending records that may already be in the log."""
+        return sum(queue.unconfirmed_count for queue in self._active)
 
     @property
     def held_bytes(self) -> int:
@@ -379,4 +385,4 @@ class Sender:
             (record.key, record.value, reasons.get(index, default_reason))
             for index, record in enumerate(decoding.own_records(batch.encoded))
         ]
-        self._failed(FailedRecords(queue.topic, queue.partition, failed_records, result.error))
+        self._failed(FailedRecords(queue.topic, queue.partition, failed_records, result.error, batch.may_be_in_log))
