@@ -1,16 +1,17 @@
 """Where the replicas of a cluster are, how large and how busy they are, and how full the disks."""
 
-from collections.abc import Iterable, Mapping, Set
+from collections.abc import Collection, Iterable, Mapping, Set
 from contextlib import suppress
 
 from kcli.access.hidden import has_hidden_topics
 from kcli.brokers.offered import require_replicas
 from kcli.brokers.plan.features import METADATA_VERSION
 from kcli.client.admin import Admin
-from kcli.client.model import Broker, Partition, TopicPartition
+from kcli.client.model import Broker, Partition, Reassignment, TopicPartition
 from kcli.errors import Unreachable
 from kcli.reassignments import queries
 from kcli.reassignments.model import ClusterLayout, Release, ReplicaLayout
+from kcli.reassignments.planner.adoption import before_moves
 from kcli.reassignments.plans import broker_health
 from kcli.reassignments.plans.controller_rules import release_of
 from kcli.reassignments.plans.directories import broker_disks, cordoned_brokers
@@ -20,10 +21,13 @@ from kcli.reassignments.plans.rates import WriteRates
 from kcli.reassignments.rates import WINDOW_MS, write_rates
 
 
-def query_layout(admin: Admin, *, window_ms: int | None = WINDOW_MS) -> ClusterLayout:
+def query_layout(
+    admin: Admin, *, window_ms: int | None = WINDOW_MS, before: Collection[Reassignment] = ()
+) -> ClusterLayout:
     """Read the placement, sizes and write rates of all replicas in the cluster.
 
     window_ms  the time over which write rates are measured; None: leave them unknown, which saves time
+    before     the moves in progress that count as not begun
     """
     cluster = admin.describe_cluster()
     topics = admin.describe_topics()
@@ -34,6 +38,8 @@ def query_layout(admin: Admin, *, window_ms: int | None = WINDOW_MS) -> ClusterL
         with admin.within(queries.QUERY_TIMEOUT_MS):
             log_dirs = {**log_dirs, **queries.describe_log_dirs(admin, silent_brokers)}
     partitions = partitions_of(topics)
+    if before:
+        partitions, log_dirs = before_moves(partitions, log_dirs, before)
     leaders = {tp: partition.leader for tp, partition in partitions.items()}
     responsive = {tp: leader for tp, leader in leaders.items() if leader is not None and log_dirs.get(leader)}
     layout = _with_confirmed_health(admin, build_layout(cluster.brokers, partitions, log_dirs))

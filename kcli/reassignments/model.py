@@ -1,6 +1,6 @@
 """The replicas of all partitions in a cluster, rules for their placement, and previews of moves."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from enum import Enum
 from typing import Any, NamedTuple
 
@@ -60,7 +60,7 @@ class Policy(NamedTuple):
     tolerance  how much more than its fair share of a load a broker may have
     max_disk   the fraction of a log directory that moves may fill
     excluded   the brokers that keep the replicas and leaders that they have, and get no others
-    demoted    the brokers that lead only partitions that no other broker can lead
+    demoted    the brokers that get only leaderships that no other broker can take
     drained    the brokers that get no replicas, although they have no cordon
     rules      the placement rules, by topic
     """
@@ -129,6 +129,11 @@ class ReplicaLayout(NamedTuple):
         """Return the subset of `brokers` that the placement rules allow for a topic."""
         rule = self.policy.rules.get(topic)
         return brokers if rule is None else brokers & rule.brokers
+
+    def with_demoted_last(self, partition: TopicPartition, replicas: Iterable[int]) -> Replicas:
+        """Order a partition's new replicas so that no demoted broker gains its leadership, or loses it."""
+        withheld = self.policy.demoted.difference(self.partitions[partition][:1])
+        return tuple(sorted(replicas, key=withheld.__contains__))
 
     def with_policy(self, **changes: Any) -> "ReplicaLayout":
         return self._replace(policy=self.policy._replace(**changes))

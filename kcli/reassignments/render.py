@@ -287,7 +287,7 @@ def _outcome(recorded: RecordedReassignment) -> str:
         return ""
     if recorded.action == "execute":  # it does not wait for the end; --cancel, or an `apply` of its plan, records one
         return f"  execute, {'cancelled' if recorded.outcome == 'stopped' else recorded.outcome or 'started'}"
-    action = f"{recorded.action} of {recorded.undoes}" if recorded.undoes else recorded.action
+    action = f"{recorded.action} of {recorded.undoes}" if recorded.undoes else recorded.planner or recorded.action
     return f"  {action}, {recorded.outcome or 'not finished'}"
 
 

@@ -109,6 +109,11 @@ class Reassignment(NamedTuple):
     removing: tuple[int, ...]
 
     @property
+    def target(self) -> tuple[int, ...]:
+        """The replicas when the reassignment is complete."""
+        return tuple(broker for broker in self.replicas if broker not in self.removing)
+
+    @property
     def topic_partition(self) -> TopicPartition:
         return TopicPartition(self.topic, self.partition)
 

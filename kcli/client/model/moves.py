@@ -218,23 +218,27 @@ class ThrottleClaim(NamedTuple):
 
     None stands for a config that is not set.
 
-    former    the value to restore
-    value     the value that was set; None for a list to which replicas are only added
-    previous  the value before `value`; a broker may still report it briefly, or may have missed the change
-    borrowed  the rate of another operator's reassignment, which the config had when it was claimed
+    original      the value to restore at the end
+    value         the value that the run has set; None if it has set none, or has only added replicas to a list
+    stale_value   the value that a broker reports if it has not applied `value` yet
+    foreign_rate  the rate of another operator's reassignment, which is restored only while that is in progress
     """
 
-    former: str | None
+    original: str | None
     value: str | None = None
-    previous: str | None = None
-    borrowed: str | None = None
+    stale_value: str | None = None
+    foreign_rate: str | None = None
 
     def knows(self, value: str | None) -> bool:
         """Return whether a throttle config's `value` is unset or is a value recorded for this reassignment.
 
         Any other value was set later.
         """
-        return value in (None, self.value, self.previous, self.borrowed)
+        return value in (None, self.value, self.stale_value, self.foreign_rate)
+
+
+# The names of these fields in the journal.
+STORED_CLAIM_FIELDS = ("former", "value", "previous", "borrowed")
 
 
 class RunLimits(TypedDict, total=False):
@@ -282,6 +286,8 @@ class RecordedReassignment(NamedTuple):
     demoted: tuple[int, ...] = ()
     # The brokers whose demotion or drain has been ended by their id.
     ended: tuple[int, ...] = ()
+    # The command that has made the plan and applied it, such as set-rf.
+    planner: str | None = None
 
     @property
     def when(self) -> str:

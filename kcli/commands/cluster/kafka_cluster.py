@@ -66,7 +66,11 @@ def unregister(admin: admin_client.Admin, controllers: bool, broker: int, dry_ru
     """Unregister a permanently removed broker."""
     if dry_run:
         return dry_runs.report([f"unregister broker {broker}"])
+    from kcli.reassignments.runs.policy import forget_brokers  # the other subcommands do not need the journal
+
+    cluster_id = admin.describe_cluster(controllers=controllers).id
     admin.unregister_broker(broker)
+    forget_brokers(cluster_id, [broker])
     return Report(f"Broker {broker} is no longer registered.\n", {"unregistered": broker})
 
 

@@ -1,20 +1,15 @@
 """kcli hosts drain."""
 
-import os
-
 import click
 
-from kcli.client import admin as admin_client
 from kcli.cluster import node_configs
 from kcli.cluster.cluster_health import describe_topics
 from kcli.command_line import argparse4j, options
-from kcli.commands.hosts.cluster_client import connection
 from kcli.commands.hosts.description_file import file_option, read_cluster
 from kcli.commands.hosts.plan.description import choose_hosts
 from kcli.commands.hosts.plan.lost_partitions import partitions_on
 from kcli.commands.hosts.sessions import approve_change
 from kcli.errors import SUCCESS, Failure
-from kcli.files import user_directories
 from kcli.printing import print_message
 
 EXAMPLES = """
@@ -49,21 +44,8 @@ def drain(name: str, throttle: str | None, dry_run: bool, yes: bool, path: str) 
     if dry_run:
         return _reassign(["drain", *brokers, *bootstrap])
     approve_change(cluster)
-    common_options = ["--watch", *(["--throttle", throttle] if throttle is not None else []), *bootstrap]
-    plan_file = os.path.join(user_directories.state_directory(), "hosts", f"{cluster.id}-drain-{name}.json")
-    os.makedirs(os.path.dirname(plan_file), exist_ok=True)
-    with admin_client.connect(connection(cluster, excluded_ids=host.brokers)) as admin:
-        moves = admin.list_partition_reassignments()
-    if moves and os.path.exists(plan_file):
-        print_message("Resuming the earlier drain.", on_stdout=True)
-        if exit_code := _reassign(["apply", plan_file, *common_options]):
-            return exit_code
-    words = ["drain", *brokers, "--plan-file", plan_file, "--execute", *["--yes"] * yes]
-    if exit_code := _reassign([*words, *common_options]):
-        return exit_code
-    if os.path.exists(plan_file):
-        os.remove(plan_file)
-    return SUCCESS
+    limits = ["--throttle", throttle] if throttle is not None else []
+    return _reassign(["drain", *brokers, "--execute", *["--yes"] * yes, "--watch", *limits, *bootstrap])
 
 
 def _reassign(words: list[str]) -> int:

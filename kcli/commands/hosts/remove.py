@@ -21,6 +21,7 @@ from kcli.commands.hosts.sessions import Sessions, connect
 from kcli.errors import BrokerError, Failure, few_of
 from kcli.polling import Polling
 from kcli.reassignments import cordons
+from kcli.reassignments.runs.policy import forget_brokers
 from kcli.report import Report
 from kcli.waits import Wait
 from kcli_protocol.errors import ErrorCode
@@ -150,6 +151,7 @@ def _unregister(cluster: HostsCluster, host: Host) -> None:
             except BrokerError as error:
                 if error.code != ErrorCode.BROKER_ID_NOT_REGISTERED:
                     raise
+        forget_brokers(cluster.id, host.brokers)
         if host.is_voter:
             _unregister_controller(admin, host.members[0].node.id)
 

@@ -3,14 +3,14 @@
 import click
 
 from kcli.client.admin import Admin
-from kcli.command_line import options, suggestions
+from kcli.command_line import options
 from kcli.commands.reassign_partitions.end_maintenance import end_demotions
 from kcli.commands.reassign_partitions.planning import Planner, PlanOptions, planner_options, show_and_execute
-from kcli.printing import print_message
 from kcli.reassignments.planner import demotion
 from kcli.reassignments.plans.broker_health import brokers_text
 from kcli.report import Report
 
+COPY_OPTIONS = ("throttle", "moves_per_broker", "max_moving_bytes", "max_disk", "add_brokers")
 EXAMPLES = """
     kcli reassign demote 2
     kcli reassign demote 2 --execute
@@ -31,7 +31,6 @@ def demote(admin: Admin | None, brokers: tuple[int, ...], end: bool, plan_option
     demoted = frozenset(brokers)
     if end:
         return end_demotions(admin, demoted, plan_options)
-    end_command = suggestions.suggest_command("reassign", "demote", *map(str, sorted(demoted)), "--end", "--execute")
     planner = Planner(
         action="demote",
         title=f"Demote {brokers_text(demoted)}",
@@ -41,6 +40,11 @@ def demote(admin: Admin | None, brokers: tuple[int, ...], end: bool, plan_option
         ),
         demoted=tuple(sorted(demoted)),
         only_reorders=True,
-        on_success=lambda: print_message(f"After the maintenance: {end_command}"),
     )
     return show_and_execute(admin, planner, plan_options)
+
+
+# A demotion copies nothing. Scripts may still pass it the options of all planners.
+for parameter in demote.params:
+    if isinstance(parameter, click.Option) and parameter.name in COPY_OPTIONS:
+        parameter.hidden = True

@@ -11,7 +11,6 @@ from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, LogDirectory, Reas
 from kcli.commands.reassign_partitions.plan.balance_scope import BalanceScope
 from kcli.commands.reassign_partitions.planning import PlanOptions, read_cluster, write_and_execute
 from kcli.errors import Failure, UsageError
-from kcli.printing import print_result
 from kcli.reassignments.model import ClusterLayout
 from kcli.reassignments.planner.disks import DiskMove, balance_directories, drain_directories
 from kcli.reassignments.planner.obstacles import left_out_brokers
@@ -19,7 +18,7 @@ from kcli.reassignments.planner.preview import full_disk_warnings
 from kcli.reassignments.plans.copies import Copy, copy_seconds, throttle_warnings
 from kcli.reassignments.plans.disk_order import DiskSpace, disk_spaces, order_by_disks
 from kcli.reassignments.plans.partition_status import replica_sizes
-from kcli.reassignments.runs.apply_options import ApplyOptions
+from kcli.reassignments.runs.apply_options import ApplyOptions, Task
 from kcli.report import Report
 from kcli.text.tables import table_text
 from kcli.text.units import count_of, format_duration, format_size
@@ -158,14 +157,14 @@ def _show_and_execute(
         )
         for move in moves
     ]
-    print_result(_preview_text(title, _costs(copies, apply_options), changes), nl=False, text_only=True)
+    plan_options.show(_preview_text(title, _costs(copies, apply_options), changes))
     spaces = {(change.broker, change.path): change.spaces[-1] for change in changes if change.spaces}
     warnings = [*full_disk_warnings(spaces, cluster.layout.policy.max_disk)]
     # An executed plan prints its own warnings, with the current write rates.
     if apply_options.fixed_rate and not plan_options.is_carried_out:
         warnings += throttle_warnings(copies, apply_options.fixed_rate)
     for line in (*notes, *(f"Warning: {warning}" for warning in warnings)):
-        print_result(f"\n{line}\n", nl=False, text_only=True)
+        plan_options.show(f"\n{line}\n")
     plan = ReassignmentPlan(order.targets, cluster.cluster_id, previous, cordons).for_topics(cluster.topic_ids)
     data = {
         "action": action,
@@ -173,7 +172,7 @@ def _show_and_execute(
         "notes": list(notes),
         "warnings": warnings,
     }
-    return write_and_execute(admin, plan, data, plan_options)
+    return write_and_execute(admin, plan, data, plan_options, Task(planner=action))
 
 
 def _directory_changes(
@@ -190,8 +189,8 @@ def _directory_changes(
     for broker, directories in sorted(log_dirs.items()):
         for directory in (directory for directory in directories if not directory.error_code):
             key = (broker, directory.path)
-            count = len(directory.replicas)
-            size = sum(replica.size for replica in directory.replicas)
+            count = sum(not replica.future for replica in directory.replicas)
+            size = sum(replica.size for replica in directory.replicas if not replica.future)
             space = spaces.get(key)
             change = DirectoryChange(
                 *key,

@@ -1,38 +1,49 @@
 """kcli reassign demote --end, drain --end: let brokers lead, or receive replicas, again."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Set
 
+from kcli import guard
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ALL_LOG_DIRS, Cordons, RecordedReassignment
 from kcli.command_line import confirmation, dry_runs, suggestions
 from kcli.commands.reassign_partitions.planning import Planner, PlanOptions, show_and_execute
 from kcli.errors import Failure, UsageError, few_of
+from kcli.polling import Polling
+from kcli.printing import print_message
 from kcli.reassignments import cordons
-from kcli.reassignments.model import ReplicaLayout
+from kcli.reassignments.model import Moves, ReplicaLayout
 from kcli.reassignments.planner import demotion
 from kcli.reassignments.planner.replica_placement import check_brokers
 from kcli.reassignments.plans.broker_health import brokers_text
+from kcli.reassignments.plans.end_state import partitions_of
 from kcli.reassignments.runs import journal, live_entry, policy
+from kcli.reassignments.runs.apply_options import ApplyOptions
 from kcli.reassignments.runs.plan import maintenance
 from kcli.report import Report
+from kcli.text.units import format_duration
 
 
 def end_demotions(admin: Admin | None, brokers: frozenset[int], plan_options: PlanOptions) -> Report:
-    """Restore demoted brokers to their previous position in the replica lists, and elect them where they come first."""
+    """Let demoted brokers lead again: the partitions that the journal remembers, or else their fair share."""
     admin = _connected(admin, plan_options)
-    recorded = maintenance.demotion_entries(demotion.with_original_orders(policy.demotions(admin.cluster_id())))
-    demotions = {broker: recorded.get(broker, []) for broker in brokers}
+    history = demotion.with_original_orders(policy.demotions(admin.cluster_id()))
+    demotions = {
+        broker: entries for broker, entries in maintenance.demotion_entries(history).items() if broker in brokers
+    }
     _check_finished(entry for entries in demotions.values() for entry in entries)
+    if plan_options.is_carried_out:
+        _wait_until_in_sync(admin, brokers, plan_options.apply_options)
 
-    def restrict(layout: ReplicaLayout) -> ReplicaLayout:
+    def make_moves(layout: ReplicaLayout) -> Moves:
         check_brokers(layout, brokers)
-        return layout.with_policy(demoted=layout.policy.demoted - brokers)
+        return demotion.end_demotions(layout, brokers, history)
 
     def must_lead(layout: ReplicaLayout) -> set[TopicPartition]:
         return {partition for partition, replicas in layout.partitions.items() if not brokers.isdisjoint(replicas[:1])}
 
     def record_ends() -> None:
+        guard.approve_change()
         for broker, entries in demotions.items():
             for entry in entries:
                 journal.record_end(entry.id, broker)
@@ -40,13 +51,31 @@ def end_demotions(admin: Admin | None, brokers: frozenset[int], plan_options: Pl
     planner = Planner(
         action="demote",
         title=f"End the demotion of {brokers_text(brokers)}",
-        make_moves=lambda layout: demotion.restore_orders(layout, demotions),
-        restrict=restrict,
+        make_moves=make_moves,
+        promoted=brokers,
         only_reorders=True,
         must_lead=must_lead,
         on_success=record_ends,
     )
     return show_and_execute(admin, planner, plan_options)
+
+
+def _wait_until_in_sync(admin: Admin, brokers: Set[int], apply_options: ApplyOptions) -> None:
+    """Wait for brokers that are starting or catching up. Raises Failure after the broker timeout."""
+    timeout_s = apply_options.pace.broker_timeout_ms / 1000
+    polling = Polling(timeout_s, apply_options.interval_ms / 1000)
+
+    def are_in_sync() -> bool:
+        alive = {broker.id for broker in admin.describe_cluster().brokers}
+        partitions = partitions_of(admin.describe_topics()).values()
+        return all(brokers & {*partition.replicas} <= alive & {*partition.isr} for partition in partitions)
+
+    if not are_in_sync():
+        print_message(
+            f"Waiting for {brokers_text(brokers)} to be in sync. The timeout is {format_duration(timeout_s)}."
+        )
+        if not polling.until(are_in_sync):
+            raise Failure(f"Still not in sync: {brokers_text(brokers)}", "To see why:", command=("reassign", "status"))
 
 
 def end_drains(admin: Admin | None, places: Cordons, plan_options: PlanOptions) -> Report:
@@ -66,9 +95,13 @@ def end_drains(admin: Admin | None, places: Cordons, plan_options: PlanOptions) 
     }
     removals = cordons.removals(admin, places, previous)
     brokers = sorted({broker for broker, _ in drains} | {change.broker for change in removals})
-    if unknown := sorted(places.keys() - {*brokers}):
-        names = few_of(cordons.place_arguments({broker: places[broker] for broker in unknown}))
-        raise Failure(f"There is no drain of {names} to end", "It has no cordon, and no drain in this journal.")
+    if unknown := places.keys() - {*brokers} - {broker.id for broker in admin.describe_cluster().brokers}:
+        raise Failure(
+            f"Broker {min(unknown)} is not in the cluster, or not alive", "To list them:", command=("brokers",)
+        )
+    if not brokers:
+        names = few_of(cordons.place_arguments(places))
+        return Report(f"There is no drain of {names} to end.\n", {"action": "end-drain", "brokers": []})
     changes = [f"remove the cordon of {change.name}" for change in removals]
     changes.append(f"end the drain of {brokers_text(brokers)}")
     if not plan_options.is_carried_out:
@@ -79,12 +112,14 @@ def end_drains(admin: Admin | None, places: Cordons, plan_options: PlanOptions) 
     failures = cordons.restore_cordons(admin, removals)
     if failures:
         raise Failure(failures[0], "Repeat the command.")
+    guard.approve_change()
+    balance = suggestions.suggest_command("reassign", "balance", *plan_options.apply_options.limit_arguments)
     for broker, entry in drains:
         journal.record_end(entry.id, broker)
     return Report(
         f"The drain of {brokers_text(brokers)} has ended.\n",
         {"action": "end-drain", "brokers": brokers},
-        advice=f"To move replicas back: {suggestions.suggest_command('reassign', 'balance')}",
+        advice=f"To move replicas back: {balance}",
     )
 
 

@@ -6,7 +6,7 @@ from typing import NamedTuple
 import click
 
 from kcli.client.admin import Admin
-from kcli.client.model import TopicPartition
+from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import ALL_LOG_DIRS, Cordons
 from kcli.command_line import options
 from kcli.command_line.progress import ProgressLine
@@ -18,8 +18,9 @@ from kcli.commands.reassign_partitions.planning import Planner, PlanOptions, pla
 from kcli.errors import UsageError
 from kcli.printing import print_message
 from kcli.reassignments.model import TOLERANCE, Moves, ReplicaLayout
-from kcli.reassignments.planner import balancing, obstacles, replica_placement
+from kcli.reassignments.planner import adoption, balancing, obstacles, replica_placement
 from kcli.reassignments.planner.comparison import Comparison
+from kcli.reassignments.runs import journal
 from kcli.reassignments.runs.options import number_callback
 from kcli.report import Report
 from kcli.text.quantities import parse_rate, parse_share
@@ -103,15 +104,36 @@ def drain(admin: Admin | None, places: Cordons, successor: int | None, end: bool
         title += f" to broker {successor}"
 
     def make_moves(layout: ReplicaLayout) -> Moves:
-        return replica_placement.drain(layout, brokers, successor)
+        # A broker that is down and empty is not in the layout. Unlike a mistyped id, it is drained already.
+        absent = places.keys() - layout.brokers.keys() - layout.dead_brokers
+        emptied = absent & _known_brokers(admin) if admin and absent else set()
+        return replica_placement.drain(layout, places.keys() - emptied, successor)
+
+    def serves_goal(layout: ReplicaLayout, move: Reassignment) -> bool:
+        return places.keys().isdisjoint(move.target) and not places.keys().isdisjoint(move.removing)
 
     def explain(comparison: Comparison) -> Iterator[str]:
         if successor is not None:
             yield from obstacles.held_by_successor(comparison.before.layout, brokers, successor)
         yield from obstacles.unhealthy_destinations(comparison, [*brokers, successor])
 
-    planner = Planner("drain", title, make_moves, skip_leaderless=True, explain=explain, cordons=places)
+    planner = Planner(
+        "drain",
+        title,
+        make_moves,
+        skip_leaderless=True,
+        explain=explain,
+        cordons=places,
+        serves_goal=serves_goal,
+        arguments=() if successor is None else ("--to", str(successor)),
+    )
     return show_and_execute(admin, planner, plan_options)
+
+
+def _known_brokers(admin: Admin) -> set[int]:
+    cluster = admin.describe_cluster(fenced=True)
+    drained = {broker for entry in journal.recent_entries(cluster.id) for broker in entry.cordons}
+    return drained | {broker.id for broker in cluster.brokers}
 
 
 @click.command("set-rf", cls=options.Tool, examples=SET_RF_EXAMPLES)
@@ -137,8 +159,16 @@ def set_rf(
     def make_moves(layout: ReplicaLayout) -> Moves:
         return replica_placement.set_replication_factor(layout, expression, factor)
 
+    def serves_goal(layout: ReplicaLayout, move: Reassignment) -> bool:
+        sets_factor = len(move.target) == factor and len(move.adding) != len(move.removing)
+        return sets_factor and move.topic in replica_placement.selected_topics(layout, expression, ())
+
     planner = Planner(
-        "set-rf", f"Replication factor {factor} for {expression}", make_moves, explain=obstacles.unhealthy_destinations
+        "set-rf",
+        f"Replication factor {factor} for {expression}",
+        make_moves,
+        explain=obstacles.unhealthy_destinations,
+        serves_goal=serves_goal,
     )
     return show_and_execute(admin, planner, plan_options)
 
@@ -176,13 +206,19 @@ class BalanceRequest(NamedTuple):
                 layout, topics=topics, max_bytes=self.scope.max_bytes, leaders_only=self.leaders_only, report=report
             )
 
+    def serves_goal(self, layout: ReplicaLayout, move: Reassignment) -> bool:
+        is_balancing = (
+            len(move.adding) == len(move.removing) and {*move.adding, *move.removing} <= layout.eligible_brokers
+        )
+        return is_balancing and not self.leaders_only and move.topic in self.scope.topics(layout)
+
     def must_lead(self, layout: ReplicaLayout) -> Iterator[TopicPartition]:
         """Yield the partitions that need a preferred leader election for --leaders-only.
 
         Reordering a replica list does not by itself change the leader.
         """
         topics = self.scope.topics(layout) if self.leaders_only else set()
-        leaders = layout.brokers.keys() - layout.policy.demoted
+        leaders = layout.brokers.keys() - layout.policy.demoted - layout.unhealthy.keys()
         for partition, replicas in layout.partitions.items():
             is_included = partition.topic in topics and layout.policy.excluded.isdisjoint(replicas)
             if is_included and not leaders.isdisjoint(replicas[:1]):
@@ -267,6 +303,8 @@ def balance(admin: Admin | None, request: BalanceRequest, plan_options: PlanOpti
         explain=request.explain,
         restrict=request.scope.restrict,
         must_lead=request.must_lead,
+        serves_goal=request.serves_goal,
+        is_progress=adoption.improves_balance,
     )
     return show_and_execute(admin, planner, plan_options)
 
@@ -290,5 +328,11 @@ def place(admin: Admin | None, plan_options: PlanOptions) -> Report:
             print_message(line)
         return moves
 
-    planner = Planner("place", f"Place by {rules_file.path}", make_moves, explain=obstacles.unhealthy_destinations)
+    planner = Planner(
+        "place",
+        f"Place by {rules_file.path}",
+        make_moves,
+        explain=obstacles.unhealthy_destinations,
+        serves_goal=lambda layout, move: replica_placement.obeys_rules(layout, rules_file.rules, move),
+    )
     return show_and_execute(admin, planner, plan_options)

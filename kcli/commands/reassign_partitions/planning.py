@@ -1,7 +1,7 @@
 """Shared by all planners: their options, and the steps from reading a cluster or a snapshot to carrying out a plan."""
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
-from functools import wraps
+from functools import partial, wraps
 from typing import NamedTuple
 
 import click
@@ -10,8 +10,8 @@ from kcli.access.hidden import HIDDEN_TOPICS
 from kcli.brokers.offered import is_not_offered
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection
-from kcli.client.model import TopicPartition
-from kcli.client.model.moves import NO_CORDONS, Cordons, ReassignmentPlan
+from kcli.client.model import Reassignment, TopicPartition
+from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, ReassignmentPlan
 from kcli.command_line import dry_runs, options, suggestions
 from kcli.command_line.confirmation import Subject, prompt_yes_no
 from kcli.command_line.progress import ProgressLine
@@ -20,11 +20,12 @@ from kcli.commands.reassign_partitions.plan import snapshots
 from kcli.commands.reassign_partitions.plan_files import write_plan
 from kcli.errors import BrokerError, Failure, UsageError
 from kcli.files import documents
+from kcli.presentation import Presentation
 from kcli.printing import print_message, print_result
 from kcli.reassignments import cordons, render
-from kcli.reassignments.layout import disputed_partitions, query_layout
+from kcli.reassignments.layout import disputed_partitions, query_layout, unregistered_brokers
 from kcli.reassignments.model import ClusterLayout, Moves, ReplicaLayout
-from kcli.reassignments.planner import obstacles, render_preview, replica_placement
+from kcli.reassignments.planner import adoption, obstacles, render_preview, replica_placement
 from kcli.reassignments.planner.comparison import Comparison, compare
 from kcli.reassignments.planner.preview import copy_warnings, disk_limit_warnings, preview
 from kcli.reassignments.plans.directories import layout_after, order_moves
@@ -104,7 +105,13 @@ class PlanOptions(NamedTuple):
     rules: str | None
     window_ms: int | None
     apply_options: ApplyOptions
+    presentation: Presentation
     rules_file: RulesFile | None = None
+
+    def show(self, text: str) -> None:
+        """Print a part of the preview, which comes before the prompt."""
+        if self.presentation.is_text:
+            print_result(text, nl=False)
 
     @property
     def is_carried_out(self) -> bool:
@@ -141,10 +148,14 @@ class Planner(NamedTuple):
     explain          sentences about the goals that the plan does not reach
     cordons          the brokers and directories to cordon before anything moves
     demoted          the brokers that the plan demotes
+    promoted         the brokers whose demotion the plan ends
     only_reorders    whether the plan only reorders replicas, and so may be made while partitions move
     must_lead        returns the partitions that must end up led by their preferred replica
     on_success       called when the plan has been applied and its goal is reached
     restrict         adds the command's options to the policy of a layout
+    serves_goal      whether the plan adopts a move in progress; any other move keeps it from being made
+    is_progress      a further condition for all of those moves together
+    arguments        the options that a suggested command needs to make the same plan
     """
 
     action: str
@@ -154,10 +165,14 @@ class Planner(NamedTuple):
     explain: Callable[[Comparison], Iterable[str]] = lambda _: ()
     cordons: Cordons = NO_CORDONS
     demoted: tuple[int, ...] = ()
+    promoted: frozenset[int] = frozenset()
     only_reorders: bool = False
     must_lead: Callable[[ReplicaLayout], Iterable[TopicPartition]] = lambda _: ()
     on_success: Callable[[], None] = lambda: None
     restrict: Callable[[ReplicaLayout], ReplicaLayout] = lambda layout: layout
+    serves_goal: Callable[[ReplicaLayout, Reassignment], bool] = lambda layout, move: False
+    is_progress: Callable[[ReplicaLayout, Moves], bool] = lambda layout, moves: True
+    arguments: tuple[str, ...] = ()
 
 
 class PlanInput(NamedTuple):
@@ -197,32 +212,39 @@ def planner_options(body: Callable[..., Report]) -> options.Body:
         with_apply_options,
         options.connection(opened=False),
         options.output,
+        options.presented,
         options.gathered(plan_options=PlanOptions),
     )(connect)
 
 
-def query_cluster(admin: Admin, window_ms: int | None, *, allows_moves: bool = False) -> PlanInput:
-    """Query a cluster's layout, sizes and produce rates.
+def query_cluster(
+    admin: Admin, window_ms: int | None, *, allows_moves: bool = False, adopted: Collection[Reassignment] = ()
+) -> PlanInput:
+    """Query a cluster's layout, sizes and produce rates, as they were before the `adopted` moves.
 
-    Unless `allows_moves`, fail if reassignments are in progress.
+    Unless `allows_moves`, fail if other reassignments are in progress.
     """
-    moving = _moving_partitions(admin)
+    adopted_partitions = {move.topic_partition for move in adopted}
+    moving = frozenset(_list_moves(admin).keys() - adopted_partitions)
     if moving and not allows_moves:
         raise _moves_in_progress(admin, moving)
     with ProgressLine() as progress:
         progress.show("Measuring the sizes and produce rates of all partitions")
-        cluster = query_layout(admin, window_ms=window_ms or WINDOW_MS)
+        cluster = query_layout(admin, window_ms=window_ms or WINDOW_MS, before=adopted)
     if cluster.has_hidden_topics:
         print_message(f"Warning: these results are incomplete. {HIDDEN_TOPICS}.")
     if allows_moves:
-        moving |= _moving_partitions(admin)
-    disputed = disputed_partitions(admin, cluster.layout._replace(moving=moving))
+        moving = moving.union(_list_moves(admin))
+    disputed = disputed_partitions(admin, cluster.layout._replace(moving=moving | adopted_partitions))
     if disputed and not allows_moves:
         raise Failure(
             f"The brokers disagree about the replicas of {render_runs.names(sorted(disputed))}",
             "A reassignment has just changed them. Repeat the command in a few seconds.",
         )
-    layout = policy.with_maintenance(cluster.layout._replace(moving=moving | disputed), cluster.cluster_id)
+    layout = cluster.layout._replace(moving=moving | disputed)
+    absent = policy.remembered_brokers(cluster.cluster_id) - layout.brokers.keys()
+    policy.forget_brokers(cluster.cluster_id, unregistered_brokers(admin, layout.release, absent))
+    layout = policy.with_maintenance(layout, cluster.cluster_id)
     min_isr = min_in_sync_replicas(admin, {topic for topic, _ in layout.partitions})
     return PlanInput(cluster._replace(layout=layout), min_isr)
 
@@ -231,19 +253,19 @@ def _moves_in_progress(admin: Admin, moving: Collection[TopicPartition]) -> Fail
     message = f"{count_of(len(moving), 'reassignment')} in progress: a plan made now would soon be outdated"
     if entry := journal.unfinished_entry(admin.cluster_id(), moving):
         if live_entry.is_running(entry.id):
-            return Failure(message, f"Wait for the run {entry.id}:", command=("reassign", "list", "--watch"))
+            return Failure(message, f"Wait for the run {entry.id}:", command=("reassign", "status", "--watch"))
         advice = f"The run {entry.id} is no longer active. To resume it:"
         return Failure(message, advice, command=("reassign", "apply", entry.id))
-    return Failure(message, "To list them:", command=("reassign", "--list"))
+    return Failure(message, "Wait for them:", command=("reassign", "status", "--watch"))
 
 
-def _moving_partitions(admin: Admin) -> frozenset[TopicPartition]:
+def _list_moves(admin: Admin) -> dict[TopicPartition, Reassignment]:
     try:
-        return frozenset(move.topic_partition for move in admin.list_partition_reassignments())
+        return {move.topic_partition: move for move in admin.list_partition_reassignments()}
     except BrokerError as error:
         if not is_not_offered(admin, error):
             raise
-        return frozenset()
+        return {}
 
 
 def read_snapshot(path: str) -> PlanInput:
@@ -256,29 +278,39 @@ def read_snapshot(path: str) -> PlanInput:
     return PlanInput(cluster, document.get("minInsyncReplicas", {}))
 
 
-def read_cluster(admin: Admin | None, plan_options: PlanOptions, *, allows_moves: bool = False) -> PlanInput:
+def read_cluster(
+    admin: Admin | None,
+    plan_options: PlanOptions,
+    *,
+    allows_moves: bool = False,
+    adopted: Collection[Reassignment] = (),
+) -> PlanInput:
     """Read the cluster, or the snapshot that the options specify, and apply the --max-disk limit to its layout."""
     if admin is None:
         with Wait("the snapshot to be read"):
             source = read_snapshot(str(plan_options.snapshot))
     else:
-        source = query_cluster(admin, plan_options.window_ms, allows_moves=allows_moves)
+        source = query_cluster(admin, plan_options.window_ms, allows_moves=allows_moves, adopted=adopted)
     layout = source.cluster.layout.with_policy(max_disk=plan_options.apply_options.max_disk)
     return source._replace(cluster=source.cluster._replace(layout=layout))
 
 
 def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOptions) -> Report:
     """Compute a reassignment plan and show its effects; then save or execute it if the options request that."""
-    current, min_isr = read_cluster(admin, plan_options, allows_moves=planner.only_reorders)
+    in_progress = {} if admin is None or planner.only_reorders else _list_moves(admin)
+    current, min_isr = read_cluster(
+        admin, plan_options, allows_moves=planner.only_reorders, adopted=in_progress.values()
+    )
     layout = planner.restrict(snapshots.with_added_brokers(current.layout, plan_options.add_brokers))
     if rules_file := plan_options.rules_file:
         # It must be possible to demote an unhealthy broker even if the rules are out of date.
         if not planner.only_reorders:
             replica_placement.check_rules(layout, rules_file.rules)
         layout = replica_placement.with_rules(layout, rules_file.rules)
+    adopted = _adopt(admin, planner, layout, in_progress) if admin and in_progress else {}
     with ProgressLine() as progress:
         progress.show("Planning")
-        moves = planner.make_moves(layout)
+        moves = adoption.plan_around(layout, adopted, planner.make_moves)
     leaderless = current.leaderless & moves.keys() if planner.skip_leaderless else frozenset()
     rejected, rejections = obstacles.rejected_moves(layout, moves)
     failures = (*render_runs.skipped(sorted(leaderless)), *rejections)
@@ -309,30 +341,50 @@ def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOp
     notes = [
         *obstacles.added_brokers(current.layout, layout),
         *_origin_of_rules(plan_options.rules_file),
-        *obstacles.brokers_in_maintenance(layout.policy, planner.demoted, planner.cordons),
+        *obstacles.brokers_in_maintenance(layout.policy, {*planner.demoted, *planner.promoted}, planner.cordons),
         *planner.explain(comparison),
     ]
-    print_result(
-        render_preview.preview_text(planner.title, effects, comparison, notes, throttle), nl=False, text_only=True
-    )
+    plan_options.show(render_preview.preview_text(planner.title, effects, comparison, notes, throttle))
 
     previous = {partition: layout.partitions[partition] for partition in moves}
-    plan = ReassignmentPlan(order.targets, current.cluster_id, previous, planner.cordons, demoted=planner.demoted)
+    # The new replicas of an adopted move stay in the log directories that they are in.
+    targets = tuple(
+        target._replace(log_dirs=(ANY,) * len(target.replicas)) if target.topic_partition in adopted else target
+        for target in order.targets
+    )
+    plan = ReassignmentPlan(targets, current.cluster_id, previous, planner.cordons, demoted=planner.demoted)
     data = {"action": planner.action, "preview": render_preview.preview_data(effects, comparison, notes)}
     elections = set[TopicPartition]()
     if admin is not None and plan_options.apply_options.elect:
         # The run itself elects a preferred leader that the plan changes.
         new_leaders = {partition for partition, replicas in moves.items() if replicas[:1] != previous[partition][:1]}
         elections = _pending_elections(admin, planner, planned_layout) - new_leaders
-    return write_and_execute(
-        admin,
-        plan.for_topics(current.topic_ids),
-        data,
-        plan_options,
-        failures=failures,
-        elections=frozenset(elections),
-        on_success=planner.on_success,
+    task = Task(
+        leaders=frozenset(elections),
+        planner=planner.action,
+        plan_arguments=(*planner.arguments, *(("--rules", plan_options.rules) if plan_options.rules else ())),
+        serves_goal=None if planner.only_reorders else partial(planner.serves_goal, layout),
     )
+    plan = plan.for_topics(current.topic_ids)
+    return write_and_execute(admin, plan, data, plan_options, task, failures=failures, on_success=planner.on_success)
+
+
+def _adopt(
+    admin: Admin, planner: Planner, layout: ReplicaLayout, moves: Mapping[TopicPartition, Reassignment]
+) -> Moves:
+    """Return the targets of the moves in progress. Raises Failure if they have another goal, or their run is active."""
+    targets = {
+        partition: move.target
+        for partition, move in moves.items()
+        if layout.partitions.get(partition, move.target) != move.target
+    }
+    entry = journal.unfinished_entry(admin.cluster_id(), moves)
+    is_same_command = entry is not None and entry.planner == planner.action
+    is_progress = is_same_command or not targets or planner.is_progress(layout, targets)
+    serve_goal = is_progress and all(planner.serves_goal(layout, move) for move in moves.values())
+    if not serve_goal or (entry and live_entry.is_running(entry.id)):
+        raise _moves_in_progress(admin, moves)
+    return targets
 
 
 def _origin_of_rules(rules_file: RulesFile | None) -> Iterator[str]:
@@ -345,28 +397,24 @@ def write_and_execute(
     plan: ReassignmentPlan,
     preview_data: Mapping[str, object],
     plan_options: PlanOptions,
+    task: Task,
     *,
     failures: tuple[str, ...] = (),
-    elections: frozenset[TopicPartition] = frozenset(),
     on_success: Callable[[], None] = lambda: None,
 ) -> Report:
-    """Save a previewed reassignment plan to a file and execute it, each only if `plan_options` requests it.
-
-    elections  the partitions whose preferred replica must be elected, although the plan does not change it
-    """
+    """Save a previewed reassignment plan to a file and execute it, each only if `plan_options` requests it."""
     new_cordons = cordons.additions(admin, plan.cordons) if admin else []
     for change in new_cordons:
-        print_result(f"\nThe plan first cordons {change.name}.\n", nl=False, text_only=True)
-    if elections:
-        names = render_runs.names(sorted(elections))
-        print_result(f"\nThe plan elects the preferred leader of {names}.\n", nl=False, text_only=True)
-    has_changes = bool(plan.targets or new_cordons or elections)
-    # Plans from snapshots are compared with one another, so an empty one is a result, too.
-    plan_file = plan_options.plan_file if plan.targets or new_cordons or admin is None else None
+        plan_options.show(f"\nThe plan first cordons {change.name}.\n")
+    if task.leaders:
+        names = render_runs.names(sorted(task.leaders))
+        plan_options.show(f"\nThe plan elects the preferred leader of {names}.\n")
+    has_changes = bool(plan.targets or new_cordons or task.leaders)
+    plan_file = plan_options.plan_file
     plan = plan._replace(max_disk=plan_options.apply_options.disk_limit)
     if plan_file is not None:
         write_plan(plan_file, plan)
-        print_result(f"\nThe plan is in {plan_file}.\n", nl=False, text_only=True)
+        plan_options.show(f"\nThe plan is in {plan_file}.\n")
     data = {
         "action": preview_data["action"],
         "clusterId": plan.cluster_id,
@@ -378,12 +426,10 @@ def write_and_execute(
     if admin is None or not (_is_confirmed(admin, plan, plan_options) if has_changes else plan_options.is_carried_out):
         if plan_options.plan_file is None and not plan_options.yes:
             dry_runs.mark_as_dry_run()
-        return Report(_next_step(plan_options._replace(plan_file=plan_file)) if has_changes else "", data, failures)
-    report = Report("", None)
-    # A drain or a demotion is recorded and checked even if nothing has to move.
-    if has_changes or plan.cordons or plan.demoted:
-        resume = () if plan_file is None else ("apply", plan_file)
-        report = apply_plan(admin, plan, plan_options.apply_options, Task(resume, leaders=elections))
+        return Report(_next_step(plan_options) if has_changes else "", data, failures)
+    # Even if nothing has to move, the goal is checked, and the throttles of an earlier attempt are cleared.
+    resume = () if plan_file is None else ("apply", plan_file)
+    report = apply_plan(admin, plan, plan_options.apply_options, task._replace(resume=resume))
     failures = (*report.failures, *failures)
     if not (failures or report.failed or report.exit_code):
         on_success()
@@ -426,5 +472,7 @@ def _next_step(plan_options: PlanOptions) -> str:
         is_real = plan_options.snapshot is None and not plan_options.add_brokers
         return f"\n{render_preview.DRY_RUN if is_real else render_preview.WHAT_IF}\n"
     if plan_options.snapshot is not None:
-        return "Apply it to its cluster with 'kcli reassign apply'.\n"
-    return f"Carry it out with: {suggestions.suggest_command('reassign', 'apply', plan_options.plan_file)}\n"
+        command = " ".join(("kcli reassign apply", *plan_options.apply_options.limit_arguments))
+        return f"Apply it to its cluster with '{command}'.\n"
+    words = ("apply", plan_options.plan_file, *plan_options.apply_options.limit_arguments)
+    return f"Carry it out with: {suggestions.suggest_command('reassign', *words)}\n"

@@ -60,7 +60,7 @@ def throttle(admin: Admin, rate: str, dry_run: bool) -> Report:
     rates = dict.fromkeys(sorted(keys), str(bytes_per_s))
     configs, _ = throttles.read_throttles(admin, alive, {move.topic for move in moves})
     lists = extended_lists(routes, configs)
-    throttles.check_readable(admin, lists.keys() - configs.keys(), alive)
+    throttles.require_known(admin, lists, configs, alive)
     _record_throttle(entries, {**lists, **rates}, configs, bytes_per_s)
     changed_lists = {config: text for config, text in lists.items() if parse_list(text) != parse_list(configs[config])}
     throttled = throttles.set_throttles(admin, {**changed_lists, **rates}, alive)

@@ -1,13 +1,18 @@
 """Take leadership away from brokers, and give it back, by changing only the order of replicas."""
 
+import math
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence, Set
+from itertools import product
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import RecordedReassignment
 from kcli.errors import Failure, few_of
 from kcli.reassignments.model import Moves, ReplicaLayout, Replicas
 from kcli.reassignments.plans.controller_rules import controller_of, find_obstacle
+
+# A share is rounded to whole partitions. The margin covers the errors of summing fractions.
+_HALF = 0.499
 
 
 def demote(layout: ReplicaLayout, demoted: Set[int]) -> Moves:
@@ -79,39 +84,92 @@ def with_original_orders(demotions: Iterable[RecordedReassignment]) -> list[Reco
     return entries
 
 
-def restore_orders(layout: ReplicaLayout, demotions: Mapping[int, Sequence[RecordedReassignment]]) -> Moves:
-    """Return the replica reorderings that put demoted brokers back in their original positions.
+def end_demotions(layout: ReplicaLayout, brokers: Set[int], history: Sequence[RecordedReassignment]) -> Moves:
+    """Return the moves that let brokers lead again. Raises Failure if one of those partitions is being reassigned.
 
-    Raises Failure if a broker has no recorded demotion and is not the preferred leader of any partition, or if an
-    affected partition is being reassigned.
+    history  the demotions in the journal, the newest last
     """
+    remembered = {
+        broker: [entry for entry in history if broker in entry.demoted and broker not in entry.ended]
+        for broker in brokers & layout.policy.demoted
+    }
+    layout = layout.with_policy(demoted=layout.policy.demoted - brokers)
+    moves = restore_orders(layout, remembered)
+    for broker in sorted(brokers):
+        restored = layout.after(moves)
+        given_up = given_up_leaders(
+            broker, remembered.get(broker) or [entry for entry in history if broker in entry.demoted][-1:]
+        )
+        led = sum(replicas[:1] == (broker,) for replicas in restored.partitions.values())
+        if not given_up or led < len(given_up):
+            moves |= give_fair_share(restored, broker)
+    if moving := sorted(layout.moving & moves.keys()):
+        message = f"The order of replicas cannot change while they are being reassigned: {few_of([*map(str, moving)])}"
+        raise Failure(message, "Repeat the command when they are done:", command=("reassign", "status", "--watch"))
+    return {partition: replicas for partition, replicas in moves.items() if replicas != layout.partitions[partition]}
+
+
+def restore_orders(layout: ReplicaLayout, demotions: Mapping[int, Sequence[RecordedReassignment]]) -> Moves:
+    """Return the replica reorderings that put demoted brokers back in their original positions."""
     positions = defaultdict[TopicPartition, dict[int, int]](dict)
     for broker, entries in demotions.items():
-        if not entries and all(replicas[:1] != (broker,) for replicas in layout.partitions.values()):
-            message = f"Broker {broker} was not demoted from this machine"
-            raise Failure(message, "To give it leaders:", command=("reassign", "balance", "--leaders-only"))
         for target in (target for entry in entries for target in entry.former):
             if broker in target.replicas and broker in layout.partitions.get(target.topic_partition, ()):
                 position = target.replicas.index(broker)
                 positions[target.topic_partition][broker] = min(
                     position, positions[target.topic_partition].get(broker, position)
                 )
-    if moving := sorted(layout.moving & positions.keys()):
-        message = f"The order of replicas cannot change while they are being reassigned: {few_of([*map(str, moving)])}"
-        raise Failure(message, "Repeat the command when they are done:", command=("reassign", "list", "--watch"))
     moves = Moves()
     for partition, previous in positions.items():
         replicas = [broker for broker in layout.partitions[partition] if broker not in previous]
         for broker in sorted(previous, key=previous.__getitem__):
             replicas.insert(previous[broker], broker)
-        reordered = tuple(sorted(replicas, key=layout.policy.demoted.__contains__))
+        reordered = layout.with_demoted_last(partition, replicas)
         if reordered != layout.partitions[partition]:
             moves[partition] = reordered
     return moves
 
 
+def given_up_leaders(broker: int, demotions: Iterable[RecordedReassignment]) -> set[TopicPartition]:
+    return {
+        target.topic_partition for entry in demotions for target in entry.former if target.replicas[:1] == (broker,)
+    }
+
+
+def give_fair_share(layout: ReplicaLayout, broker: int) -> Moves:
+    """Make a broker the preferred leader of its share of partitions, such as a third of those with three replicas.
+
+    It takes them from the brokers that lead too many: first of the same topic, then of all topics, then from any.
+    """
+    excess = defaultdict[tuple[str | None, int], float](float)  # by topic, or None for all, and broker
+    for partition, replicas in layout.partitions.items():
+        for topic, replica in product((partition.topic, None), replicas):
+            excess[topic, replica] += (replica == replicas[0]) - 1 / len(replicas)
+    candidates = [
+        partition
+        for partition, replicas in sorted(layout.partitions.items())
+        if broker in replicas[1:]
+        and not _obstacle(layout, partition, {replicas[0]})
+        and broker in _successors(layout, partition, set())
+    ]
+    moves = Moves()
+    for within_topic, min_excess in ((True, _HALF), (False, _HALF), (False, -math.inf)):
+        for partition in candidates:
+            replicas = layout.partitions[partition]
+            scopes = (partition.topic, None) if within_topic else (None,)
+            is_fair = all(
+                excess[topic, broker] < -_HALF and excess[topic, replicas[0]] > min_excess for topic in scopes
+            )
+            if is_fair and partition not in moves:
+                moves[partition] = (broker, *(replica for replica in replicas if replica != broker))
+                for topic in (partition.topic, None):
+                    excess[topic, broker] += 1
+                    excess[topic, replicas[0]] -= 1
+    return moves
+
+
 def _check_brokers(layout: ReplicaLayout, demoted: Set[int]) -> None:
-    if missing := demoted - layout.brokers.keys():
+    if missing := demoted - layout.brokers.keys() - layout.dead_brokers:
         alive = few_of(sorted(layout.brokers), most=20)
         raise Failure(f"Broker {min(missing)} is not in the cluster, or not alive", f"Live brokers: {alive}.")
     if layout.brokers.keys() <= demoted:
@@ -128,7 +186,8 @@ def _successors(layout: ReplicaLayout, partition: TopicPartition, demoted: Set[i
         broker for broker in replicas if broker in layout.isr.get(partition, replicas) and broker in layout.brokers
     ]
     candidates = [broker for broker in in_sync if broker not in demoted]
-    candidates = [broker for broker in candidates if broker not in layout.policy.demoted] or candidates
+    withheld = layout.policy.demoted.difference(replicas[:1])
+    candidates = [broker for broker in candidates if broker not in withheld] or candidates
     rule = layout.policy.rules.get(partition.topic)
     return [broker for broker in (rule.leaders if rule else ()) if broker in candidates][:1] or candidates
 

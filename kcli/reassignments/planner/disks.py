@@ -33,9 +33,6 @@ class _Disks:
         self, broker: int, directories: Iterable[LogDirectory], max_disk: float, closed: Collection[str] = ()
     ) -> None:
         online = [directory for directory in directories if not directory.error_code]
-        if any(replica.future for directory in online for replica in directory.replicas):
-            message = f"Replicas are moving between the directories of broker {broker}"
-            raise Failure(message, "Wait for them to finish. To list them:", command=("log-dirs",))
         self.broker = broker
         self.replicas = {directory.path: _sizes(directory) for directory in online}
         self.used = {path: sum(sizes.values()) for path, sizes in self.replicas.items()}
@@ -49,6 +46,19 @@ class _Disks:
         }
         spaces = disk_spaces({broker: tuple(open_directories)})
         self._limits = {path: self.used[path] + space.room(max_disk) for (_, path), space in spaces.items()}
+        self.adopted = set[TopicPartition]()
+        for directory in online:
+            for replica in directory.replicas:
+                if replica.future:
+                    self._adopt(replica.topic_partition, directory.path, sources=closed or self.capacities)
+
+    def _adopt(self, partition: TopicPartition, destination: str, sources: Collection[str]) -> None:
+        """Make a move in progress part of the plan. Raises Failure if it has another goal."""
+        if self._origins.get(partition) not in sources or destination not in self.capacities:
+            message = f"Replicas are moving between the directories of broker {self.broker}"
+            raise Failure(message, "Wait for them:", command=("reassign", "status", "--watch"))
+        self.move(partition, self._origins[partition], destination)
+        self.adopted.add(partition)
 
     def fill(self, path: str, added: int = 0) -> float:
         return (self.used[path] + added) / self.capacities[path]
@@ -88,7 +98,7 @@ class _Disks:
 
 
 def _sizes(directory: LogDirectory) -> dict[TopicPartition, int]:
-    return {TopicPartition(replica.topic, replica.partition): replica.size for replica in directory.replicas}
+    return {replica.topic_partition: replica.size for replica in directory.replicas if not replica.future}
 
 
 def drain_directories(
@@ -127,7 +137,7 @@ def balance_directories(
     moves: list[DiskMove] = []
     for broker in sorted(log_dirs.keys() - policy.excluded):
         disks = _Disks(broker, log_dirs[broker], policy.max_disk)
-        if not disks.overloaded(policy.tolerance):
+        if not (disks.adopted or disks.overloaded(policy.tolerance)):
             continue
         fills_before = disks.ranked_fills()
         aim = _AIM * policy.tolerance
@@ -137,7 +147,11 @@ def balance_directories(
             spare_bytes -= step.size
         # One directory may have grown by the noise, and another one shrunk.
         fills = zip(fills_before, disks.ranked_fills(), strict=True)
-        if not disks.overloaded(aim) or any(after < (1 - 2 * SIZE_NOISE) * before for before, after in fills):
+        if (
+            disks.adopted
+            or not disks.overloaded(aim)
+            or any(after < (1 - 2 * SIZE_NOISE) * before for before, after in fills)
+        ):
             moves += disks.moves()
             max_bytes = spare_bytes
     return moves
@@ -152,7 +166,9 @@ def _best_step(disks: _Disks, topics: Collection[str] | None, max_bytes: float, 
         best_peak = disks.fill(source, -NEGLIGIBLE_BYTES)
         best_step = None
         for partition, size in disks.replicas[source].items():
-            is_allowed = size <= max_bytes and (topics is None or partition.topic in topics)
+            is_allowed = (
+                size <= max_bytes and partition not in disks.adopted and (topics is None or partition.topic in topics)
+            )
             if is_allowed and disks.fill(source, -size) < best_peak and (destination := disks.emptiest(size)):
                 peak = max(disks.fill(source, -size), disks.fill(destination, size))
                 if peak < best_peak:

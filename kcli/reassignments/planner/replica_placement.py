@@ -7,7 +7,7 @@ import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from functools import cache
 
-from kcli.client.model import TopicPartition
+from kcli.client.model import Reassignment, TopicPartition
 from kcli.errors import Failure
 from kcli.reassignments.model import Moves, Placement, PlacementRule, ReplicaLayout, Replicas, TopicRule
 from kcli.reassignments.planner import balancing
@@ -86,7 +86,7 @@ def _replace(layout: ReplicaLayout, leaving: frozenset[int], successor: int) -> 
         if is_allowed and successor not in replicas and not leaving.isdisjoint(replicas):
             first = next(broker for broker in replicas if broker in leaving)
             new_replicas = [successor if broker == first else broker for broker in replicas]
-            moves[partition] = tuple(sorted(new_replicas, key=layout.policy.demoted.__contains__))
+            moves[partition] = layout.with_demoted_last(partition, new_replicas)
     return moves
 
 
@@ -191,6 +191,16 @@ def apply_rules(layout: ReplicaLayout, rules: Sequence[PlacementRule]) -> Moves:
         if partition.topic in rule_by_topic
     }
     return place_replicas(with_rules(layout, rules), placements)
+
+
+def obeys_rules(layout: ReplicaLayout, rules: Sequence[PlacementRule], move: Reassignment) -> bool:
+    """Whether a move of a topic with a placement rule leads to the brokers and the factor of that rule."""
+    rule = next((rule for rule in rules if _topic_matcher(rule.topics, layout.policy.rules)(move.topic)), None)
+    return (
+        rule is not None
+        and rule.factor in (None, len(move.target))
+        and {*move.target} <= _allowed_brokers(layout, rule)
+    )
 
 
 def _rule_by_topic(layout: ReplicaLayout, rules: Sequence[PlacementRule]) -> dict[str, PlacementRule]:

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from kcli.client.model import TopicPartition
-from kcli.client.model.moves import ANY, Cordons, ReassignmentPlan, RunLimits, TargetReplicas, ThrottleClaim
+from kcli.client.model.moves import ANY, STORED_CLAIM_FIELDS, Cordons, ReassignmentPlan, RunLimits, TargetReplicas
 from kcli.errors import Failure
 
 VERSION = 1
@@ -115,7 +115,7 @@ def is_valid_journal_entry(document: Any) -> bool:
         type(document) is dict
         and type(document.get("cluster_id", 0)) in (str, type(None))
         and type(document.get("began")) is str
-        and type(document.get("action", "")) is str
+        and all(type(document.get(field, "")) is str for field in ("action", "planner"))
         and type(document.get("undoes", "")) in (str, type(None))
         and type(document.get("outcome", "")) in (str, type(None))
         and _has_valid_limits(document)
@@ -155,7 +155,7 @@ def _is_valid_claim(claim: Any) -> bool:
         type(claim) is dict
         and all(type(claim.get(field)) is str for field in ("name", "config"))
         and (claim.get("kind") == "topic" or (claim.get("kind") == "broker" and claim["name"].isdecimal()))
-        and all(type(claim.get(field)) in (str, type(None)) for field in ThrottleClaim._fields)
+        and all(type(claim.get(field)) in (str, type(None)) for field in STORED_CLAIM_FIELDS)
     )
 
 

@@ -1,8 +1,10 @@
 """The options of a reassignment run: its limits, and the purpose of its plan."""
 
+from collections.abc import Callable, Mapping
+from itertools import chain
 from typing import NamedTuple
 
-from kcli.client.model import TopicPartition
+from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import NO_CORDONS, Cordons, RecordedReassignment, RunLimits
 from kcli.errors import Failure
 from kcli.reassignments.model import MAX_DISK
@@ -41,6 +43,7 @@ class ApplyOptions(NamedTuple):
     elect             elect the preferred leaders that the plan has changed
     interval_ms       the time between two polls of the cluster
     force             run even if the plan is for another cluster, or the cluster has changed since
+    typed_limits      the limits on the command line, such as {"--throttle": "50MB"}
     """
 
     limits: RunLimits = RunLimits()
@@ -51,6 +54,12 @@ class ApplyOptions(NamedTuple):
     elect: bool = True
     interval_ms: int = 1000
     force: bool = False
+    typed_limits: Mapping[str, str] = {}
+
+    @property
+    def limit_arguments(self) -> tuple[str, ...]:
+        """The options with which a suggested command keeps the limits of this one."""
+        return (*chain(*self.typed_limits.items()), *(() if self.elect else ("--no-elections",)))
 
     @property
     def pace(self) -> Pace:
@@ -94,6 +103,9 @@ class Task(NamedTuple):
     previous_cordons  the cordons that are restored first, since no replica can move to a cordoned directory
     leaders         partitions that must end up led by their preferred replica, whether or not the plan has them
     dry_run         whether the moves are only shown
+    planner         the command that has just made the plan, such as set-rf
+    plan_arguments  the planner's options, for a command that plans the rest of a drain
+    serves_goal     whether a move may stem from an earlier attempt; by default, if it leads to a target of the plan
     """
 
     resume: tuple[str, ...] = ()
@@ -104,6 +116,9 @@ class Task(NamedTuple):
     previous_cordons: Cordons = NO_CORDONS
     leaders: frozenset[TopicPartition] = frozenset()
     dry_run: bool = False
+    planner: str | None = None
+    plan_arguments: tuple[str, ...] = ()
+    serves_goal: Callable[[Reassignment], bool] | None = None
 
     @property
     def action(self) -> str:

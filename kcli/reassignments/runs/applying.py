@@ -13,8 +13,8 @@ from kcli.reassignments import cordons, queries
 from kcli.reassignments.plans import disk_order
 from kcli.reassignments.plans.copies import busiest_writes
 from kcli.reassignments.rates import current_write_rates
-from kcli.reassignments.runs import announcement, journal, live_entry, policy, render_runs, throttles
-from kcli.reassignments.runs.apply_options import ApplyOptions, Task
+from kcli.reassignments.runs import announcement, journal, live_entry, policy, render_runs, retries, throttles
+from kcli.reassignments.runs.apply_options import NO_THROTTLE, ApplyOptions, Task
 from kcli.reassignments.runs.copy_watch import CopyWatch
 from kcli.reassignments.runs.goal_check import GoalCheck
 from kcli.reassignments.runs.journal import AUTO, JOURNAL
@@ -44,6 +44,7 @@ def apply_plan(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task
         live_entry.stop_runs([task.undone.id])
         task = task._replace(undone=JOURNAL.get(task.undone.id) or task.undone)
         prepared = _with_write_rates(admin, prepare(admin, plan, options, task))
+    earlier_attempt = retries.find_earlier_attempt(admin, prepared)
     with StopRequests() as stop_requests:
         job = Job(admin, prepared)
         try:
@@ -53,6 +54,7 @@ def apply_plan(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task
         except Failure as failure:
             job.end(failure)
             raise
+        job.run.cleared = job.run.cleared.together_with(retries.release_throttles(admin, earlier_attempt))
         return job.end()
 
 
@@ -97,6 +99,7 @@ class Job:
             check=self._check,
             watch=CopyWatch(admin, ProgressMeter(prepared.copies.values(), len(state.targets)), self._bar),
             lifts_cordon=bool(prepared.task.previous_cordons),
+            partitions=[target.topic_partition for target in prepared.earlier.plan] if prepared.earlier else (),
         )
 
     def _needs_entry(self) -> bool:
@@ -127,6 +130,7 @@ class Job:
         entry = journal.new_entry(
             task.action, prepared.cluster.id, targets, previous, prepared.first.topic_ids
         )._replace(
+            planner=task.planner,
             undoes=task.undone.id if task.undone else None,
             cordons=prepared.plan.cordons,
             previous_cordons={change.broker: change.before for change in new_cordons},
@@ -186,6 +190,9 @@ class Job:
         entry_id = self._record_outcome("interrupted" if isinstance(cause, Stopped) and moving else outcome, cause)
         if entry_id and not (self._prepared.task.of_manifest or isinstance(cause, StoppedByCommand)):
             self._suggest_commands(entry_id, outcome, is_moving=bool(moving))
+        if cause is None and (demoted := self._prepared.plan.demoted):
+            words = (*map(str, demoted), "--end", "--execute", *self._prepared.options.limit_arguments)
+            print_message(f"After the maintenance: {suggestions.suggest_command('reassign', 'demote', *words)}")
         if run.cleared.data and not throttle.claims:
             self._release_earlier_entries()
         for line in () if moving else (*run.cleared.remaining, *run.cleared.notes):
@@ -242,24 +249,28 @@ class Job:
             print_message(f"Earlier runs may have left throttles behind: {failure.message}")
 
     def _suggest_commands(self, entry_id: str, outcome: str, *, is_moving: bool) -> None:
-        """Print how to resume, cancel or roll back an unfinished run.
-
-        The commands need no limits: the entry has them.
-        """
+        """Print how to resume, cancel or roll back an unfinished run."""
         if outcome == "done":
             return
-        prepared = self._prepared
-        undone = prepared.task.undone
-        resume = prepared.task.resume or ("apply", entry_id)
-        if self._check.failures and prepared.plan.cordons and not self.run.state.failed:
+        task = self._prepared.task
+        plan = self._prepared.plan
+        options = self._prepared.options
+        throttle = self.run.state.throttle
+        is_inherited = throttle.rate is not None and "--throttle" not in options.typed_limits
+        if is_inherited or throttle.fixed_rate != options.fixed_rate:  # another command may have changed it
+            rate = AUTO if throttle.auto else NO_THROTTLE if throttle.rate is None else str(throttle.rate)
+            options = options._replace(typed_limits={**options.typed_limits, "--throttle": rate})
+        resume = task.resume or ("apply", entry_id)
+        if self._check.failures and plan.cordons and not self.run.state.failed:
             # The plan is done, so the remaining replicas need a new plan.
-            throttle = self.run.state.throttle
-            rate = () if throttle.rate is None else ("--throttle", AUTO if throttle.auto else str(throttle.rate))
-            resume = ("drain", *cordons.place_arguments(prepared.plan.cordons), "--execute", *rate)
+            resume = ("drain", *cordons.place_arguments(plan.cordons), *task.plan_arguments, "--execute")
+        elif plan.demoted and self._check.is_finished and not self.run.state.failed:
+            return  # the same plan would leave the same leaders, and the preview has said why
+        undo = ("apply", task.undone.id) if task.undone else ("rollback", entry_id)
         commands = {
-            "Resume with": resume if prepared.options.elect else (*resume, "--no-elections"),
+            "Resume with": (*resume, *options.limit_arguments),
             "Cancel with": ("stop",) if is_moving else (),
-            "Roll back with": ("apply", undone.id) if undone else ("rollback", entry_id),
+            "Roll back with": (*undo, *options.limit_arguments),
         }
         for label, words in commands.items():
             if words:

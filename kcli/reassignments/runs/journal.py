@@ -11,7 +11,7 @@ from kcli import guard
 from kcli.changes import journal
 from kcli.changes.journal import Document, Journal
 from kcli.client.model import TopicPartition
-from kcli.client.model.moves import ConfigKey, RecordedReassignment, TargetReplicas, ThrottleClaim
+from kcli.client.model.moves import STORED_CLAIM_FIELDS, ConfigKey, RecordedReassignment, TargetReplicas, ThrottleClaim
 from kcli.errors import Failure
 from kcli.reassignments import render
 from kcli.reassignments.plans.documents import cordons_document, is_valid_journal_entry, parse_cordons, parse_targets
@@ -52,6 +52,7 @@ def save(entry: RecordedReassignment) -> str | None:
         "cluster_id": entry.cluster_id,
         "began": entry.began,
         **({"action": entry.action} if entry.action else {}),
+        **({"planner": entry.planner} if entry.planner else {}),
         "undoes": entry.undoes,
         "plan": render.document(entry.plan),
         "former": render.document(entry.former),
@@ -82,8 +83,7 @@ def record_claims(entry: str, claims: Claims) -> None:
 
 
 def record_end(entry: str, broker: int) -> None:
-    """Record in a journal entry that a broker is no longer drained or demoted. Raises ChangeNotAllowed."""
-    guard.approve_change()
+    """Record in a journal entry that a broker is no longer drained or demoted."""
     JOURNAL.complete(entry, ended=sorted({*JOURNAL.read(entry).ended, broker}))
 
 
@@ -96,17 +96,20 @@ def forget_cordons(entry: str, brokers: Collection[int]) -> None:
 
 
 def _claims_document(claims: Claims) -> list[Document]:
-    return [{**key._asdict(), **claims[key]._asdict()} for key in sorted(claims)]
+    return [key._asdict() | dict(zip(STORED_CLAIM_FIELDS, claims[key], strict=True)) for key in sorted(claims)]
+
+
+def readable_ids() -> tuple[str, ...]:
+    try:
+        return JOURNAL.ids()
+    except Failure:  # a reassignment works without a journal, and says so when it writes its entry
+        return ()
 
 
 def recent_entries(cluster_id: str | None) -> list[RecordedReassignment]:
     """Return a cluster's most recent readable entries, newest first. `history` reports corrupt entries."""
     entries = list[RecordedReassignment]()
-    try:
-        entry_ids = JOURNAL.ids()
-    except Failure:  # a reassignment works without a journal, and says so when it writes its entry
-        return entries
-    for entry_id in reversed(entry_ids):
+    for entry_id in reversed(readable_ids()):
         if len(entries) == RECENT_ENTRIES:
             break
         with suppress(Failure):
@@ -137,7 +140,7 @@ def record_cancellation(cluster_id: str | None, partitions: Collection[TopicPart
 
 def _read(entry: str, document: Document) -> RecordedReassignment:
     claims = {
-        ConfigKey(*map(claim.get, ConfigKey._fields)): ThrottleClaim(*map(claim.get, ThrottleClaim._fields))
+        ConfigKey(*map(claim.get, ConfigKey._fields)): ThrottleClaim(*map(claim.get, STORED_CLAIM_FIELDS))
         for claim in document.get("claims", ())
     }
     return RecordedReassignment(
@@ -147,6 +150,7 @@ def _read(entry: str, document: Document) -> RecordedReassignment:
         parse_targets(document["plan"]),
         parse_targets(document["former"]),
         action=document.get("action"),
+        planner=document.get("planner"),
         undoes=document.get("undoes"),
         outcome=document.get("outcome"),
         cordons=parse_cordons(document.get("cordons", {})),

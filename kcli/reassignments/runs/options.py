@@ -139,7 +139,17 @@ def with_pace_options(function: Callable[..., Result]) -> Callable[..., Result]:
         if moves_per_broker is not None:
             limits["moves_per_broker"] = moves_per_broker
         rate = None if throttle is None else parse_throttle(throttle)
-        apply_options = ApplyOptions(limits, rate, disk_limit=max_disk, interval_ms=interval)
+        arguments = {
+            "--throttle": throttle,
+            "--moves-per-broker": moves_per_broker,
+            "--batch-size": batch_size,
+            "--max-moving-bytes": max_moving_bytes,
+            "--max-disk": max_disk and f"{100 * max_disk:g}%",
+            "--abort-on": abort_on,
+            "--broker-timeout": broker_timeout,
+        }
+        typed_limits = {option: str(value) for option, value in arguments.items() if value is not None}
+        apply_options = ApplyOptions(limits, rate, disk_limit=max_disk, interval_ms=interval, typed_limits=typed_limits)
         return function(apply_options=apply_options, **values)
 
     decorated: Callable[..., Result] = together(*PACE_OPTIONS)(run)

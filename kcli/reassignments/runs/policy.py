@@ -14,7 +14,7 @@ from kcli.files import documents
 from kcli.reassignments.model import PlacementRule, Policy, ReplicaLayout
 from kcli.reassignments.planner.replica_placement import with_rules
 from kcli.reassignments.runs.apply_options import parse_throttle
-from kcli.reassignments.runs.journal import JOURNAL
+from kcli.reassignments.runs.journal import JOURNAL, readable_ids, record_end
 from kcli.reassignments.runs.plan import maintenance
 from kcli.reassignments.runs.plan.maintenance import EntriesByBroker
 
@@ -104,6 +104,19 @@ def with_maintenance(layout: ReplicaLayout, cluster_id: str | None) -> ReplicaLa
     )
 
 
+def remembered_brokers(cluster_id: str | None) -> set[int]:
+    """Return the brokers whose drain or demotion has not been ended from this machine."""
+    return {*drain_entries(cluster_id), *maintenance.demotion_entries(demotions(cluster_id))}
+
+
+def forget_brokers(cluster_id: str | None, unregistered: Iterable[int]) -> None:
+    """End the drains and demotions of unregistered brokers: the next broker with such an id is a new one."""
+    for broker in unregistered:
+        for entries in (drain_entries(cluster_id), maintenance.demotion_entries(demotions(cluster_id))):
+            for entry in entries.get(broker, ()):
+                record_end(entry.id, broker)
+
+
 def demoted_after(entry_id: str, cluster_id: str | None) -> frozenset[int]:
     """Return the brokers that were demoted from leadership after journal entry `entry_id`, and still are."""
     return frozenset(maintenance.demotion_entries(_entries_in_effect('"demoted"', cluster_id, after=entry_id)))
@@ -123,7 +136,7 @@ def _entries_in_effect(word: str, cluster_id: str | None, *, after: str | None =
 
     The oldest entry comes first.
     """
-    entry_ids = [entry for entry in JOURNAL.ids() if after is None or entry_order(entry) > entry_order(after)]
+    entry_ids = [entry for entry in readable_ids() if after is None or entry_order(entry) > entry_order(after)]
     entries = [entry for entry in _entries_with(word, entry_ids) if entry.cluster_id == cluster_id]
     undone = {rollback.undoes for rollback in _entries_with('"rollback"', entry_ids)} if entries else set()
     return [entry for entry in entries if entry.id not in undone]

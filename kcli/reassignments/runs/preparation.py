@@ -84,8 +84,8 @@ class PreparedRun(NamedTuple):
 
 def prepare(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task: Task) -> PreparedRun:
     """Check a plan against the cluster, and prepare its run. Raises Failure if the plan does not fit the cluster."""
-    # A plan without moves may still have a purpose, like the drain of an empty broker.
-    if plan.targets or not (plan.cordons or plan.demoted or task.undone or task.leaders):
+    # An empty plan of kcli is a result. An empty file from elsewhere is more likely a mistake.
+    if plan.targets or not (plan.cluster_id or plan.cordons or plan.demoted or task.undone or task.planner):
         checks.check_plan(plan)
     cluster = admin.describe_cluster()
     if not options.force:

@@ -262,9 +262,9 @@ class Run:
     def _start(self, starts: Sequence[Start], cluster: Observation) -> None:
         if not starts:
             return
-        unknown = self.state.throttle.use.config_keys - cluster.configs.keys()
-        if self.state.throttle.rate is not None:
-            throttles.check_readable(self._admin, unknown, cluster.controller.alive)
+        throttles.require_known(
+            self._admin, self.state.throttle.use.config_keys, cluster.configs, cluster.controller.alive
+        )
         self._follow_entry()  # the requests since the journal entry was last read may have taken long
         if self._watch:
             partitions = [start.copy.topic_partition for start in starts]

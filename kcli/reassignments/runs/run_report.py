@@ -60,6 +60,8 @@ def run_report(
     if outcome == "done":
         are_throttles_cleared = cleared.data is not None and not cleared.claims
         text = render_runs.done(len(done), len(run.elected), throttles_cleared=are_throttles_cleared)
+        if not (text or targets or prepared.task.planner or prepared.task.undone):
+            text = "The plan has nothing to move.\n"
     # A partition that the plan knew, and that was deleted since, has nothing left to move.
     known = prepared.plan.former.keys() | prepared.first.partitions.keys()
     is_incomplete = any(reason != TOPIC_DELETED or partition not in known for partition, reason in skipped.items())

@@ -58,20 +58,23 @@ def _describe(
         return dict.fromkeys(resources, error)
 
 
-def check_readable(admin: Admin, keys: Collection[ConfigKey], alive: Collection[int]) -> None:
-    """Raise an error if the current values of the throttle configs in `keys` cannot be read.
-
-    kcli sets a throttle only if it can restore the previous value.
+def require_known(admin: Admin, keys: Collection[ConfigKey], configs: ThrottleConfigs, alive: Collection[int]) -> None:
+    """Raise Failure unless `configs` has the value of each key: kcli sets a throttle only if it can restore it.
 
     Dead brokers are ignored: they copy nothing, and need no throttle.
     """
-    brokers, topics = throttle_claims.places(keys)
+    brokers, topics = throttle_claims.places({*keys} - configs.keys())
     live_brokers = {*brokers} & {*alive}
-    for configs in _describe(admin, live_brokers, topics).values():
-        if isinstance(configs, BrokerError):
-            raise configs if is_transient(configs) else rejected_throttle(admin, configs)
     if live_brokers or topics:
-        raise BrokerError(ErrorCode.REQUEST_TIMED_OUT, "The current throttles could not be read.")
+        raise _cause_of_failed_read(admin, live_brokers, topics)
+
+
+def _cause_of_failed_read(admin: Admin, brokers: Collection[int], topics: Collection[str]) -> Failure:
+    """Repeat a failed read to learn its error. If it succeeds now, the error was transient."""
+    for configs in _describe(admin, brokers, topics).values():
+        if isinstance(configs, BrokerError):
+            return configs if is_transient(configs) else rejected_throttle(admin, configs)
+    return BrokerError(ErrorCode.REQUEST_TIMED_OUT, "The current throttles could not be read.")
 
 
 def change_throttles(admin: Admin, changes: ConfigChanges) -> dict[ConfigKey, BrokerError]:

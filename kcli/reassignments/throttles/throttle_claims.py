@@ -1,7 +1,8 @@
 """The throttle of a run. A run *claims* each config before it changes it, and *releases* its claims at its end.
 
 While a partition moves, the run's rate is the upper limit on its brokers, and its replicas are in its topic's lists of
-throttled replicas. Every round restores that, even if another client has changed it. A lower rate stays.
+throttled replicas. Every round restores that, even if another client has changed it. A lower rate stays only while
+another move uses it, or if somebody has set it during the run.
 
 The lists are shared, so a run adds and removes only the replicas of its own partitions, and only while they move:
 Apache Kafka counts all replication of a listed partition, so writes to a waiting partition would use up the rate.
@@ -123,11 +124,11 @@ def claim_throttles(
         stale = _own_replicas(key, claim, listed, idle) - needed.get(key, set())
         missing = set() if ALL_REPLICAS in listed else needed.get(key, set()) - listed
         # Of a list that another client has deleted, only a wildcard returns: single items may be those of ended moves.
-        if missing and configs[key] is None and claim.former == ALL_REPLICAS:
+        if missing and configs[key] is None and claim.original == ALL_REPLICAS:
             missing = {ALL_REPLICAS}
         text = ALL_REPLICAS if ALL_REPLICAS in missing else throttle_configs.list_text((listed - stale) | missing) or ""
         if len(text) > MAX_LIST_BYTES:
-            claim = ThrottleClaim(claim.former, ALL_REPLICAS)
+            claim = ThrottleClaim(claim.original, ALL_REPLICAS)
             changes[key] = _config_change(key, ALL_REPLICAS)
         elif (missing and listed == stale) or throttle_configs.has_empty_item(configs[key]):
             # Up to Kafka 3.3.1, appending to an empty list stores an empty item, with which no broker can start.
@@ -142,10 +143,12 @@ def claim_throttles(
     for key in sorted(use.rate_keys & configs.keys()):
         value = configs[key]
         claim = claims[key] = _rate_claim(throttle, key, value, others)
-        is_own = value in (claim.value, claim.previous)
-        if value is not None and int(value) < (throttle.rate or 0) and not is_own:
+        is_own = value in (claim.value, claim.stale_value)
+        is_in_use = value != claim.value and (key in others.keys or value in others.rates)
+        is_set_since = claim.value is not None and not is_own
+        if value is not None and int(value) < (throttle.rate or 0) and (is_in_use or is_set_since):
             continue
-        claims[key] = claim._replace(value=str(throttle.rate), previous=value)
+        claims[key] = claim._replace(value=str(throttle.rate), stale_value=value)
         if value != str(throttle.rate):
             changes[key] = _config_change(key, str(throttle.rate))
             was_lifted |= key in previously_needed and claim.value is not None and not is_own
@@ -156,13 +159,13 @@ def claim_throttles(
 def _rate_claim(throttle: Throttle, key: ConfigKey, value: str | None, others: OtherThrottles) -> ThrottleClaim:
     """Return a record of a broker's throttle rate config, with the value to restore after the reassignment."""
     claim = throttle.claims.get(key)
-    if claim and (claim.borrowed is None or claim.knows(value)):
+    if claim and (claim.foreign_rate is None or claim.knows(value)):
         return claim
-    borrowed = value if value in others.rates else None
+    foreign_rate = value if value in others.rates else None
     inherited = throttle.inherited.get(key)
     if inherited and inherited.knows(value):
-        return ThrottleClaim(inherited.former, borrowed=value) if borrowed else inherited
-    return ThrottleClaim(None if borrowed else value, borrowed=borrowed)
+        return ThrottleClaim(inherited.original, foreign_rate=value) if foreign_rate else inherited
+    return ThrottleClaim(None if foreign_rate else value, foreign_rate=foreign_rate)
 
 
 def lower_rates(throttle: Throttle, configs: ThrottleConfigs) -> dict[int, int]:
@@ -171,7 +174,7 @@ def lower_rates(throttle: Throttle, configs: ThrottleConfigs) -> dict[int, int]:
     return {
         int(key.name): int(value)
         for key in throttle.use.rate_keys & claims.keys()
-        if (value := configs.get(key)) and value not in (claims[key].value, claims[key].previous)
+        if (value := configs.get(key)) and value not in (claims[key].value, claims[key].stale_value)
     }
 
 
@@ -179,7 +182,7 @@ def _own_replicas(
     key: ConfigKey, claim: ThrottleClaim, listed: set[str], partitions: Collection[TopicPartition]
 ) -> set[str]:
     """Return the `partition:broker` items that kcli added to a topic's throttled replicas for `partitions`."""
-    added = listed - throttle_configs.parse_list(claim.former) - {ALL_REPLICAS}
+    added = listed - throttle_configs.parse_list(claim.original) - {ALL_REPLICAS}
     return {item for item in added if (key.name, int(item.partition(":")[0])) in partitions}
 
 
@@ -214,14 +217,14 @@ def release_claims(
     for key in sorted(claims.keys() & configs.keys()):
         claim = claims[key]
         value = configs[key]
-        if claim.borrowed and claim.value is None:  # the run has never changed this rate of another operator
+        if claim.foreign_rate and claim.value is None:  # the run has never changed this rate of another operator
             continue
         if key.kind == "broker":
             is_needed = key in others.keys
             change = _release_rate(key, claim, value, is_needed=is_needed, is_late=is_late)
         elif claim.value is not None and value == claim.value:  # the whole list was replaced
             is_needed = any(move.topic == key.name for move in moves)
-            change = None if is_needed or value == claim.former else _config_change(key, claim.former)
+            change = None if is_needed or value == claim.original else _config_change(key, claim.original)
         else:
             listed = throttle_configs.parse_list(value)
             stale = _own_replicas(key, claim, listed, idle)
@@ -238,15 +241,14 @@ def _release_rate(
     key: ConfigKey, claim: ThrottleClaim, value: str | None, *, is_needed: bool, is_late: bool
 ) -> ConfigChange | None:
     if is_needed:
-        return (
-            _config_change(key, claim.borrowed) if claim.borrowed and claim.borrowed != value == claim.value else None
-        )
-    # Only the owner of a borrowed rate knows the permanent rate, and may have restored it already.
-    if (is_late or claim.borrowed) and not claim.knows(value):
+        is_overridden = claim.foreign_rate and claim.foreign_rate != value == claim.value
+        return _config_change(key, claim.foreign_rate) if is_overridden else None
+    # Only the owner of a foreign rate knows the permanent rate, and may have restored it already.
+    if (is_late or claim.foreign_rate) and not claim.knows(value):
         return None
     # The broker may have received the last change, and not show it yet.
-    is_unconfirmed = claim.value is not None and value == claim.previous != claim.value
-    return _config_change(key, claim.former) if value != claim.former or is_unconfirmed else None
+    is_unconfirmed = claim.value is not None and value == claim.stale_value != claim.value
+    return _config_change(key, claim.original) if value != claim.original or is_unconfirmed else None
 
 
 def _release_list(key: ConfigKey, value: str | None, stale: set[str]) -> ConfigChange | None:
@@ -272,7 +274,7 @@ def claims_of_listed_moves(
     rates = {key: value for key, value in configs.items() if key.kind == "broker" and value in values}
     rates |= {key: configs[key] for key in throttle_configs.rate_keys(relocating, [DIRECTORY_RATE]) if configs.get(key)}
     return {
-        **{key: ThrottleClaim(None, value, previous=value) for key, value in rates.items()},
+        **{key: ThrottleClaim(None, value, stale_value=value) for key, value in rates.items()},
         **{key: ThrottleClaim(None) for key in throttle_configs.replica_lists(routes)},
     }
 
@@ -308,14 +310,14 @@ def claim_values(values: ThrottleConfigs, configs: ThrottleConfigs, earlier: Cla
     """
     claims = {}
     for key in values.keys() & configs.keys():
-        previous = configs[key]
-        if key in earlier and (key.kind == "topic" or previous in (earlier[key].value, earlier[key].previous)):
-            previous = earlier[key].former
-        elif previous in others.rates:
-            previous = None
+        original = configs[key]
+        if key in earlier and (key.kind == "topic" or original in (earlier[key].value, earlier[key].stale_value)):
+            original = earlier[key].original
+        elif original in others.rates:
+            original = None
         elif key.kind == "topic":
-            previous = throttle_configs.list_text(
-                throttle_configs.parse_list(previous) - throttle_configs.parse_list(values[key])
+            original = throttle_configs.list_text(
+                throttle_configs.parse_list(original) - throttle_configs.parse_list(values[key])
             )
-        claims[key] = ThrottleClaim(previous, values[key], previous=configs[key])
+        claims[key] = ThrottleClaim(original, values[key], stale_value=configs[key])
     return claims

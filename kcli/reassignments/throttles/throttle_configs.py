@@ -7,10 +7,11 @@ Source: KIP-73 (replication quotas), KIP-113 (moves between directories).
 """
 
 import re
+from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple
 
-from kcli.client.model import ConfigChange, ConfigEntry, ConfigResource, Reassignment, TopicPartition
+from kcli.client.model import ConfigChange, ConfigEntry, ConfigResource, Partition, Reassignment, TopicPartition
 from kcli.client.model.moves import ConfigKey, LeftoverThrottles, TargetReplicas
 from kcli.errors import BrokerError
 
@@ -112,6 +113,28 @@ def listed_routes(routes: Routes, configs: ThrottleConfigs, *, wildcard: bool = 
         if any(f"{partition.partition}:{broker}" in lists[partition.topic][1] for broker in route.destinations)
         or (wildcard and route.destinations and any(ALL_REPLICAS in items for items in lists[partition.topic]))
     }
+
+
+def finished_moves(
+    partitions: Mapping[TopicPartition, Partition], configs: ThrottleConfigs
+) -> dict[TopicPartition, Reassignment]:
+    """Return the completed reassignments that are still in the lists of throttled replicas.
+
+    Unlike a permanent throttle, they list each replica once: the old ones as leaders, the new ones as followers.
+    """
+    listed = defaultdict[tuple[TopicPartition, str], set[int]](set)
+    for key, text in configs.items():
+        for index, broker in re.findall(r"(\d+):(\d+)", text or ""):
+            listed[TopicPartition(key.name, int(index)), key.config].add(int(broker))
+    moves = {}
+    for partition in partitions.keys() & {partition for partition, _ in listed}:
+        state = partitions[partition]
+        old = listed[partition, LEADERS]
+        new = listed[partition, FOLLOWERS]
+        if old and new and new == {*state.replicas} - old and new <= {*state.isr}:
+            removed = tuple(sorted(old - {*state.replicas}))
+            moves[partition] = Reassignment(*partition, (*state.replicas, *removed), tuple(sorted(new)), removed)
+    return moves
 
 
 def brokers_on(routes: Routes) -> set[int]:

@@ -47,7 +47,7 @@ def test_short_reassignment_does_not_clear_the_throttle_of_a_long_one(bobs_rate,
     assert story.configs() == {}
 
 
-def test_lower_throttle_of_a_finished_reassignment_stays_while_another_is_running(story):
+def test_a_lower_throttle_yields_when_its_reassignment_has_finished(story):
     story.topic("short", (0,), megabytes=10)
     story.topic("long", (0,))
     story.cluster.configs["broker", "1"][FOLLOWER_RATE] = str(70 * MB)
@@ -58,9 +58,20 @@ def test_lower_throttle_of_a_finished_reassignment_stays_while_another_is_runnin
     story.finish(story.ann, story.bob)
     assert story.ann.output[-1].startswith("The throttle on brokers 0,1 remains for other reassignments.")
     story.play(1, story.bob)
-    assert rate(story, "long", 1) == 2
+    assert rate(story, "long", 1) == 4
     story.finish(story.bob)
     story.ann.clear_leftovers()
+    assert story.configs() == standing
+
+
+def test_the_option_wins_over_a_lower_rate_that_no_move_uses(story):
+    story.topic("t", (0,))
+    story.cluster.configs["broker", "1"][FOLLOWER_RATE] = str(1 * MB)
+    standing = story.configs()
+    story.ann.apply(plan(t=[(1,)]), options(4))
+    story.play(3, story.ann)
+    assert rate(story, "t", 1) == 4
+    story.finish(story.ann)
     assert story.configs() == standing
 
 

@@ -592,8 +592,8 @@ MOVING = (
     GuardBug(
         name="standing-rates-are-deleted",
         file="kcli/reassignments/throttles/throttle_claims.py",
-        old="return _config_change(key, claim.former) if value != claim.former",
-        new="return _config_change(key, None) if value != claim.former",
+        old="return _config_change(key, claim.original) if value != claim.original",
+        new="return _config_change(key, None) if value != claim.original",
         harm="a run deletes the operator's own throttle",
         tests=(THROTTLE_TESTS,),
     ),

@@ -64,11 +64,12 @@ class NumberedLayout:
     def possible_leaders(self, partition: int, replicas: Sequence[int]) -> Sequence[int]:
         """Return the replicas that may lead a partition.
 
-        Demoted brokers are left out, unless all replicas are demoted. If a placement rule prefers one of the rest, only
-        that broker is returned.
+        A demoted broker is left out, unless it leads already or all replicas are demoted. If a placement rule prefers
+        one of the rest, only that broker is returned.
         """
         if self.demoted:
-            replicas = [broker for broker in replicas if broker not in self.demoted] or replicas
+            withheld = self.demoted.difference(self.replicas[partition][:1])
+            replicas = [broker for broker in replicas if broker not in withheld] or replicas
         for broker in self.rule_leaders.get(self.topics[partition], ()):
             if broker in replicas:
                 return [broker]

@@ -199,7 +199,6 @@ class ReplicaAssignment(Assignment):
         while len(assigned) > factor:
             candidates = [broker for broker in assigned if broker not in in_sync] or assigned
             candidates = self._in_fullest_racks(partition, candidates)
-            candidates = [broker for broker in candidates if broker in self._layout.demoted] or candidates
             leader = self._layout.possible_leaders(partition, self.original[partition])[0]
             followers = [broker for broker in candidates if broker != leader]
             self.remove(partition, self._least_needed(partition, followers or candidates))

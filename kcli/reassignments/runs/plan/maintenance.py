@@ -1,9 +1,17 @@
-"""Which brokers the journal knows to be demoted or drained."""
+"""Which brokers are demoted or drained.
 
-from collections.abc import Iterable, Set
+The journal only withholds: such a broker gets nothing new, and keeps what it has. The cluster shows the end.
+"""
 
+from collections.abc import Collection, Iterable, Set
+
+from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ALL_LOG_DIRS, RecordedReassignment
 from kcli.reassignments.model import ReplicaLayout
+from kcli.reassignments.planner.demotion import given_up_leaders
+
+# A broker is back in service with this part of its fair share, or of what it had before.
+ABOUT_ITS_SHARE = 2 / 3
 
 # For each broker, the entries that have demoted or drained it and were neither rolled back nor ended, the newest last.
 EntriesByBroker = dict[int, list[RecordedReassignment]]
@@ -27,55 +35,52 @@ def _by_broker(pairs: Iterable[tuple[int, RecordedReassignment]]) -> EntriesByBr
 
 def demoted_brokers(demotions: EntriesByBroker, layout: ReplicaLayout) -> frozenset[int]:
     return frozenset(
-        broker
-        for broker, entries in demotions.items()
-        if any(not _leads_again(broker, entry, layout, demotions.keys()) for entry in entries)
+        broker for broker, entries in demotions.items() if not _leads_again(broker, entries, layout, demotions.keys())
     )
 
 
-def _leads_again(broker: int, entry: RecordedReassignment, layout: ReplicaLayout, demoted: Set[int]) -> bool:
-    """Return whether a demoted broker is again the preferred leader of most of its partitions.
-
-    Then its demotion has been ended without this journal. A partition proves nothing if its brokers have changed, or if
-    all of them are demoted: kcli's own plans may have had no other leader for it.
-    """
-    given_up = [
-        target
-        for target in entry.former
-        if target.replicas[:1] == (broker,) and target.topic_partition in layout.partitions
-    ]
-    regained = [
-        target
-        for target in given_up
-        if (replicas := layout.partitions[target.topic_partition])[:1] == (broker,)
-        and {*replicas} == {*target.replicas}
-        and not {*replicas} <= demoted
-    ]
-    return 2 * len(regained) > len(given_up)
+def _leads_again(
+    broker: int, entries: Iterable[RecordedReassignment], layout: ReplicaLayout, demoted: Set[int]
+) -> bool:
+    # A partition proves nothing if only demoted brokers can lead it.
+    hosted = {
+        partition: replicas
+        for partition, replicas in layout.partitions.items()
+        if broker in replicas and not {*replicas} <= demoted
+    }
+    led = [partition for partition, replicas in hosted.items() if replicas[0] == broker]
+    fair_share = sum(1 / len(replicas) for replicas in hosted.values())
+    return _has_share(led, fair_share, given_up_leaders(broker, _completed(entries)))
 
 
 def drained_brokers(drains: EntriesByBroker, layout: ReplicaLayout) -> frozenset[int]:
-    """Return the live brokers that were drained without a cordon.
-
-    For other brokers, the cordon itself marks the drain.
-    """
+    """Return the live brokers that were drained without a cordon. For the others, the cordon marks the drain."""
     return frozenset(
         broker
         for broker, entries in drains.items()
         if broker in layout.brokers.keys() - layout.cordoned
         and all(broker not in entry.previous_cordons for entry in entries)
-        and any(ALL_LOG_DIRS in entry.cordons[broker] and not _is_refilled(broker, entry, layout) for entry in entries)
+        and any(ALL_LOG_DIRS in entry.cordons[broker] for entry in entries)
+        and not _is_refilled(broker, entries, layout)
     )
 
 
-def _is_refilled(broker: int, entry: RecordedReassignment, layout: ReplicaLayout) -> bool:
-    """Whether a drained broker has most of its replicas back, so that the drain was ended outside this journal.
+def _is_refilled(broker: int, entries: Iterable[RecordedReassignment], layout: ReplicaLayout) -> bool:
+    hosted = [partition for partition, replicas in layout.partitions.items() if broker in replicas]
+    fair_share = sum(map(len, layout.partitions.values())) / len(layout.brokers)
+    given_up = {
+        target.topic_partition for entry in _completed(entries) for target in entry.former if broker in target.replicas
+    }
+    return _has_share(hosted, fair_share, given_up)
 
-    New topics do not count, since Kafka places them on every broker that has no cordon.
-    """
-    is_from_older_release = entry.topic_ids is None  # these entries have no outcome
-    if entry.outcome != "done" and not is_from_older_release:
-        return False
-    topics = {target.topic for target in entry.former}
-    present = sum(broker in replicas and partition.topic in topics for partition, replicas in layout.partitions.items())
-    return 2 * present > sum(broker in target.replicas for target in entry.former)
+
+def _completed(entries: Iterable[RecordedReassignment]) -> list[RecordedReassignment]:
+    """Return the entries whose plan was carried out. Those of old releases have neither topic ids nor an outcome."""
+    return [entry for entry in entries if entry.outcome == "done" or entry.topic_ids is None]
+
+
+def _has_share(present: Collection[TopicPartition], fair_share: float, given_up: Collection[TopicPartition]) -> bool:
+    """Whether a broker has about its fair share, or about as much of the same topics as it has given up."""
+    topics = {partition.topic for partition in given_up}
+    regained = sum(partition.topic in topics for partition in present)
+    return len(present) > ABOUT_ITS_SHARE * fair_share or regained > ABOUT_ITS_SHARE * len(given_up)

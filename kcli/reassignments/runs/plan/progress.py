@@ -6,7 +6,7 @@ All figures are derived from the sizes of replicas, which are polled repeatedly,
 from collections import Counter, deque
 from collections.abc import Collection, Iterable, Mapping
 from itertools import pairwise
-from math import ceil
+from math import ceil, inf
 from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
@@ -97,6 +97,8 @@ class ProgressMeter:
         self._new_replica_sizes = dict[ReplicaKey, int]()
         self._overall = Readings()
         self._links = dict[Link, Readings]()
+        self._copying_ms = Counter[Link]()
+        self._time_ms = 0
         self._is_broker_silent = False
         self._done = 0
 
@@ -127,8 +129,6 @@ class ProgressMeter:
             if readings.span_ms >= MIN_WINDOW_MS:
                 copy = copy._replace(write_rate=readings.write_rate // len(copy.receivers))
             self._moving[copy.topic_partition] = copy._replace(size=size), readings
-            for link in copy.links:
-                self._links.setdefault(link, Readings())
         for partition in done:
             self._lacking.pop(partition, None)
         self._done = len(done)
@@ -136,8 +136,14 @@ class ProgressMeter:
             self._overall = Readings()
         lacking_by_link = self._lacking_by_link()
         self._overall.add(Reading(sizes.time_ms, sum(self._totals.values()), _lacking_bytes(lacking_by_link)))
-        for link, readings in self._links.items():
-            readings.add(Reading(sizes.time_ms, 0, lacking_by_link[link]))
+        # Each link has its own clock, which stops while its broker waits for its turn.
+        for link in {link for copy, _ in previous.values() for link in copy.links}:
+            self._copying_ms[link] += sizes.time_ms - self._time_ms
+            self._links[link].add(Reading(self._copying_ms[link], 0, lacking_by_link[link]))
+        for link in {link for copy in self.copies for link in copy.links} - self._links.keys():
+            self._links[link] = Readings()
+            self._links[link].add(Reading(self._copying_ms[link], 0, lacking_by_link[link]))
+        self._time_ms = sizes.time_ms
 
     def _lacking_by_link(self) -> Counter[Link]:
         lacking = Counter[Link]()
@@ -211,11 +217,15 @@ class ProgressMeter:
             return 0
         [(busiest, remaining)] = lacking.most_common(1)
         gain_rates = {link: readings.gain_rate for link, readings in self._links.items()}
-        if throttle and self._overall.span_ms < MIN_WINDOW_MS:
+        if throttle and self._links.get(busiest, self._overall).span_ms < MIN_WINDOW_MS:
             rate = float(throttle - sum(copy.write_rate * copy.links.get(busiest, 0) for copy in self.copies))
         else:
             rate = gain_rates.get(busiest, max(gain_rates.values(), default=0))
-        return ceil(remaining / rate) if rate > 0 else None
+        if rate <= 0:
+            return None
+        # Brokers that take turns need longer than the busiest one alone.
+        overall_rate = max(rate, self._overall.gain_rate) if self._overall.span_ms >= MIN_WINDOW_MS else inf
+        return ceil(max(remaining / rate, _lacking_bytes(lacking) / overall_rate))
 
 
 def _lacking_bytes(lacking: Mapping[Link, int]) -> int:

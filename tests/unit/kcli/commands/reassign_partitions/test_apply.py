@@ -299,7 +299,7 @@ def test_history_shows_the_action_and_outcome_of_each_entry(world: World, tmp_pa
     run(["reassign", "--execute", "--reassignment-json-file", "plan.json"], world, tmp_path)
     lines = run(["reassign", "history"], world, tmp_path)[0].splitlines()
     first = lines[0].split()[0]
-    assert [line.split("  ")[-1] for line in lines] == ["apply, done", f"rollback of {first}, done", "execute, started"]
+    assert [line.split("  ")[-1] for line in lines] == ["drain, done", f"rollback of {first}, done", "execute, started"]
     run(["reassign", "--cancel", "--reassignment-json-file", "plan.json"], world, tmp_path)
     assert run(["reassign", "history"], world, tmp_path)[0].endswith("  execute, cancelled\n")
 

@@ -1,4 +1,4 @@
-"""The journal tracks drained and demoted brokers until `--end` is run for the broker."""
+"""Drains and demotions: the journal only withholds, and every command can be repeated on any machine."""
 
 import json
 
@@ -24,6 +24,24 @@ def reassign(script, tmp_path):
         return json.loads(output)
 
     return run_command
+
+
+@pytest.fixture
+def elsewhere(script, tmp_path_factory):
+    """Return a function that runs a command on a new machine, and returns its exit code."""
+
+    def run_command(line):
+        return run(
+            ["reassign", *line.split(), "--yes", "--interval", "1"], script.world, tmp_path_factory.mktemp("home")
+        )[2]
+
+    return run_command
+
+
+def throttles(script):
+    return [
+        name for configs in script.world.configs.values() for name in configs if "throttled" in name or "io.max" in name
+    ]
 
 
 def assignment(script):
@@ -57,8 +75,9 @@ def test_drain_end_is_a_dry_run_without_execute(script, reassign):
     assert script.world.configs["3"] == {"cordoned.log.dirs": "*"}
 
 
-def test_drain_end_rejects_a_broker_that_was_not_drained(script):
-    assert "There is no drain of 2 to end" in script("kcli reassign drain 2 --end --yes")
+def test_drain_end_accepts_a_broker_that_is_not_drained_but_no_unknown_one(script, reassign):
+    assert reassign("drain 2 --end --yes") == {"action": "end-drain", "brokers": []}
+    assert "Broker 9 is not in the cluster" in script("kcli reassign drain 9 --end --yes")
 
 
 def test_demote_end_restores_the_leaders_of_one_of_two_demoted_brokers(script, reassign):
@@ -85,7 +104,7 @@ def test_demote_end_does_not_roll_back_a_later_plan(script, reassign):
 def test_demote_end_fails_while_the_broker_is_down_and_can_be_repeated(script, reassign):
     reassign("demote 1 --yes --interval 1")
     script("broker 1 gone")
-    assert "exit 1" in script("kcli reassign demote 1 --end --yes --interval 1")
+    assert "exit 1" in script("kcli reassign demote 1 --end --yes --interval 1 --broker-timeout 5")
     script("broker 1")
     reassign("demote 1 --end --yes --interval 1")
     assert leaders(script) == [1, 2, 3, 1, 2, 3]
@@ -104,3 +123,103 @@ def test_a_demotion_lasts_although_a_second_demotion_gives_the_broker_leaders_ba
     reassign("demote 1 --yes --interval 1")
     reassign("demote 2 --yes --interval 1")
     assert "Broker 1 is demoted" in script("kcli reassign balance --leaders-only")
+
+
+def test_a_demotion_that_was_ended_on_another_machine_has_ended_here_too(script, reassign, elsewhere):
+    reassign("demote 1 --yes --interval 1")
+    assert elsewhere("demote 1 --end") == 0
+    assert "demoted" not in script("kcli reassign balance --yes --interval 1")
+    reassign("demote 1 --end --yes --interval 1")
+    assert sorted(leaders(script)) == [1, 1, 2, 2, 3, 3]
+
+
+@pytest.mark.parametrize("command", ["balance", "balance --leaders-only", "set-rf new 3", "set-rf new 1", "drain 2"])
+def test_a_demoted_broker_keeps_the_leaders_that_it_has_and_gets_no_others(command, script, reassign):
+    reassign("demote 1 --yes --interval 1")
+    script("topic new 1:12:12")
+    reassign(f"{command} --yes --interval 1")
+    assert script.world.topics["new"].partitions[0].leader == 1
+    assert 1 not in leaders(script)
+
+
+def test_the_drain_of_a_dead_broker_can_be_repeated_and_ends_when_it_is_unregistered(script, reassign, elsewhere):
+    script("broker 3 gone\ntopic orders 1:12:12 2:23:2 1:31:1")
+    reassign("drain 3 --yes --interval 1")
+    assert elsewhere("drain 3") == 0
+    script("kcli cluster unregister --id 3\nbroker 3")
+    assert 3 in planned_brokers(reassign("balance"))
+
+
+def test_an_empty_plan_replaces_the_file_and_can_be_applied(script):
+    script("kcli reassign drain 3 --plan-file plan.json\nkcli reassign balance --plan-file plan.json")
+    assert script("kcli reassign apply plan.json").strip() == "The plan has nothing to move."
+
+
+@pytest.mark.parametrize("is_same_machine", [True, False])
+@pytest.mark.parametrize("have_moves_ended", [True, False])
+@pytest.mark.parametrize("command", ["drain 3", "set-rf orders 3", "balance"])
+def test_an_interrupted_job_is_finished_by_its_retry(
+    command, have_moves_ended, is_same_machine, script, reassign, elsewhere
+):
+    job = f"{command} --throttle 5MB --batch-size 2"
+    script("broker 4\nsteps never\nat 7 signal SIGTERM")
+    assert "Still moving, with the throttle" in script(f"kcli reassign {job} --yes --interval 1")
+    started = {partition.partition: {*move.target} for partition, move in script.world.moves.items()}
+    for partition in [*script.world.moves] if have_moves_ended else ():
+        script.world.finish(partition)
+    script("at 6 steps 1")
+
+    if is_same_machine:
+        reassign(f"{job} --yes --interval 1")
+    else:
+        assert elsewhere(job) == 0
+
+    assert {index: {*assignment(script)[index]} for index in started} == started
+    assert (reassign(command)["plan"]["partitions"], throttles(script)) == ([], [])
+
+
+def test_a_retry_adopts_the_moves_between_log_directories(script, elsewhere):
+    script.world.disks[2] = ["/a", "/b", "/c"]
+    script("at 6 signal SIGTERM")
+    assert elsewhere("drain 2:/a --throttle 5MB") == 143
+    started = {**script.world.futures}
+    script("at 6 settle")
+    assert elsewhere("drain 2:/a --throttle 5MB") == 0
+    assert (script.world.places, throttles(script)) == (started, [])
+
+
+@pytest.mark.parametrize("command", ["drain 1", "set-rf orders 3", "balance"])
+def test_moves_with_another_goal_are_not_adopted(command, script, elsewhere):
+    script("steps never\nat 7 signal SIGTERM")
+    assert elsewhere("drain 3") == 143
+    script.world.configs.clear()  # not even the cordon reveals their goal
+    assert "4 reassignments in progress" in script(f"kcli reassign {command}")
+
+
+@pytest.mark.parametrize(("label", "replicas_on_3"), [("Resume with", 0), ("Cancel with", 4), ("Roll back with", 4)])
+def test_each_command_that_an_interrupted_run_suggests_ends_it(label, replicas_on_3, script, tmp_path):
+    script("steps never\nat 7 signal SIGTERM")
+    _, output, _ = run(["reassign", "drain", "3", "--throttle=5MB", "--yes", "--interval=1"], script.world, tmp_path)
+    script("at 8 steps 1")
+    assert "exit" not in script(suggested(output, label))
+    assert sum(3 in replicas for replicas in assignment(script)) == replicas_on_3
+    assert (script.world.moves, throttles(script)) == ({}, [])
+
+
+def test_the_suggested_commands_keep_the_typed_limits_and_lead_back_to_a_balanced_cluster(script):
+    limits = "--throttle 5MB --batch-size 9 --max-disk 80%"
+    apply = suggested(script(f"kcli reassign drain 3 --plan-file plan.json {limits}"), "Carry it out with")
+    assert apply == f"kcli reassign apply plan.json {limits} --interval 1"
+    script(apply)
+    end = suggested(script("kcli reassign set-rf orders 3"), "use one of these again")
+    balance = suggested(script(f"{end} --yes {limits}"), "To move replicas back")
+    assert balance == f"kcli reassign balance {limits} --interval 1"
+    script(f"{balance} --yes")
+    script(suggested(script("kcli reassign demote 3 --yes --interval 1"), "After the maintenance") + " --yes")
+    assert sorted(leaders(script)) == [1, 1, 2, 2, 3, 3]
+
+
+def suggested(output, label):
+    """Return the command after a label, with quick polling."""
+    command = output.partition(f"{label}: ")[2].splitlines()[0]
+    return command if command.endswith("stop") else f"{command} --interval 1"

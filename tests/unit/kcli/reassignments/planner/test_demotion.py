@@ -4,9 +4,8 @@ import pytest
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import RecordedReassignment, TargetReplicas
-from kcli.errors import Failure
 from kcli.reassignments.model import Release, TopicRule
-from kcli.reassignments.planner.demotion import demote, remaining_leaderships, restore_orders
+from kcli.reassignments.planner.demotion import demote, end_demotions, remaining_leaderships, restore_orders
 from tests.support.sample_data.replica_layouts import text
 
 T0, T1 = TopicPartition("t", 0), TopicPartition("t", 1)
@@ -67,10 +66,24 @@ def test_undoing_a_broker_demotion_restores_its_position_in_each_replica_list():
 
 
 def test_ending_a_demotion_leaves_other_demoted_brokers_last():
-    entry = RecordedReassignment("first", "cluster", "", (), (TargetReplicas(*T0, (2, 1)),), demoted=(1,))
-    assert restore_orders(text("0:21").with_policy(demoted=frozenset({2})), {1: [entry]}) == {T0: (1, 2)}
+    entry = RecordedReassignment("first", "cluster", "", (), (TargetReplicas(*T0, (3, 2, 1)),), demoted=(1,))
+    assert restore_orders(text("0:321").with_policy(demoted=frozenset({2})), {1: [entry]}) == {T0: (3, 1, 2)}
 
 
-def test_demotion_made_on_another_machine_cannot_be_ended():
-    with pytest.raises(Failure, match="Broker 1 was not demoted from this machine"):
-        restore_orders(text("0:21"), {1: []})
+def test_demote_takes_no_leader_from_a_broker_that_was_demoted_earlier():
+    assert demote(text("0:213").with_policy(demoted=frozenset({2})), {1}) == {T0: (2, 3, 1)}
+
+
+@pytest.mark.parametrize(
+    ("partitions", "leaders"),
+    [
+        ("0:231 1:231 2:231 3:321 4:321 5:321", [1, 1, 2, 2, 3, 3]),
+        ("0:231 1:231 2:231 3:231 4:321 5:321", [1, 1, 2, 2, 3, 3]),
+        ("0:231 1:231 2:321 3:321 4:321 5:123", [1, 1, 2, 2, 3, 3]),
+    ],
+)
+def test_without_a_journal_a_broker_gets_its_share_from_those_that_lead_most(partitions, leaders):
+    layout = text(partitions)
+    layout = layout.after(end_demotions(layout, {1}, []))
+    assert sorted(replicas[0] for replicas in layout.partitions.values()) == leaders
+    assert end_demotions(layout, {1}, []) == {}

@@ -1,0 +1,54 @@
+"""Clear the throttles of an earlier attempt that was killed, perhaps on another machine.
+
+The lists of throttled replicas still describe its moves, even those that have finished since.
+"""
+
+from typing import NamedTuple
+
+from kcli.client.admin import Admin
+from kcli.client.model import Reassignment, TopicPartition
+from kcli.errors import Failure
+from kcli.reassignments.plans.end_state import partitions_of
+from kcli.reassignments.runs import journal, throttles
+from kcli.reassignments.runs.preparation import PreparedRun
+from kcli.reassignments.runs.throttles import ClearedThrottles
+from kcli.reassignments.throttles.throttle_claims import NO_CLAIMS, Claims, claims_of_listed_moves
+from kcli.reassignments.throttles.throttle_configs import finished_moves
+
+
+class EarlierAttempt(NamedTuple):
+    """The throttled moves that serve the goal of a run. `claims` is empty if the journal has their throttles."""
+
+    partitions: frozenset[TopicPartition] = frozenset()
+    claims: Claims = NO_CLAIMS
+
+
+def find_earlier_attempt(admin: Admin, run: PreparedRun) -> EarlierAttempt:
+    targets = {target.topic_partition: {*target.replicas} for target in run.plan.targets}
+
+    def is_planned(move: Reassignment) -> bool:
+        return {*move.target} == targets.get(move.topic_partition) != {*run.plan.former.get(move.topic_partition, ())}
+
+    partitions = partitions_of(run.observer.surveyed_topics) if run.task.serves_goal else run.first.partitions
+    configs, _ = throttles.read_throttles(admin, run.goal.alive_at_start, {topic for topic, _ in partitions})
+    candidates = {**finished_moves(partitions, configs), **run.first.moves}
+    moves = [*filter(run.task.serves_goal or is_planned, candidates.values())]
+    relocating = {broker for copy in run.preview.moving for broker in copy.relocating}
+    claims = claims_of_listed_moves(moves, configs, relocating)
+    if not claims:
+        return EarlierAttempt()
+    is_recorded = any(entry.claims.keys() & claims.keys() for entry in run.history)
+    return EarlierAttempt(
+        frozenset(targets).union(move.topic_partition for move in moves), NO_CLAIMS if is_recorded else claims
+    )
+
+
+def release_throttles(admin: Admin, attempt: EarlierAttempt) -> ClearedThrottles:
+    if not attempt.partitions:
+        return ClearedThrottles()
+    try:
+        if attempt.claims:
+            return throttles.release(admin, attempt.claims, attempt.partitions, is_late=True)
+        return throttles.release_entries(admin, journal.recent_entries(admin.cluster_id()))
+    except Failure as failure:
+        return ClearedThrottles(remaining=(f"The throttle of an earlier attempt may remain: {failure.message}",))
