@@ -253,7 +253,11 @@ class KafkaCommand(click.Command):
             if self.purpose and not args and not normalized:
                 raise UsageError(self.purpose, self._suggest_list(ctx))
             self._remember_action(ctx, parsed)
-            if parsed.action_words or parsed.has_short_form or ctx.info_name in conventions.ALIASES:
+            if (
+                parsed.action_words
+                or parsed.has_short_form
+                or (ctx.info_name in conventions.ALIASES and not self.actions)
+            ):
                 ctx.meta[SHORT_FORM] = True
             parsed.presentation = ctx.meta[PRESENTATION] = Presentation(
                 output=(parsed.values("output") or ["text"])[-1],

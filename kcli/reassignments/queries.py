@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterable, Mapping
 
 from kcli.brokers.offered import real_failures
 from kcli.client.admin import Admin
-from kcli.client.model import Cluster, ConfigChange, ConfigResource, Reassignment, Topic, TopicPartition
+from kcli.client.model import ConfigChange, ConfigResource, Reassignment, Topic, TopicPartition
 from kcli.client.model.moves import CopyProgress, ReassignmentPlan
 from kcli.client.model.results import require_all, successes
 from kcli.client.model.uncertain_errors import UNCERTAIN
@@ -69,12 +69,6 @@ def describe_log_dirs(admin: Admin, brokers: Iterable[int]) -> LogDirs:
     rejections = {broker: error for broker, error in results.items() if isinstance(error, BrokerError)}
     require_all(real_failures(admin, rejections))
     return dict.fromkeys(results) | successes(results)
-
-
-def log_dirs_of_replicas(admin: Admin, cluster: Cluster, replicas: Iterable[Replicas]) -> LogDirs:
-    """The log directories of the live brokers that have some of these replicas."""
-    alive = {broker.id for broker in cluster.brokers}
-    return describe_log_dirs(admin, alive & {broker for brokers in replicas for broker in brokers})
 
 
 def change_configs(

@@ -172,8 +172,8 @@ def _status(status: MoveStatus) -> str:
     if replicas == target:
         return f"Reassignment of partition {topic}-{partition} is completed."
     return (
-        f"There is no active reassignment of partition {topic}-{partition}, but replica set is {_ids(replicas)} rather "
-        f"than {_ids(target)}."
+        f"There is no active reassignment of partition {topic}-{partition}, but replica set is "
+        f"{broker_ids(replicas)} rather than {broker_ids(target)}."
     )
 
 
@@ -204,9 +204,9 @@ def clearing_topics(topics: Collection[str]) -> str:
 
 def listed(moves: Iterable[Reassignment]) -> str:
     lines = [
-        f"{move.topic_partition}: replicas: {_ids(move.replicas)}."
-        + (f" adding: {_ids(move.adding)}." if move.adding else "")
-        + (f" removing: {_ids(move.removing)}." if move.removing else "")
+        f"{move.topic_partition}: replicas: {broker_ids(move.replicas)}."
+        + (f" adding: {broker_ids(move.adding)}." if move.adding else "")
+        + (f" removing: {broker_ids(move.removing)}." if move.removing else "")
         for move in sorted(moves)
     ]
     if not lines:
@@ -216,6 +216,10 @@ def listed(moves: Iterable[Reassignment]) -> str:
 
 def idle_throttles(places: LeftoverThrottles) -> str:
     return f"Throttles are set on {_places(places)}, and no reassignment is in progress."
+
+
+def unthrottled_dead_brokers(brokers: Iterable[int], alive: Collection[int]) -> list[str]:
+    return [f"Broker {broker} is not alive, so no throttle is set on it." for broker in brokers if broker not in alive]
 
 
 def throttle_of_dead_broker(broker: int, unthrottle_command: str) -> str:
@@ -233,6 +237,14 @@ def throttle_in_use(places: LeftoverThrottles, unthrottle_command: str) -> str:
     return f"The throttle on {_places(places)} remains for other reassignments. Afterward, run: {unthrottle_command}"
 
 
+def planned_cancellations(moves: Iterable[Reassignment], relocating: Iterable[ReplicaKey]) -> list[str]:
+    """Return a dry run's line for each reassignment and each move between log directories that would be cancelled."""
+    return [f"cancel the move of {move.topic_partition}" for move in moves if move.adding or move.removing] + [
+        f"cancel the move of {replica.topic_partition} between the log directories of broker {replica.broker}"
+        for replica in relocating
+    ]
+
+
 def planned_releases(places: LeftoverThrottles) -> list[str]:
     """Return a dry run's line for each broker and topic whose replication throttle would be cleared."""
     return [
@@ -248,7 +260,7 @@ def unthrottled(leftover: LeftoverThrottles) -> str:
 
 
 def _places(leftover: LeftoverThrottles) -> str:
-    brokers = f"broker{_s(leftover.brokers)} {_ids(leftover.brokers)}" if leftover.brokers else ""
+    brokers = f"broker{_s(leftover.brokers)} {broker_ids(leftover.brokers)}" if leftover.brokers else ""
     topics = f"topic{_s(leftover.topics)} {','.join(leftover.topics)}" if leftover.topics else ""
     return " and ".join(filter(None, (brokers, topics)))
 
@@ -260,7 +272,7 @@ def planned_moves(targets: Iterable[TargetReplicas], replicas: Mapping[TopicPart
 
 def _planned_changes(target: TargetReplicas, replicas: Replicas) -> Iterator[str]:
     if target.replicas != replicas:
-        yield f"move {target.topic_partition} from {_ids(replicas)} to {_ids(target.replicas)}"
+        yield f"move {target.topic_partition} from {broker_ids(replicas)} to {broker_ids(target.replicas)}"
     for broker, path in zip(target.replicas, target.log_dirs, strict=False):
         if path != ANY:
             yield f"put {target.topic_partition} into {path} on broker {broker}"
@@ -274,7 +286,8 @@ def entry(recorded: RecordedReassignment) -> str:
 def entry_summary(recorded: RecordedReassignment) -> str:
     previous = {target.topic_partition: target.replicas for target in recorded.former}
     moves = [
-        f"{target.topic_partition} {_ids(previous.get(target.topic_partition, ()))} -> {_ids(target.replicas)}"
+        f"{target.topic_partition} {broker_ids(previous.get(target.topic_partition, ()))} -> "
+        f"{broker_ids(target.replicas)}"
         for target in recorded.plan
     ]
     shown = few_of(moves, "; ", MAX_SHOWN)
@@ -285,7 +298,7 @@ def _outcome(recorded: RecordedReassignment) -> str:
     """Format an entry's action and outcome; empty for entries of older versions, which record neither."""
     if recorded.action is None:
         return ""
-    if recorded.action == "execute":  # it does not wait for the end; --cancel, or an `apply` of its plan, records one
+    if recorded.action == "execute":  # it does not wait for the end; --verify, --cancel or `apply` records it
         return f"  execute, {'cancelled' if recorded.outcome == 'stopped' else recorded.outcome or 'started'}"
     action = f"{recorded.action} of {recorded.undoes}" if recorded.undoes else recorded.planner or recorded.action
     return f"  {action}, {recorded.outcome or 'not finished'}"
@@ -295,7 +308,7 @@ def names(partitions: Iterable[TopicPartition]) -> str:
     return ",".join(map(str, sorted(partitions)))
 
 
-def _ids(brokers: Iterable[int]) -> str:
+def broker_ids(brokers: Iterable[int]) -> str:
     return ",".join(map(str, brokers))
 
 

@@ -4,26 +4,27 @@ In addition to Kafka's tool: --generate needs no files; --verify can wait, and r
 --execute is recorded in a journal, so that `rollback` can undo it; a plan may contain the id of its cluster.
 """
 
-from typing import NamedTuple
-
 import click
 
 from kcli.client.admin import Admin
 from kcli.command_line import options
 from kcli.command_line.options import GivenOptions
-from kcli.commands.reassign_partitions import verify
-from kcli.commands.reassign_partitions.cancel import cancel, planned_cancellation
-from kcli.commands.reassign_partitions.execute import ExecuteOptions, execute
+from kcli.commands.reassign_partitions.cancel import cancel
+from kcli.commands.reassign_partitions.execute import execute
 from kcli.commands.reassign_partitions.generate import generate
-from kcli.commands.reassign_partitions.plan_files import read_plan
+from kcli.commands.reassign_partitions.listing import list_reassignments
+from kcli.commands.reassign_partitions.request import ReassignRequest
 from kcli.commands.reassign_partitions.subcommands import SUBCOMMANDS
-from kcli.errors import Failure, UsageError
-from kcli.reassignments.runs.apply_options import parse_rate_option
+from kcli.commands.reassign_partitions.verify import verify
+from kcli.errors import UsageError
+from kcli.presentation import Presentation
+from kcli.reassignments.runs.log_dir_moves import LOG_DIRS_TIMEOUT_MS
 from kcli.reassignments.runs.output import with_kafka_errors
 from kcli.report import Report
 
 EXAMPLES = """
     kcli reassign generate first --brokers 0,1,2 --plan-file plan.json
+    kcli reassign generate first -p 0 --replicas 2,1,0 --plan-file plan.json
     kcli reassign execute plan.json --throttle 50MB
     kcli reassign verify plan.json --wait
     kcli reassign cancel plan.json
@@ -51,7 +52,8 @@ CHANGE = {"dry-run", "yes"}
 # An option that no action lists, such as --context, applies to all of them.
 OPTIONS_BY_ACTION = {
     "generate": {
-        "topic", "topics-to-move-json-file", "broker-list", "disable-rack-aware", "seed", "plan-file",
+        "topic", "topics-to-move-json-file", "partition", "replicas", "broker-list", "disable-rack-aware", "seed",
+        "plan-file",
     },
     "execute": {
         "reassignment-json-file", "additional", "throttle", "replica-alter-log-dirs-throttle", "timeout",
@@ -61,33 +63,6 @@ OPTIONS_BY_ACTION = {
     "cancel": {CONTROLLERS, "reassignment-json-file", "preserve-throttles", "timeout", *CHANGE},
     "list": {CONTROLLERS, "watch"},
 }  # fmt: skip
-TIMEOUT_MS = 10_000
-
-
-class ReassignRequest(NamedTuple):
-    """The options in Kafka's syntax.
-
-    Rates and the timeout are strings, since Kafka's tool parses them after connecting.
-    """
-
-    reassignment_json_file: str
-    topic: tuple[str, ...]
-    topics_to_move_json_file: str | None
-    broker_list: str | None
-    disable_rack_aware: bool
-    seed: int | None
-    plan_file: str | None
-    additional: bool
-    throttle: str
-    replica_alter_log_dirs_throttle: str
-    preserve_throttles: bool
-    disallow_replication_factor_change: bool
-    force: bool
-    strict: bool
-    wait: bool
-    watch: bool
-    timeout: str | None
-    dry_run: bool
 
 
 def check_options(given: GivenOptions) -> None:
@@ -99,12 +74,19 @@ def check_options(given: GivenOptions) -> None:
         raise UsageError("Please don't specify both --bootstrap-server and --bootstrap-controller")
     (action,) = filter(given.has, ACTIONS)
     if action in MISSING_PLAN:
+        if given.has("plan-file"):
+            raise UsageError(
+                "--plan-file is only for 'generate'", f"Write the plan after the action: kcli reassign {action} PLAN"
+            )
         given.need("reassignment-json-file", advice=MISSING_PLAN[action])
     for name in given.names():
         if name not in OPTIONS_BY_ACTION[action] and any(name in names for names in OPTIONS_BY_ACTION.values()):
             advice = WAITING_ADVICE if action == "execute" and name in ("wait", "watch") else None
             raise UsageError(f'Option "[{name}]" can\'t be used with action "[{action}]"', advice)
     given.forbid("topic", "topics-to-move-json-file")
+    given.forbid("replicas", "broker-list")
+    if (given.has("partition") or given.has("replicas")) and not given.has("topics-to-move-json-file"):
+        given.need("topic", advice="Add the topic: kcli reassign generate TOPIC -p 0 --replicas 2,1,0")
     if action == "verify" and given.has("timeout") and not (given.has("wait") or given.has("watch")):
         raise UsageError(
             'Option "[timeout]" can\'t be used with action "[verify]"', "--timeout requires --verify --wait."
@@ -129,107 +111,61 @@ def check_options(given: GivenOptions) -> None:
     multiple=True,
     metavar="TOPIC,...",
     shell_complete=options.topic_names,
-    help="With --generate: the topics to move. Default: all non-internal topics.",
+    help="With generate: the topics to move. Default: all non-internal topics.",
 )
 @click.option(
     "--topics-to-move-json-file",
     metavar="FILE",
-    help='With --generate: the topics to move, as {"version": 1, "topics": [{"topic": "orders"}]}',
+    help='With generate: the topics to move, as {"version": 1, "topics": [{"topic": "orders"}]}',
 )
-@click.option("--broker-list", metavar="0,1,2", help="The target brokers for --generate. Default: all live brokers.")
-@click.option("--disable-rack-aware", is_flag=True, help="With --generate: ignore racks.")
-@click.option(
-    "--seed", type=options.LONG, metavar="N", help="With --generate: the random seed, for a reproducible plan."
-)
-@click.option("--plan-file", metavar="FILE", help="With --generate: also save the proposal, with the cluster id.")
+@click.option("--partition", multiple=True, metavar="N,...", help="With generate: only these partitions of each topic.")
+@click.option("--replicas", metavar="2,1,0", help="With generate: exactly these replicas, the preferred leader first.")
+@click.option("--broker-list", metavar="0,1,2", help="The target brokers for generate. Default: all live brokers.")
+@click.option("--disable-rack-aware", is_flag=True, help="With generate: ignore racks.")
+@click.option("--seed", type=options.LONG, metavar="N", help="With generate: the random seed, for a reproducible plan.")
+@click.option("--plan-file", metavar="FILE", help="With generate: also save the proposal, with the cluster id.")
 @click.option(
     "--additional",
     is_flag=True,
     help="Execute even if reassignments are in progress. Can be used to change the throttle.",
 )
-@click.option(
-    "--throttle", default="-1", metavar="BYTES/S", help="Replication throttle, such as 5000000, 50MB or 1GiB/s."
-)
+@click.option("--throttle", metavar="BYTES/S", help="Replication throttle, such as 5000000, 50MB or 1GiB/s.")
 @click.option(
     "--replica-alter-log-dirs-throttle",
-    default="-1",
     metavar="BYTES/S",
     help="Throttle for moves between the log directories of a broker.",
 )
-@click.option("--preserve-throttles", is_flag=True, help="With --verify or --cancel: do not clear the throttles.")
+@click.option("--preserve-throttles", is_flag=True, help="With verify or cancel: do not clear the throttles.")
 @click.option(
     "--disallow-replication-factor-change",
     is_flag=True,
     help="Reject reassignments that change the replication factor.",
 )
 @click.option("--force", is_flag=True, help="Proceed even if the plan is outdated or for another cluster.")
-@click.option("--strict", is_flag=True, help="With --verify: exit with 0 if complete, 1 if failed, 2 if in progress.")
-@click.option("--wait", is_flag=True, help="With --verify: wait until no reassignment in the plan is in progress.")
-@click.option("--watch", is_flag=True, help="With --list or --verify: show the progress until the reassignments end.")
+@click.option("--strict", is_flag=True, help="With verify: exit with 0 if complete, 1 if failed, 2 if in progress.")
+@click.option("--wait", is_flag=True, help="With verify: wait for the end of the plan. Implies --strict.")
+@click.option("--watch", is_flag=True, help="With list or verify: show the progress until the reassignments end.")
 @click.option(
     "--timeout",
     metavar="MS",
     help=(
-        f"How long to wait for log directory moves to start (default: {TIMEOUT_MS}), or for --wait (default: no limit)."
+        f"How long to wait for log directory moves to start (default: {LOG_DIRS_TIMEOUT_MS}), "
+        "or for --wait (default: no limit)."
     ),
 )
 @options.dry_run
+@options.yes
 @options.connection(controllers=True)
 @options.output
 @with_kafka_errors
+@options.presented
 @options.gathered(request=ReassignRequest)
-def command(admin: Admin, action: str, controllers: bool, request: ReassignRequest) -> Report:
+def command(admin: Admin, action: str, request: ReassignRequest, presentation: Presentation) -> Report:
     """Reassign partition replicas: generate a plan, execute it, and verify it.
 
     execute starts a whole plan and exits; apply runs it in batches, and waits.
 
     cancel ends the reassignments of one plan; stop ends all, whoever started them.
     """
-    if action == "generate":
-        return generate(
-            admin,
-            topic_names=[name for names in request.topic for name in names.split(",")],
-            topics_file=request.topics_to_move_json_file,
-            broker_list=request.broker_list,
-            plan_file=request.plan_file,
-            seed=request.seed,
-            rack_aware=not request.disable_rack_aware,
-        )
-    if action == "list":
-        return verify.list_reassignments(admin, controllers=controllers, watch=request.watch)
-    plan = read_plan(request.reassignment_json_file)
-    timeout_ms = _parse_timeout(request.timeout)
-    if action == "verify":
-        verify_options = verify.VerifyOptions(
-            preserve_throttles=request.preserve_throttles,
-            strict=request.strict,
-            wait=request.wait or request.watch,
-            timeout_ms=timeout_ms,
-            dry_run=request.dry_run,
-        )
-        return verify.verify(admin, plan, verify_options)
-    start_timeout_ms = TIMEOUT_MS if timeout_ms is None else timeout_ms
-    if action == "cancel" and request.dry_run:
-        return planned_cancellation(admin, plan, preserve_throttles=request.preserve_throttles)
-    if action == "cancel":
-        return cancel(
-            admin, plan, start_timeout_ms, preserve_throttles=request.preserve_throttles, controllers=controllers
-        )
-    execute_options = ExecuteOptions(
-        throttle=parse_rate_option("throttle", request.throttle),
-        log_dir_throttle=parse_rate_option("replica-alter-log-dirs-throttle", request.replica_alter_log_dirs_throttle),
-        timeout_ms=start_timeout_ms,
-        additional=request.additional,
-        allow_factor_change=not request.disallow_replication_factor_change,
-        force=request.force,
-        dry_run=request.dry_run,
-    )
-    return execute(admin, plan, execute_options)
-
-
-def _parse_timeout(text: str | None) -> int | None:
-    """Parse --timeout. Like Kafka's tool, it raises Failure only after the connection has been opened."""
-    try:
-        return None if text is None else options.LONG(text)
-    except ValueError as error:
-        raise Failure(f"Cannot parse argument '{text}' of option timeout", "Specify an integer.") from error
+    actions = {"generate": generate, "execute": execute, "verify": verify, "cancel": cancel, "list": list_reassignments}
+    return actions[action](admin, request, presentation)

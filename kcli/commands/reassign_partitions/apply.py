@@ -39,8 +39,7 @@ def apply(admin: Admin, file: str, apply_options: ApplyOptions, dry_run: bool, y
     resume with the same limits, or cancel them with 'stop'.
     """
     plan = _read_plan(file)
-    title = None if plan.cluster_id else f"Apply {file}"
-    task = Task(("apply", file), title=title, yes=yes, dry_run=dry_run)
+    task = Task(("apply", file), title=f"Apply {file}", yes=yes, dry_run=dry_run)
     return apply_plan(admin, plan, apply_options, task)
 
 

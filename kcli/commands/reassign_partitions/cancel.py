@@ -1,207 +1,136 @@
-"""--cancel, kcli reassign stop: cancel a plan's reassignments that are still in progress, or all reassignments."""
+"""cancel: cancel a plan's reassignments and moves between log directories, and clear the throttles."""
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
 
-import click
-
+from kcli import guard
 from kcli.client.admin import Admin
-from kcli.client.model import Reassignment
+from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import ReassignmentPlan, ReplicaKey
-from kcli.command_line import confirmation, dry_runs, options
-from kcli.errors import Failure, few_of
-from kcli.printing import print_message, print_result
+from kcli.command_line import dry_runs
+from kcli.commands.reassign_partitions import plan_throttles
+from kcli.commands.reassign_partitions.plan_files import read_plan
+from kcli.commands.reassign_partitions.plan_throttles import Clearing
+from kcli.commands.reassign_partitions.request import ReassignRequest
+from kcli.errors import BrokerError, Failure
+from kcli.presentation import Presentation
 from kcli.reassignments import queries, render
-from kcli.reassignments.plans.end_state import partitions_of
-from kcli.reassignments.plans.partition_status import log_dir_statuses, replicas_if_cancelled
-from kcli.reassignments.runs import live_entry, render_runs, stopping
-from kcli.reassignments.runs.journal import recent_entries, record_cancellation
-from kcli.reassignments.runs.log_dir_moves import cancel_log_dir_moves, log_dir_moves_in_progress
-from kcli.reassignments.runs.output import with_kafka_errors
-from kcli.reassignments.runs.plan.cancellations import below_min_isr_if_cancelled
-from kcli.reassignments.runs.plan.entries import previous_orders
-from kcli.reassignments.runs.stop_requests import Stopped, StopRequests
-from kcli.reassignments.runs.throttles import ClearedThrottles, clear_throttles, release_entries
+from kcli.reassignments.plans.partition_status import log_dir_statuses
+from kcli.reassignments.runs import render_runs
+from kcli.reassignments.runs.journal import record_cancellation
+from kcli.reassignments.runs.log_dir_moves import LogDirMoves, cancel_log_dir_moves
+from kcli.reassignments.runs.output import report_or_raise
 from kcli.report import Report
+from kcli.text.tables import wrapped_text
 from kcli.text.units import count_of
+from kcli.topics.plan.internal_topics import internal_last
 
 
-def cancel(
-    admin: Admin, plan: ReassignmentPlan, timeout_ms: int, *, preserve_throttles: bool, controllers: bool
-) -> Report:
-    """Cancel reassignments and moves between log directories, and clear the throttles.
+class Outcome(NamedTuple):
+    """How far a cancellation got. A step that it did not reach is None, and `failure` is what has ended it early."""
 
-    timeout_ms   how long moves between log directories may take to end
-    controllers  whether `admin` is connected to controllers
-    """
+    cancelled: Sequence[TopicPartition]
+    rejected: Mapping[TopicPartition, BrokerError]
+    log_dir_moves: Mapping[ReplicaKey, str] | None = None
+    clearing: Clearing | None = None
+    failure: Failure | None = None
+
+
+def cancel(admin: Admin, request: ReassignRequest, presentation: Presentation) -> Report:
+    plan = read_plan(request.reassignment_json_file)
+    timeout_ms = request.parse_timeout_ms()
+    if request.dry_run:
+        changes = render.planned_cancellations(_read_moves(admin, plan), _read_log_dir_moves(admin, plan))
+        return dry_runs.report(changes if request.preserve_throttles else [*changes, "clear the throttles of the plan"])
+    guard.approve_change()  # it may wait for the user, so the cluster is read afterwards
+    outcome = _cancel(admin, plan, _read_moves(admin, plan), request, timeout_ms)
+    return _report(outcome, request, presentation)
+
+
+def _read_moves(admin: Admin, plan: ReassignmentPlan) -> list[Reassignment]:
     partitions = {target.topic_partition for target in plan.targets}
-    moves = [move for move in admin.list_partition_reassignments() if move.topic_partition in partitions]
-    data, error = _cancel_reassignments(admin, plan, moves, controllers=controllers)
-    if error:
-        return Report(error, data, failed=True)
-    log_dirs = queries.describe_log_dirs(admin, {broker for _, _, broker in plan.directories})
-    present_directories = {
-        status.replica: status.current
-        for status in log_dir_statuses(plan.directories, log_dirs)
-        if status.moving and status.current is not None
-    }
-    if present_directories:
-        cancel_log_dir_moves(admin, present_directories, timeout_ms, is_shown=True)
-        data["logDirMoves"] = render.log_dir_moves_data(present_directories)
-    else:
-        print_result(render.NO_MOVES, nl=preserve_throttles or options.shows_terminal_view(), text_only=True)
-    if preserve_throttles:
-        return Report("", data)
-    replicas = {broker for move in moves for broker in move.replicas}
-    cleared = clear_throttles(admin, plan, controllers=controllers, replicas=replicas)
-    return Report("", {**data, "clearedThrottles": cleared.data}, cleared.remaining)
+    return [move for move in admin.list_partition_reassignments() if move.topic_partition in partitions]
 
 
-def planned_cancellation(admin: Admin, plan: ReassignmentPlan, *, preserve_throttles: bool) -> Report:
-    """The dry run of `cancel`."""
-    partitions = {target.topic_partition for target in plan.targets}
-    changes = _cancellations(
-        move for move in admin.list_partition_reassignments() if move.topic_partition in partitions
-    )
-    log_dirs = queries.describe_log_dirs(admin, {broker for _, _, broker in plan.directories})
+def _read_log_dir_moves(admin: Admin, plan: ReassignmentPlan) -> dict[ReplicaKey, str]:
+    """Return the plan's replicas that are moving between log directories, each with the directory that it leaves."""
+    log_dirs = queries.describe_log_dirs(admin, {replica.broker for replica in plan.directories})
     statuses = log_dir_statuses(plan.directories, log_dirs)
-    changes += _log_dir_cancellations(status.replica for status in statuses if status.moving)
-    return dry_runs.report(changes if preserve_throttles else [*changes, "clear the throttles of the plan"])
+    return {status.replica: status.current for status in statuses if status.moving and status.current is not None}
 
 
-def _cancellations(moves: Iterable[Reassignment]) -> list[str]:
-    return [f"cancel the move of {move.topic_partition}" for move in moves if move.adding or move.removing]
+def _cancel(
+    admin: Admin, plan: ReassignmentPlan, moves: Sequence[Reassignment], request: ReassignRequest, timeout_ms: float
+) -> Outcome:
+    """Take the steps of Kafka's tool until one fails. The reassignments come first, so that no broker delays them."""
+    outcome = _cancel_reassignments(admin, moves)
+    if outcome.rejected:
+        return outcome
+    try:
+        if outcome.cancelled:
+            cluster = admin.describe_cluster(controllers=request.controllers)
+            record_cancellation(cluster.id, {target.topic_partition for target in plan.targets})
+        relocating = _read_log_dir_moves(admin, plan)
+        ended = cancel_log_dir_moves(admin, relocating, timeout_ms) if relocating else LogDirMoves()
+        if ended.failure:
+            return outcome._replace(log_dir_moves=ended.started or None, failure=ended.failure)
+        outcome = outcome._replace(log_dir_moves=ended.started)
+        if request.preserve_throttles:
+            return outcome
+        clearing = _clear_throttles(admin, plan, moves, controllers=request.controllers)
+    except Failure as failure:
+        return outcome._replace(failure=failure)
+    return outcome._replace(clearing=clearing, failure=clearing.failure)
 
 
-def _log_dir_cancellations(replicas: Iterable[ReplicaKey]) -> list[str]:
-    return [
-        f"cancel the move of {topic}-{partition} between the log directories of broker {broker}"
-        for topic, partition, broker in replicas
-    ]
+def _cancel_reassignments(admin: Admin, moves: Sequence[Reassignment]) -> Outcome:
+    active = sorted(move.topic_partition for move in moves if move.adding or move.removing)
+    responses = admin.alter_partition_reassignments(dict.fromkeys(active)) if active else {}
+    rejected = {partition: error for partition, error in responses.items() if error is not None}
+    return Outcome([partition for partition in active if partition not in rejected], rejected)
 
 
-def _cancel_reassignments(
-    admin: Admin, plan: ReassignmentPlan, moves: Iterable[Reassignment], *, controllers: bool
-) -> tuple[dict[str, object], str]:
-    """Cancel the plan's active reassignments.
-
-    Return the report data, and the error text for any rejected partitions.
-    """
-    partitions = {target.topic_partition for target in plan.targets}
-    active = {
-        move.topic_partition for move in moves if move.topic_partition in partitions and (move.adding or move.removing)
-    }
-    responses = admin.alter_partition_reassignments(dict.fromkeys(sorted(active))) if active else {}
-    rejected = {partition: rejection for partition, rejection in responses.items() if rejection is not None}
-    data: dict[str, object] = {
-        "action": "cancel",
-        "cancelled": [render.partition_data(partition) for partition in sorted(active - rejected.keys())],
-        "failed": render.rejections_data(rejected),
-        "logDirMoves": [],
-        "clearedThrottles": None,
-    }
-    if rejected:
-        return data, f"{render.not_cancelled(rejected)}\n"
-    if active:
-        record_cancellation(admin.describe_cluster(controllers=controllers).id, partitions)
-    print_result(render.cancelled(active), nl=False, text_only=True)
-    return data, ""
-
-
-@click.command(cls=options.Tool, examples="kcli reassign stop")
-@options.dry_run
-@options.yes
-@options.connection
-@options.output
-@with_kafka_errors
-def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
-    """Cancel all reassignments in progress, whoever started them. Partitions keep their original replicas.
-
-    A run of 'apply' on this machine ends first, so that it starts no further batch.
-    """
-    runs = live_entry.running_entries(admin.cluster_id())
-    moves = stopping.active_moves(admin)
-    relocating = log_dir_moves_in_progress(admin)
-    half_stopped = stopping.half_stopped_partitions(admin)
-    changes = [f"stop the run {run.id}" for run in runs]
-    changes += [*_cancellations(moves), *_log_dir_cancellations(relocating)]
-    changes += [f"restore the order of the replicas of {partition}" for partition in half_stopped]
-    _warn_of_min_isr(admin, moves)
-    if dry_run:
-        return dry_runs.report([*changes, "clear the throttles"] if changes else [])
-    if not changes:
-        lists = dict.fromkeys(("cancelled", "failed", "logDirMoves"), ())
-        # The moves of an interrupted run may have ended by themselves.
-        cleared = release_entries(admin, recent_entries(admin.cluster_id()))
-        text = "No partition is moving.\n" + (render.unthrottled(cleared.places) if cleared.data else "")
-        return Report(text, {"action": "cancel", **lists, "clearedThrottles": cleared.data}, cleared.remaining)
-    orders = previous_orders(
-        recent_entries(admin.cluster_id()), {move.topic_partition: replicas_if_cancelled(move) for move in moves}
+def _clear_throttles(
+    admin: Admin, plan: ReassignmentPlan, moves: Sequence[Reassignment], *, controllers: bool
+) -> Clearing:
+    sources = {broker for move in moves for broker in move.replicas}
+    planned = (
+        plan_throttles.read_at_controllers(admin, plan, sources) if controllers else plan_throttles.read(admin, plan)
     )
-    lines = [f"  the run {run.id} ends" for run in runs]
-    lines += [f"  {move.topic_partition} stays on {','.join(map(str, orders[move.topic_partition]))}" for move in moves]
-    lines += [
-        f"  {replica.topic_partition} stays in {path} on broker {replica.broker}"
-        for replica, path in relocating.items()
-    ]
-    lines += [f"  {partition} gets the former order of its replicas" for partition in half_stopped]
-    topics = {move.topic for move in moves} | {topic for topic, _, _ in relocating}
-    subject = confirmation.Subject(admin, topics | {topic for topic, _ in half_stopped})
-    confirmation.confirm_plan(lines, "Cancel these reassignments?", yes=yes, subject=subject)
-    if runs:
-        moves, relocating = stopping.stop_runs(admin, runs, moves, relocating)
-        print_message(f"Stopped the run {few_of([run.id for run in runs])}.")
-    stop = stopping.begin_stop(admin, moves, relocating, half_stopped)
-    with StopRequests() as stop_requests:
-        try:
-            stop.run.complete(stop_requests, stopping.INTERVAL_MS)
-        except Stopped as stopped:
-            raise Failure(
-                "Interrupted: partitions may still be moving", "Repeat the command.", stopped.exit_code
-            ) from None
-        return _stop_report(stop, stop.end(admin), moves, relocating)
+    return plan_throttles.clear(admin, planned)
 
 
-def _warn_of_min_isr(admin: Admin, moves: Collection[Reassignment]) -> None:
-    if topics := sorted({move.topic for move in moves}):
-        partitions = partitions_of(admin.describe_topics(topics))
-        if endangered := below_min_isr_if_cancelled(moves, partitions, queries.min_in_sync_replicas(admin, topics)):
-            print_message(f"Warning: {render_runs.below_min_isr(endangered)}")
-
-
-def _stop_report(
-    stop: stopping.Stop, cleared: ClearedThrottles, moves: Iterable[Reassignment], relocating: Mapping[ReplicaKey, str]
-) -> Report:
-    run = stop.run
-    cancelled = run.cancelled & {move.topic_partition for move in moves}
-    present_directories = {
-        replica: path for replica, path in relocating.items() if replica.topic_partition in run.cancelled
-    }
-    rejected = run.rejected_cancellations
+def _report(outcome: Outcome, request: ReassignRequest, presentation: Presentation) -> Report:
+    text = wrapped_text(_summary(outcome)) if presentation.is_terminal_view else _kafka_text(outcome, request)
     data = {
         "action": "cancel",
-        "cancelled": [render.partition_data(partition) for partition in sorted(cancelled)],
-        "failed": render.rejections_data(rejected),
-        "logDirMoves": render.log_dir_moves_data(present_directories),
-        "clearedThrottles": cleared.data,
+        "cancelled": [*map(render.partition_data, outcome.cancelled)],
+        "failed": render.rejections_data(outcome.rejected),
+        "logDirMoves": render.log_dir_moves_data(outcome.log_dir_moves or {}),
+        "clearedThrottles": outcome.clearing and outcome.clearing.cleared.data,
     }
-    text = render.cancelled(cancelled) if cancelled else ""
-    if present_directories:
-        text += f"Cancelled {count_of(len(present_directories), 'move')} between log directories.\n"
-    if stop.reordered:
-        text += f"Restored the order of the replicas of {count_of(len(stop.reordered), 'partition')}.\n"
-    text += f"{render.not_cancelled(rejected)}\n" if rejected else ""
-    text += render.unthrottled(cleared.places) if cleared.data else ""
-    # A failure to restore the order of the replicas does not undo a cancellation.
-    reasons = {partition: reason for partition, reason in run.state.failed.items() if partition not in rejected}
-    unstopped = {
-        partition: reason
-        for partition, reason in reasons.items()
-        if partition not in run.cancelled or partition in run.state.cancelling
-    }
-    notes = [
-        *render_runs.skipped_partitions(run.decision.skipped),
-        *render_runs.failures({partition: reasons[partition] for partition in reasons.keys() - unstopped.keys()}),
-        *cleared.notes,
-    ]
-    failures = (*render_runs.failures(unstopped), *cleared.remaining)
-    return Report(text, data, failures, failed=bool(rejected), advice="\n".join(notes) or None)
+    report = Report(text, data, failed=bool(outcome.rejected))
+    return report_or_raise(
+        plan_throttles.add_to_report(report, outcome.clearing, presentation), outcome.failure, presentation
+    )
+
+
+def _kafka_text(outcome: Outcome, request: ReassignRequest) -> str:
+    if outcome.rejected:
+        return f"{render.not_cancelled(outcome.rejected)}\n"
+    text = render.cancelled(outcome.cancelled)
+    if outcome.log_dir_moves is None:
+        return text
+    no_moves = f"{render.NO_MOVES}\n" if request.preserve_throttles else render.NO_MOVES
+    return text + (render.log_dir_moves_started(outcome.log_dir_moves) or no_moves)
+
+
+def _summary(outcome: Outcome) -> Iterator[str]:
+    if outcome.cancelled:
+        yield f"Cancelled the reassignment of {render_runs.names(sorted(outcome.cancelled, key=internal_last))}."
+    if outcome.log_dir_moves:
+        yield f"Cancelled {count_of(len(outcome.log_dir_moves), 'move')} between log directories."
+    for line in render_runs.failures({partition: error.message for partition, error in outcome.rejected.items()}):
+        yield f"Could not cancel {line}"
+    if not (outcome.cancelled or outcome.log_dir_moves or outcome.rejected or outcome.failure):
+        yield "No partition of the plan is moving."

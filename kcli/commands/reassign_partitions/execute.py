@@ -1,258 +1,241 @@
-"""--execute: start to move partitions to other brokers, and replicas to other log directories."""
+"""execute: start to move partitions to other brokers, and replicas to other log directories.
 
-from collections.abc import Collection, Iterable, Mapping
-from operator import itemgetter
+The requests are those of Kafka's tool, in its order: set the throttles, start the reassignments, move log directories.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from kcli import guard
 from kcli.changes.outcomes import is_rejection
 from kcli.client.admin import Admin
-from kcli.client.model import Cluster, Reassignment, TopicPartition
-from kcli.client.model.moves import ANY, ConfigKey, ReassignmentPlan, RecordedReassignment, TargetReplicas
-from kcli.command_line import dry_runs, suggestions
-from kcli.errors import Failure, few_of
-from kcli.printing import print_message, print_result
+from kcli.client.model import TopicPartition
+from kcli.client.model.moves import ReassignmentPlan, ReplicaKey
+from kcli.command_line import confirmation, dry_runs, prompts
+from kcli.command_line.suggestions import suggest_command
+from kcli.commands.reassign_partitions import previewing
+from kcli.commands.reassign_partitions.plan import execution as planning
+from kcli.commands.reassign_partitions.plan.execution import Execution
+from kcli.commands.reassign_partitions.plan_files import read_plan
+from kcli.commands.reassign_partitions.request import ReassignRequest
+from kcli.errors import BrokerError, Failure
+from kcli.presentation import Presentation
+from kcli.printing import print_result
 from kcli.reassignments import queries, render
-from kcli.reassignments.model import MAX_DISK, Replicas
-from kcli.reassignments.plans import checks, disk_order
-from kcli.reassignments.plans.partition_status import LogDirs, current_targets, replica_sizes, replicas_if_cancelled
-from kcli.reassignments.runs import journal
+from kcli.reassignments.layout import query_release
+from kcli.reassignments.plans import checks
+from kcli.reassignments.runs import journal, previews, render_runs, throttles
 from kcli.reassignments.runs.journal import JOURNAL
 from kcli.reassignments.runs.log_dir_moves import move_log_dirs
-from kcli.reassignments.runs.output import PlainFailure
-from kcli.reassignments.runs.plan.entries import continuation, resumed_entry, unreleased_claims
-from kcli.reassignments.runs.throttles import (
-    ClearedThrottles,
-    read_throttles,
-    release,
-    set_throttles,
-    warn_of_write_rates,
-)
+from kcli.reassignments.runs.output import PlainFailure, report_or_raise
+from kcli.reassignments.runs.plan.entries import unreleased_claims
+from kcli.reassignments.runs.plan.plan_preview import PlanLimits, PlanPreview
 from kcli.reassignments.throttles import throttle_claims, throttle_configs
 from kcli.reassignments.throttles.throttle_claims import Claims
 from kcli.report import Report
+from kcli.text.tables import wrapped_text
+from kcli.text.units import count_of
 
 
-class ExecuteOptions(NamedTuple):
-    """The options of --execute.
+class Outcome(NamedTuple):
+    """How far an execution got.
 
-    throttle, log_dir_throttle  bytes per second; negative: do not change the configs
-    timeout_ms                  how long moves between log directories may take to start
-    additional                  proceed even while other reassignments are in progress
-    allow_factor_change         proceed even if the replication factor changes
-    force                       proceed even if the plan is for another cluster, or the cluster has changed since
-    dry_run                     only check the plan, and show its moves
+    is_sent  whether the throttles were set, and the reassignments requested
+    failure  what has ended it early
+    entry    its id in the journal
+    notes    lines about throttles that could not be restored
     """
 
-    throttle: int = -1
-    log_dir_throttle: int = -1
-    timeout_ms: int = 10_000
-    additional: bool = False
-    allow_factor_change: bool = True
-    force: bool = False
-    dry_run: bool = False
+    is_sent: bool = False
+    started: Sequence[TopicPartition] = ()
+    rejected: Mapping[TopicPartition, BrokerError] = {}
+    log_dir_moves: Mapping[ReplicaKey, str] = {}
+    failure: Failure | None = None
+    entry: str | None = None
+    notes: Sequence[str] = ()
+
+    @property
+    def may_have_started(self) -> bool:
+        """Whether a partition may be moving. After a timeout, that is unknown."""
+        errors = [self.failure] if self.failure else self.rejected.values()
+        return self.is_sent and bool(self.started or not all(map(is_rejection, errors)))
 
 
-def execute(admin: Admin, plan: ReassignmentPlan, options: ExecuteOptions) -> Report:
-    """Execute a plan in the same steps as Kafka's tool. If a step fails, the earlier steps are not undone."""
-    checks.check_plan(plan)
-    if not options.dry_run:
-        guard.approve_change()  # it may wait for the user, so the cluster is read afterwards
+def execute(admin: Admin, request: ReassignRequest, presentation: Presentation) -> Report:
+    plan = read_plan(request.reassignment_json_file)
+    timeout_ms = request.parse_timeout_ms()
+    limits = previewing.parse_limits(request)
+    execution = _prepare(admin, plan, limits, request)
+    preview = previews.read_preview(admin, plan.targets, execution.cluster, execution.observed, execution.limits)
+    previewing.show_preview("Plan", preview, request, presentation)
+    _warn_of_other_moves(admin, execution)
+    if request.dry_run:
+        return _dry_run_report(execution, presentation)
+    if _confirm(preview, request, presentation):
+        execution = _unchanged(execution, _prepare(admin, plan, limits, request))
+    if presentation.is_text and not presentation.is_terminal_view:
+        # Scripts save this for a rollback, so it must be out before anything changes.
+        print_result(render.before(execution.current), nl=False)
+    outcome = _start(admin, execution, request, timeout_ms) if plan.targets else Outcome()
+    return _report(execution, preview, outcome, request, presentation)
+
+
+def _prepare(admin: Admin, plan: ReassignmentPlan, limits: PlanLimits, request: ReassignRequest) -> Execution:
+    """Read the cluster, and check the plan against it in the order of Kafka's tool. Raises Failure."""
+    if plan.targets or not plan.cluster_id:  # kcli writes an empty plan if nothing has to move
+        checks.check_plan(plan)
     moves = admin.list_partition_reassignments()
-    if moves and not options.additional:
+    if not request.additional and (planning.other_moves(plan, moves) if request.is_short_form else moves):
         raise PlainFailure(render.EXISTING)
     cluster = admin.describe_cluster()
-    alive = {broker.id for broker in cluster.brokers}
-    checks.check_brokers(plan, alive)
+    checks.check_brokers(plan, {broker.id for broker in cluster.brokers})
     topics = queries.describe_topics(admin, (target.topic for target in plan.targets))
     replicas = queries.current_replicas(plan, topics)
-    topic_ids = {topic.name: topic.id for topic in topics}
-    if not options.force:
-        _check_fit(plan, cluster, replicas, moves)
-    log_dirs = queries.log_dirs_of_replicas(
-        admin, cluster, (replicas[target.topic_partition] for target in plan.targets)
+    brokers = {broker for target in plan.targets for broker in (*target.replicas, *replicas[target.topic_partition])}
+    observed = previews.observe(admin, cluster, topics, moves, brokers)
+    if not request.force:
+        planning.check_fit(plan, cluster, observed)
+        if observed.controller.cordoned and (request.is_short_form or request.dry_run):
+            planning.check_cordons(plan, observed, query_release(admin))
+    checks.check_log_dirs(plan, observed.log_dirs)
+    return planning.plan_execution(plan, cluster, observed, previewing.with_default_throttle(limits, request, observed))
+
+
+def _warn_of_other_moves(admin: Admin, execution: Execution) -> None:
+    """With --additional, the throttle also limits the reassignments outside the plan."""
+    if execution.limits.rate is not None:
+        moves = planning.other_moves(execution.plan, execution.observed.moves.values())
+        throttles.warn_of_write_rates(admin, throttle_configs.replication_routes(moves, (), {}), execution.limits.rate)
+
+
+def _confirm(preview: PlanPreview, request: ReassignRequest, presentation: Presentation) -> bool:
+    """Prompt for a typed plan with warnings, and for a protected cluster. Return whether there was a prompt."""
+    if preview.warnings and presentation.is_terminal_view and prompts.is_typed():
+        confirmation.confirm_plan((), "Execute this plan?", yes=request.yes)
+    guard.approve_change()
+    return prompts.was_confirmed()
+
+
+def _unchanged(confirmed: Execution, fresh: Execution) -> Execution:
+    if not fresh.has_same_effects(confirmed):
+        raise confirmation.changed_meanwhile("The partitions of the plan were changed")
+    return fresh
+
+
+def _start(admin: Admin, execution: Execution, request: ReassignRequest, timeout_ms: float) -> Outcome:
+    """Journal the plan and send it. If nothing of a first attempt has started, withdraw its throttles and entry."""
+    plan = execution.plan
+    observed = execution.observed
+    history = journal.recent_entries(execution.cluster.id)
+    others = throttle_claims.other_throttles(observed.moves.values(), observed.configs)
+    claims = throttle_claims.claim_values(execution.throttles, observed.configs, unreleased_claims(history), others)
+    entry = journal.new_entry(
+        "execute", execution.cluster.id, plan.targets, execution.rollback_targets, observed.topic_ids
     )
-    other_brokers = {broker for target in plan.targets for broker in target.replicas} - {*log_dirs}
-    log_dirs = {**log_dirs, **queries.describe_log_dirs(admin, other_brokers)}
-    checks.check_log_dirs(plan, log_dirs)
-    _warn_of_full_disks(plan, replicas, log_dirs)
-    if options.dry_run:
-        return dry_runs.report(render.planned_moves(plan.targets, replicas))
-    current = current_targets(plan.targets, replicas, log_dirs)
-    print_result(render.before(current), nl=False, text_only=True)
-    if options.throttle >= 0:
-        warn_of_write_rates(admin, throttle_configs.replication_routes(moves, plan.targets, replicas), options.throttle)
-    values = _throttle_values(plan, moves, replicas, options)
-    claims = _claims(admin, cluster, moves, values)
-    recorded = journal.new_entry("execute", cluster.id, plan.targets, _previous_targets(current, moves), topic_ids)
-    rate = options.throttle if options.throttle >= 0 else None
-    recorded = recorded._replace(throttle=rate, claims=claims)
-    earlier = _earlier_attempt(plan, recorded, moves)
-    entry = journal.save(recorded if earlier is None else _continued(earlier, recorded))
-    is_sent = False
+    entry = entry._replace(throttle=execution.limits.rate, claims=claims)
+    earlier = planning.earlier_attempt(plan, entry, history, observed.moves)
+    entry_id = journal.save(entry if earlier is None else planning.continued(earlier, entry))
+    outcome = _send(admin, execution, request, timeout_ms)._replace(entry=entry_id)
+    return outcome if earlier or outcome.may_have_started else _withdraw(admin, plan, claims, outcome)
+
+
+def _send(admin: Admin, execution: Execution, request: ReassignRequest, timeout_ms: float) -> Outcome:
+    outcome = Outcome()
     try:
-        _set_throttles(admin, values, options, alive)
-        is_sent = True
+        throttles.set_throttles(admin, execution.throttles, execution.observed.controller.alive)
+        outcome = Outcome(is_sent=True)
         responses = admin.alter_partition_reassignments(
-            {target.topic_partition: target.replicas for target in plan.targets},
-            allow_factor_change=options.allow_factor_change,
+            {target.topic_partition: target.replicas for target in execution.plan.targets},
+            allow_factor_change=not request.disallow_replication_factor_change,
         )
+        rejected = {partition: error for partition, error in responses.items() if error is not None}
+        outcome = outcome._replace(started=sorted(responses.keys() - rejected.keys()), rejected=rejected)
+        moves = move_log_dirs(admin, {} if rejected else execution.plan.directories, timeout_ms)
     except Failure as failure:
-        # After a timeout, the reassignment may have started.
-        if earlier is None and (not is_sent or is_rejection(failure)):
-            _withdraw(admin, entry, plan, claims)
-        raise
-    rejected = {partition: rejection for partition, rejection in responses.items() if rejection is not None}
-    if earlier is None and len(rejected) == len(responses) and all(map(is_rejection, rejected.values())):
-        entry = _withdraw(admin, entry, plan, claims)
-    data = {
-        "action": "execute",
-        "clusterId": cluster.id,
-        "journal": entry,
-        "current": render.document(current),
-        "started": [render.partition_data(partition) for partition in sorted(responses) if partition not in rejected],
-        "failed": render.rejections_data(rejected),
-        "throttle": rate,
-        "logDirThrottle": options.log_dir_throttle if options.log_dir_throttle >= 0 else None,
-        "logDirMoves": [] if rejected else render.log_dir_moves_data(plan.directories),
-    }
-    if rejected:
-        advice = None
-        if started := responses.keys() - rejected.keys():
-            rollback = suggestions.suggest_command("reassign", "rollback", *filter(None, [entry]))
-            is_throttled = max(options.throttle, options.log_dir_throttle) >= 0
-            advice = render.partly_started(started, throttled=is_throttled, rollback_command=rollback)
-        return Report(f"{render.not_started(rejected)}\n", data, failed=True, advice=advice)
-    print_result(render.started([*responses]), nl=False, text_only=True)
-    if plan.directories:
-        move_log_dirs(admin, plan.directories, options.timeout_ms)
-    return Report("", data)
+        return outcome._replace(failure=failure)
+    return outcome._replace(log_dir_moves=moves.started, failure=moves.failure)
 
 
-def _earlier_attempt(
-    plan: ReassignmentPlan, entry: RecordedReassignment, moves: Iterable[Reassignment]
-) -> RecordedReassignment | None:
-    """Return the journal entry of an earlier --execute of this plan whose moves have begun, or None.
-
-    Only that entry has the original replica assignment.
-    """
-    earlier = resumed_entry(journal.recent_entries(entry.cluster_id), plan, None)
-    if earlier is None or earlier.action != "execute" or len(earlier.plan) != len(plan.targets):
-        return None
-    moving = {move.topic_partition for move in moves}
-    present = {target[:3] for target in entry.former}
-    has_begun = all(target.topic_partition in moving or target[:3] in present for target in plan.targets)
-    return earlier if has_begun and earlier.topic_ids == entry.topic_ids else None
-
-
-def _continued(earlier: RecordedReassignment, entry: RecordedReassignment) -> RecordedReassignment:
-    throttle = earlier.throttle if entry.throttle is None else entry.throttle
-    claims = {**earlier.claims, **entry.claims}
-    return continuation(earlier, entry, is_same_plan=True)._replace(throttle=throttle, claims=claims)
-
-
-def _check_fit(
-    plan: ReassignmentPlan, cluster: Cluster, replicas: Mapping[TopicPartition, Replicas], moves: Iterable[Reassignment]
-) -> None:
-    """Raise Failure if the plan is for another cluster, or if its partitions have changed since it was made."""
-    checks.check_cluster(plan, cluster.id)
-    without_moves = {move.topic_partition: replicas_if_cancelled(move) for move in moves}
-    changed = checks.changed_partitions(plan, {**replicas, **without_moves})
-    if changed:
-        raise checks.stale_plan(changed)
-
-
-def _warn_of_full_disks(plan: ReassignmentPlan, replicas: Mapping[TopicPartition, Replicas], log_dirs: LogDirs) -> None:
-    """Warn if starting all moves at once could overfill a disk. Like Kafka's tool, --execute starts them regardless."""
-    spaces = disk_order.disk_spaces(log_dirs)
-    max_disk = plan.max_disk or MAX_DISK
-    sizes = {
-        replica.topic_partition: size for replica, size in sorted(replica_sizes(log_dirs).items(), key=itemgetter(1))
-    }
-    total = sum(sizes.get(target.topic_partition, 0) for target in plan.targets)
-    if all(total <= space.room(max_disk) for space in spaces.values()):
-        return
-    uses = disk_order.disk_uses(plan.targets, replicas, sizes, log_dirs)
-    if full_disks := disk_order.overfilled_at_once(uses, spaces, max_disk):
-        described = few_of([disk.describe(max_disk) for disk in full_disks], "; ")
-        print_message(f"Warning: with all reassignments running at once, {described}.")
-        print_message("'kcli reassign apply' starts each reassignment only when there is enough disk space.")
-
-
-def _previous_targets(current: Iterable[TargetReplicas], moves: Iterable[Reassignment]) -> tuple[TargetReplicas, ...]:
-    """Return the assignment to roll back to: the current replicas, except those that a reassignment is still adding."""
-    before = {move.topic_partition: replicas_if_cancelled(move) for move in moves}
-    return tuple(
-        TargetReplicas(
-            *target.topic_partition, before[target.topic_partition], (ANY,) * len(before[target.topic_partition])
-        )
-        if target.topic_partition in before
-        else target
-        for target in current
-    )
-
-
-def _throttle_values(
-    plan: ReassignmentPlan,
-    moves: Iterable[Reassignment],
-    replicas: Mapping[TopicPartition, Replicas],
-    options: ExecuteOptions,
-) -> dict[ConfigKey, str]:
-    """Return the replication throttle configs that kafka-reassign-partitions.sh --execute would set.
-
-    They cover all reassignments in progress, and overwrite the topics' lists of throttled replicas.
-    """
-    values = dict[ConfigKey, str]()
-    if options.throttle >= 0:
-        routes = throttle_configs.replication_routes(moves, plan.targets, replicas)
-        values |= throttle_configs.extended_lists(routes, {})
-        values |= dict.fromkeys(
-            sorted(throttle_configs.rate_keys(throttle_configs.brokers_on(routes))), str(options.throttle)
-        )
-    if options.log_dir_throttle >= 0:
-        keys = throttle_configs.rate_keys(
-            {broker for _, _, broker in plan.directories}, [throttle_configs.DIRECTORY_RATE]
-        )
-        values |= dict.fromkeys(sorted(keys), str(options.log_dir_throttle))
-    return values
-
-
-def _claims(admin: Admin, cluster: Cluster, moves: Iterable[Reassignment], values: Mapping[ConfigKey, str]) -> Claims:
-    if not values:
-        return {}
-    brokers, topics = throttle_claims.places(values)
-    configs, _ = read_throttles(admin, {broker.id for broker in cluster.brokers}.intersection(brokers), topics)
-    earlier = unreleased_claims(journal.recent_entries(cluster.id))
-    return throttle_claims.claim_values(values, configs, earlier, throttle_claims.other_throttles(moves, configs))
-
-
-def _set_throttles(
-    admin: Admin, values: Mapping[ConfigKey, str], options: ExecuteOptions, alive: Collection[int]
-) -> None:
-    if options.throttle >= 0 or options.log_dir_throttle >= 0:
-        print_result(render.KEEP_VERIFYING, nl=False, text_only=True)
-    set_throttles(admin, values, alive)
-    if options.throttle >= 0:
-        print_result(render.throttled("inter-broker", options.throttle), nl=False, text_only=True)
-    if options.log_dir_throttle >= 0:
-        print_result(render.throttled("replica-alter-dir", options.log_dir_throttle), nl=False, text_only=True)
-
-
-def _withdraw(admin: Admin, entry: str | None, plan: ReassignmentPlan, claims: Claims) -> str | None:
-    """Restore the throttles after a reassignment failed to start.
-
-    Return its journal entry if some remain set, else None.
-    """
+def _withdraw(admin: Admin, plan: ReassignmentPlan, claims: Claims, outcome: Outcome) -> Outcome:
+    """Restore the throttles. The journal entry stays only if some of them remain set."""
     if claims:
         try:
-            cleared = release(admin, claims, {target.topic_partition for target in plan.targets})
+            cleared = throttles.release(admin, claims, {target.topic_partition for target in plan.targets})
         except Failure as failure:
-            cleared = ClearedThrottles(remaining=(f"The throttles may still be set: {failure.message}",), claims=claims)
-        for line in (*cleared.remaining, *cleared.notes):
-            print_message(line)
-        if cleared.claims and entry:
-            journal.record_claims(entry, cleared.claims)
-            JOURNAL.complete(entry, outcome="failed")
-            return entry
-    JOURNAL.forget(entry)
-    return None
+            outcome = outcome._replace(notes=[f"The throttles may still be set: {failure.message}"])
+        else:
+            outcome = outcome._replace(notes=[*cleared.remaining, *cleared.notes])
+            claims = cleared.claims
+    if claims and outcome.entry:
+        journal.record_claims(outcome.entry, claims)
+        JOURNAL.complete(outcome.entry, outcome="failed")
+        return outcome
+    JOURNAL.forget(outcome.entry)
+    return outcome._replace(entry=None)
+
+
+def _dry_run_report(execution: Execution, presentation: Presentation) -> Report:
+    replicas = {target.topic_partition: target.replicas for target in execution.current}
+    report = dry_runs.report(render.planned_moves(execution.plan.targets, replicas))
+    return report._replace(text="") if presentation.is_terminal_view else report
+
+
+def _report(
+    execution: Execution, preview: PlanPreview, outcome: Outcome, request: ReassignRequest, presentation: Presentation
+) -> Report:
+    if presentation.is_terminal_view:
+        text = wrapped_text(_summary(execution, preview, outcome, request.reassignment_json_file))
+    else:
+        text = "".join(_kafka_text(execution.limits, outcome)) if execution.plan.targets else "Nothing has to move.\n"
+    data = {
+        "action": "execute",
+        "clusterId": execution.cluster.id,
+        "journal": outcome.entry,
+        "current": render.document(execution.current),
+        "started": [*map(render.partition_data, outcome.started)],
+        "failed": render.rejections_data(outcome.rejected),
+        "throttle": execution.limits.rate,
+        "logDirThrottle": execution.limits.log_dir_rate,
+        "logDirMoves": render.log_dir_moves_data(outcome.log_dir_moves),
+    }
+    report = Report(text, data, failed=bool(outcome.rejected), advice="\n".join(_notes(execution, outcome)))
+    return report_or_raise(report, outcome.failure, presentation)
+
+
+def _kafka_text(limits: PlanLimits, outcome: Outcome) -> Iterator[str]:
+    rates = {"inter-broker": limits.rate, "replica-alter-dir": limits.log_dir_rate}
+    if throttled := [render.throttled(kind, rate) for kind, rate in rates.items() if rate is not None]:
+        yield render.KEEP_VERIFYING
+        yield from throttled if outcome.is_sent else ()
+    if outcome.rejected:
+        yield f"{render.not_started(outcome.rejected)}\n"
+    elif outcome.started:
+        yield render.started(outcome.started)
+    yield render.log_dir_moves_started(outcome.log_dir_moves)
+
+
+def _summary(execution: Execution, preview: PlanPreview, outcome: Outcome, plan_file: str) -> Iterator[str]:
+    for line in render_runs.failures({partition: error.message for partition, error in outcome.rejected.items()}):
+        yield f"Could not start {line}"
+    if outcome.rejected or not outcome.started:
+        return
+    # A plan from standard input has no file to verify, but `apply` adopts its moves.
+    watch = ("apply", outcome.entry) if plan_file == "-" and outcome.entry else ("verify", plan_file, "--wait")
+    if preview.moves:
+        yield f"Started the reassignment of {count_of(len(preview.moves), 'partition')}."
+    if preview.moves or execution.throttles:
+        purpose = "Watch it, and then clear the throttle" if execution.throttles else "Watch it"
+        yield f"{purpose}: {suggest_command('reassign', *watch)}"
+    if preview.moves and outcome.entry:
+        yield f"Roll it back: {suggest_command('reassign', 'rollback', outcome.entry)}"
+    elif preview.moves:
+        yield render.before(execution.current)
+
+
+def _notes(execution: Execution, outcome: Outcome) -> Iterator[str]:
+    throttled = throttle_claims.places(execution.throttles).brokers if outcome.is_sent else ()
+    yield from render.unthrottled_dead_brokers(throttled, execution.observed.controller.alive)
+    yield from outcome.notes
+    if outcome.rejected and outcome.started:
+        rollback = suggest_command("reassign", "rollback", *filter(None, [outcome.entry]))
+        yield render.partly_started(outcome.started, throttled=bool(execution.throttles), rollback_command=rollback)

@@ -1,67 +1,128 @@
-"""--generate: propose new replicas for the partitions of topics."""
+"""generate: propose new replicas for the partitions of topics."""
 
 import random
-from collections.abc import Sequence
+from collections.abc import Collection
+from typing import NamedTuple
 
 from kcli.brokers.offered import require_replicas
+from kcli.changes.optional_reads import Unknown, if_available
 from kcli.client.admin import Admin
-from kcli.client.model.moves import ReassignmentPlan
+from kcli.client.model import Cluster, Topic
+from kcli.client.model.moves import ReassignmentPlan, TargetReplicas
+from kcli.command_line.suggestions import suggest_command
+from kcli.commands.reassign_partitions import previewing
 from kcli.commands.reassign_partitions.plan import assignment
 from kcli.commands.reassign_partitions.plan_files import read_document, write_plan
+from kcli.commands.reassign_partitions.request import ReassignRequest
+from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.reassignments import queries, render
 from kcli.reassignments.plans.documents import is_valid_topics_document, parse_topics
 from kcli.reassignments.plans.partition_status import current_targets, replicas_by_partition
+from kcli.reassignments.runs import previews
+from kcli.reassignments.runs.plan.observation import Observation
+from kcli.reassignments.runs.plan.plan_preview import PlanLimits, PlanPreview
 from kcli.report import Report
+from kcli.text.tables import wrapped_text
 
 NOT_JSON = "The input string is not a valid JSON"
 TOPICS_EXAMPLE = 'Expected format: {"topics": [{"topic": "orders"}], "version": 1}'
+SEEDS = 100_000  # a random seed is short, because the user may type it to get the same plan again
 
 
-def generate(
-    admin: Admin,
-    *,
-    topic_names: Sequence[str],
-    topics_file: str | None,
-    broker_list: str | None,
-    plan_file: str | None,
-    seed: int | None,
-    rack_aware: bool,
-) -> Report:
-    """Propose new replicas.
+class Selection(NamedTuple):
+    """What to move, and where.
 
-    topic_names, topics_file  the topics to move; without either, all topics that are not internal
-    broker_list               None: all live brokers
-    plan_file                 also write the plan there, with the id of the cluster
-    seed                      the same seed gives the same plan
+    topics      None: all that are not internal
+    partitions  empty: all partitions of each topic
+    brokers     the value of --broker-list or --replicas; None: all live brokers
     """
-    document = None
-    if topics_file is not None:
-        document = read_document(topics_file, "topics-to-move", NOT_JSON, is_valid_topics_document)
-    selected_brokers = None if broker_list is None else assignment.parse_broker_list(broker_list)
-    if topic_names:
-        topics = queries.describe_topics(admin, topic_names)
-    elif document is None:
-        topics = tuple(topic for topic in admin.describe_topics() if not topic.internal)
-    else:
-        topics = queries.describe_topics(admin, parse_topics(document))
-        if not topics:
-            print_message(f"{topics_file} lists no topics. {TOPICS_EXAMPLE}")
-    require_replicas(topics, "kcli cannot plan a reassignment")
-    replicas = replicas_by_partition(topics)
+
+    topics: tuple[str, ...] | None
+    partitions: frozenset[int]
+    brokers: tuple[int, ...] | None
+    seed: int
+
+
+def generate(admin: Admin, request: ReassignRequest, presentation: Presentation) -> Report:
+    selection = _parse_selection(request)
+    topics = _read_topics(admin, selection)
     cluster = admin.describe_cluster()
-    for broker in sorted({*(selected_brokers or ())} - {broker.id for broker in cluster.brokers}):
-        print_message(f"Broker {broker} is not used: it is not in the cluster, or not alive.")
-    log_dirs = queries.log_dirs_of_replicas(admin, cluster, replicas.values())
-    brokers = assignment.usable_brokers(cluster.brokers, selected_brokers, rack_aware=rack_aware)
-    proposed = tuple(sorted(assignment.propose(topics, brokers, random.Random(seed).randrange)))
-    current = current_targets(proposed, replicas, log_dirs)
-    if plan_file is not None:
-        write_plan(plan_file, ReassignmentPlan(proposed, cluster.id, replicas))
+    observed = _observe(admin, cluster, topics, selection)
+    targets = _propose(request, selection, topics, cluster, observed)
+    limits = previewing.with_default_throttle(PlanLimits(), request, observed)
+    preview = previews.read_preview(admin, targets, cluster, observed, limits)
+    if request.plan_file is not None:
+        previous = {partition: observed.replicas(partition) for partition in observed.partitions}
+        write_plan(request.plan_file, ReassignmentPlan(targets, cluster.id, previous))
+
+    previewing.show_preview("Proposal", preview, request, presentation)
+    current = current_targets(targets, replicas_by_partition(topics), observed.log_dirs)
     data = {
         "action": "generate",
         "clusterId": cluster.id,
         "current": render.document(current),
-        "proposed": render.document(proposed),
+        "proposed": render.document(targets),
     }
-    return Report(render.generated(current, proposed), data)
+    if presentation.is_terminal_view:
+        return Report(wrapped_text(_next_steps(request, selection, preview, observed.controller.alive)), data)
+    return Report(render.generated(current, targets), data)
+
+
+def _parse_selection(request: ReassignRequest) -> Selection:
+    path = request.topics_to_move_json_file
+    document = None if path is None else read_document(path, "topics-to-move", NOT_JSON, is_valid_topics_document)
+    broker_list = request.broker_list if request.replicas is None else request.replicas
+    brokers = None if broker_list is None else assignment.parse_broker_list(broker_list)
+    topics = tuple(name for names in request.topic for name in names.split(",")) or None
+    if document is not None and not (topics := parse_topics(document)):
+        print_message(f"{path} lists no topics. {TOPICS_EXAMPLE}")
+    seed = random.randrange(SEEDS) if request.seed is None else request.seed
+    return Selection(topics, assignment.parse_partitions(request.partition), brokers, seed)
+
+
+def _read_topics(admin: Admin, selection: Selection) -> list[Topic]:
+    if selection.topics is None:
+        topics = tuple(topic for topic in admin.describe_topics() if not topic.internal)
+    else:
+        topics = queries.describe_topics(admin, selection.topics)
+    require_replicas(topics, "kcli cannot plan a reassignment")
+    return [assignment.with_partitions(topic, selection.partitions) for topic in topics]
+
+
+def _observe(admin: Admin, cluster: Cluster, topics: Collection[Topic], selection: Selection) -> Observation:
+    # Unlike the other actions, this one works on clusters that do not list their reassignments.
+    moves = if_available(admin, admin.list_partition_reassignments)
+    candidates = {*(selection.brokers or (broker.id for broker in cluster.brokers))}
+    brokers = candidates.union(*replicas_by_partition(topics).values())
+    return previews.observe(admin, cluster, topics, () if isinstance(moves, Unknown) else moves, brokers)
+
+
+def _propose(
+    request: ReassignRequest, selection: Selection, topics: Collection[Topic], cluster: Cluster, observed: Observation
+) -> tuple[TargetReplicas, ...]:
+    alive = observed.controller.alive
+    if request.replicas is not None:
+        return assignment.assign(topics, selection.brokers or (), alive)
+    selected = {*(selection.brokers or alive)}
+    # Kafka's tool proposes cordoned brokers, although the controller rejects them.
+    cordoned = selected.intersection(observed.controller.cordoned if request.is_short_form else ())
+    for broker in sorted(selected.difference(alive) | cordoned):
+        reason = "cordoned" if broker in cordoned else "not in the cluster, or not alive"
+        print_message(f"Broker {broker} is not used: it is {reason}.")
+    brokers = assignment.usable_brokers(cluster.brokers, selected - cordoned, rack_aware=not request.disable_rack_aware)
+    return tuple(sorted(assignment.propose(topics, brokers, random.Random(selection.seed).randrange)))
+
+
+def _next_steps(
+    request: ReassignRequest, selection: Selection, preview: PlanPreview, alive: Collection[int]
+) -> list[str]:
+    if request.plan_file is None:
+        seed = f"--seed {selection.seed} " if request.seed is None and request.replicas is None else ""
+        return [f"To save this plan, add: {seed}--plan-file plan.json"] if preview.moves else []
+    saved = f"Saved the plan to {request.plan_file}."
+    if not preview.moves:
+        return [saved]
+    # Like Kafka's tool, `execute` rejects a plan with a dead broker.
+    action = "execute" if all(broker in alive for move in preview.moves for broker in move.after) else "apply"
+    return [saved, f"Start it with: {suggest_command('reassign', action, request.plan_file)}"]

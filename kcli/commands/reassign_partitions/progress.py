@@ -10,9 +10,14 @@ from kcli.errors import Failure
 from kcli.reassignments import queries
 from kcli.reassignments.plans.copies import Copy
 from kcli.reassignments.plans.partition_status import leaders_by_partition
-from kcli.reassignments.runs import throttles
+from kcli.reassignments.runs import render_runs, throttles
+from kcli.reassignments.runs.output import ProgressBar
 from kcli.reassignments.runs.plan.progress import ProgressMeter, sizes_at
+from kcli.reassignments.runs.run import monotonic_ms
 from kcli.reassignments.throttles import throttle_claims
+from kcli.text.units import count_of
+
+POLL_S = 0.5
 
 
 class MovesProgress:
@@ -38,6 +43,24 @@ class MovesProgress:
         except Failure as failure:
             self.problem = failure.message
             return None
+
+    def describe(self, moves: Sequence[Reassignment]) -> str:
+        """Measure the progress, and return it as a sentence."""
+        measured = self.measure(moves, monotonic_ms())
+        return render_runs.progress(measured) if measured else self._unknown_progress(moves)
+
+    def update(self, bar: ProgressBar, moves: Sequence[Reassignment]) -> None:
+        """Measure and show the progress, if the bar is due for an update."""
+        now_ms = monotonic_ms()
+        if not (moves and bar.is_line_due(now_ms)):
+            return
+        if measured := self.measure(moves, now_ms):
+            bar.update(measured, now_ms)
+        else:
+            bar.update_text(self._unknown_progress(moves), now_ms)
+
+    def _unknown_progress(self, moves: Sequence[Reassignment]) -> str:
+        return f"{count_of(len(moves), 'partition')} moving; the bytes are unknown: {self.problem}"
 
     def _measure(self, moves: Sequence[Reassignment], now_ms: int) -> PlanProgress | None:
         admin = self._admin

@@ -11,7 +11,7 @@ MODULES = {
     "snapshot": "snapshot",
     "apply": "apply",
     "throttle": "throttle",
-    "stop": "cancel",
+    "stop": "stop",
     "history": "rollback",
     "rollback": "rollback",
     "unthrottle": "rollback",

@@ -9,10 +9,13 @@ from kcli.client.admin import Admin
 from kcli.client.model.moves import RecordedReassignment
 from kcli.command_line import dry_runs, options
 from kcli.errors import Failure
+from kcli.printing import print_message
+from kcli.reassignments import render
 from kcli.reassignments.runs import journal, live_entry, throttles
 from kcli.reassignments.runs.apply_options import RATE_ADVICE
 from kcli.reassignments.runs.log_dir_moves import log_dir_moves_in_progress
 from kcli.reassignments.runs.plan.entries import unreleased_claims
+from kcli.reassignments.throttles import throttle_claims
 from kcli.reassignments.throttles.throttle_claims import OtherThrottles, claim_values
 from kcli.reassignments.throttles.throttle_configs import (
     DIRECTORY_RATE,
@@ -64,6 +67,8 @@ def throttle(admin: Admin, rate: str, dry_run: bool) -> Report:
     _record_throttle(entries, {**lists, **rates}, configs, bytes_per_s)
     changed_lists = {config: text for config, text in lists.items() if parse_list(text) != parse_list(configs[config])}
     throttled = throttles.set_throttles(admin, {**changed_lists, **rates}, alive)
+    for line in render.unthrottled_dead_brokers(throttle_claims.places(rates).brokers, alive):
+        print_message(line)
     throttles.warn_of_write_rates(admin, routes, bytes_per_s)
     text = f"The throttle is {format_size(bytes_per_s)}/s now, for {count_of(count, 'moving partition')}.\n"
     data = {"action": "throttle", "throttle": bytes_per_s, "brokers": sorted(throttled), "partitions": count}

@@ -1,17 +1,24 @@
-"""--verify and --list: how far reassignments have progressed."""
+"""verify: the status of a plan. Once no reassignment of the cluster is in progress, the throttles are cleared."""
 
 import math
-import time
-from collections.abc import Sequence
+from collections.abc import Iterator
 from typing import NamedTuple
 
+from kcli import guard
 from kcli.client.admin import Admin
 from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import CopyProgress, DirectoryMoveStatus, MoveStatus, ReassignmentPlan
-from kcli.commands.reassign_partitions.progress import MovesProgress
+from kcli.command_line import protection
+from kcli.command_line.suggestions import suggest_command
+from kcli.commands.reassign_partitions import plan_throttles
+from kcli.commands.reassign_partitions.plan_files import read_plan
+from kcli.commands.reassign_partitions.plan_throttles import Clearing, PlanThrottles
+from kcli.commands.reassign_partitions.progress import POLL_S, MovesProgress
+from kcli.commands.reassign_partitions.request import ReassignRequest
 from kcli.errors import FAILED, SUCCESS
 from kcli.polling import Polling
-from kcli.printing import print_message, print_result
+from kcli.presentation import Presentation
+from kcli.printing import print_result
 from kcli.reassignments import queries, render
 from kcli.reassignments.plans.partition_status import (
     leaders_by_partition,
@@ -19,30 +26,16 @@ from kcli.reassignments.plans.partition_status import (
     partition_statuses,
     replicas_by_partition,
 )
-from kcli.reassignments.runs import render_runs
-from kcli.reassignments.runs.output import ProgressBar
-from kcli.reassignments.runs.run import monotonic_ms
-from kcli.reassignments.runs.throttles import ClearedThrottles, clear_throttles, find_throttles, warn_of_throttles
+from kcli.reassignments.runs import journal, render_runs, throttles
+from kcli.reassignments.runs.output import ProgressBar, report_or_raise
 from kcli.report import Report
-from kcli.text.units import count_of
+from kcli.text.tables import wrapped_text
+from kcli.text.units import count_of, format_size
 
-IN_PROGRESS = 2  # the exit code of --strict
-POLL_S = 0.5
-
-
-class VerifyOptions(NamedTuple):
-    """The options of --verify.
-
-    strict      the exit code says: 0 done, 1 failed, 2 in progress
-    wait        wait until nothing of the plan is in progress any more
-    timeout_ms  how long to wait; None: without a limit
-    """
-
-    preserve_throttles: bool = False
-    strict: bool = False
-    wait: bool = False
-    timeout_ms: int | None = None
-    dry_run: bool = False
+# The exit codes of --strict and --wait, by the state of the plan.
+EXIT_CODES = {"done": SUCCESS, "failed": FAILED, "in progress": 2}
+# Brokers learn of the end of a move after the controller, so a wait believes in a failure only after this many reads.
+CONFIRMING_READS = 6
 
 
 class PlanStatus(NamedTuple):
@@ -53,82 +46,44 @@ class PlanStatus(NamedTuple):
     moves: tuple[Reassignment, ...]
 
     @property
-    def is_moving(self) -> bool:
-        return any(status.moving for status in self.partitions) or any(status.moving for status in self.replicas)
+    def state(self) -> str:
+        if any(status.moving for status in self.partitions) or any(status.moving for status in self.replicas):
+            return "in progress"
+        are_replicas_done = all(status.state == "completed" for status in self.replicas)
+        return "done" if are_replicas_done and all(status.done for status in self.partitions) else "failed"
 
     @property
-    def is_done(self) -> bool:
-        return all(status.done for status in self.partitions) and all(
-            status.state == "completed" for status in self.replicas
-        )
+    def own_moves(self) -> list[Reassignment]:
+        partitions = {status.topic_partition for status in self.partitions}
+        return [move for move in self.moves if move.topic_partition in partitions]
+
+    @property
+    def needs_throttles(self) -> bool:
+        return bool(self.moves) or not all(status.settled for status in self.replicas)
 
 
-def verify(admin: Admin, plan: ReassignmentPlan, options: VerifyOptions) -> Report:
-    """Show the status of a plan; clear the throttles if no reassignment of the cluster is in progress any more."""
-    status = _wait(admin, plan, options.timeout_ms) if options.wait else _status(admin, plan)
-    print_result(render.verified(status.partitions, status.replicas), nl=False, text_only=True)
-    progress = _copy_progress(admin, plan, status) if status.is_moving else None
-    cleared = ClearedThrottles()
-    advice = None
-    if not status.moves and all(replica.settled for replica in status.replicas) and not options.preserve_throttles:
-        if options.dry_run:
-            advice = _planned_clearing(admin, plan)
-        else:
-            cleared = clear_throttles(admin, plan)
-            warn_of_throttles(admin, cleared.places)
-    data = {
-        "action": "verify",
-        "state": "done" if status.is_done else "in progress" if status.is_moving else "failed",
-        "partitions": list(map(render.status_data, status.partitions)),
-        "replicas": list(map(render.log_dir_status_data, status.replicas)),
-        "progress": progress._asdict() if progress else None,
-        "clearedThrottles": cleared.data,
-    }
-    exit_code = SUCCESS if status.is_done or not options.strict else IN_PROGRESS if status.is_moving else FAILED
-    missing = [
-        TopicPartition(partition.topic, partition.partition)
-        for partition in status.partitions
-        if not partition.replicas
-    ]
-    return Report(
-        "", data, (*render.missing_partitions(missing), *cleared.remaining), exit_code=exit_code, advice=advice
-    )
+def verify(admin: Admin, request: ReassignRequest, presentation: Presentation) -> Report:
+    plan = read_plan(request.reassignment_json_file)
+    status = _wait(admin, plan, request.parse_timeout_ms(math.inf)) if request.waits else _read_status(admin, plan)
+    _show_status(status, presentation)
+    progress = _read_progress(admin, status) if status.state == "in progress" else None
+    planned = None if status.needs_throttles or request.preserve_throttles else plan_throttles.read(admin, plan)
+    if request.dry_run:
+        return _report(status, progress, None, request, presentation)._replace(advice=_planned_clearing(planned))
+    if status.state == "done":
+        journal.record_completion(admin.cluster_id(), plan)
+    clearing = plan_throttles.clear(admin, planned) if planned and _confirm_clearing(planned, request) else None
+    if clearing and not clearing.failure:
+        throttles.warn_of_throttles(admin, clearing.cleared.places)
+    return _report(status, progress, clearing, request, presentation)
 
 
-def _planned_clearing(admin: Admin, plan: ReassignmentPlan) -> str | None:
-    leftover = find_throttles(admin)
-    plan_topics = {target.topic for target in plan.targets}
-    places = leftover._replace(topics=tuple(topic for topic in leftover.topics if topic in plan_topics))
-    return "\n".join(f"Would {change}." for change in render.planned_releases(places)) or None
-
-
-def list_reassignments(admin: Admin, *, controllers: bool, watch: bool) -> Report:
-    """List the running reassignments. `controllers` says whether `admin` is connected to controllers."""
-    moves = admin.list_partition_reassignments()
-    print_result(render.listed(moves), nl=False, text_only=True)
-    progress = MovesProgress(admin)
-    with ProgressBar(is_requested=True) as bar:
-        if moves and bar.is_terminal and not (watch or controllers):
-            measured = progress.measure(moves, monotonic_ms())
-            print_message(render_runs.progress(measured) if measured else _unknown_progress(progress, moves))
-        while watch and moves:
-            _show_progress(bar, progress, () if controllers else moves)
-            time.sleep(POLL_S)
-            previous_moves = moves
-            moves = admin.list_partition_reassignments()
-            if moves != previous_moves:
-                print_result(render.listed(moves), nl=False, text_only=True)
-    if not moves and not controllers:
-        warn_of_throttles(admin)
-    return Report("", {"action": "list", "reassignments": list(map(render.reassignment_data, moves))})
-
-
-def _status(admin: Admin, plan: ReassignmentPlan) -> PlanStatus:
+def _read_status(admin: Admin, plan: ReassignmentPlan) -> PlanStatus:
     moves = admin.list_partition_reassignments()
     moves_by_partition = {move.topic_partition: move for move in moves}
     topics = sorted({target.topic for target in plan.targets if target.topic_partition not in moves_by_partition})
     replicas = replicas_by_partition(admin.describe_topics(topics)) if topics else {}
-    log_dirs = queries.describe_log_dirs(admin, {broker for _, _, broker in plan.directories})
+    log_dirs = queries.describe_log_dirs(admin, {replica.broker for replica in plan.directories})
     return PlanStatus(
         partition_statuses(plan.targets, moves_by_partition, replicas),
         log_dir_statuses(plan.directories, log_dirs),
@@ -136,35 +91,123 @@ def _status(admin: Admin, plan: ReassignmentPlan) -> PlanStatus:
     )
 
 
-def _wait(admin: Admin, plan: ReassignmentPlan, timeout_ms: int | None) -> PlanStatus:
-    polling = Polling(math.inf if timeout_ms is None else timeout_ms / 1000, POLL_S)
-    partitions = {target.topic_partition for target in plan.targets}
-    progress = MovesProgress(admin, partitions)
+def _wait(admin: Admin, plan: ReassignmentPlan, timeout_ms: float) -> PlanStatus:
+    polling = Polling(timeout_ms / 1000, POLL_S)
+    progress = MovesProgress(admin, {target.topic_partition for target in plan.targets})
+    failed_reads = 0
     with ProgressBar() as bar:
-        while (status := _status(admin, plan)).is_moving:
-            _show_progress(bar, progress, [move for move in status.moves if move.topic_partition in partitions])
-            if not polling.pause():
+        while (status := _read_status(admin, plan)).state != "done":
+            progress.update(bar, status.own_moves)
+            failed_reads = failed_reads + 1 if status.state == "failed" else 0
+            if failed_reads == CONFIRMING_READS or polling.has_timed_out():
                 break
+            admin.pause(POLL_S)
     return status
 
 
-def _show_progress(bar: ProgressBar, progress: MovesProgress, moves: Sequence[Reassignment]) -> None:
-    now_ms = monotonic_ms()
-    if not (moves and bar.is_line_due(now_ms)):
-        return
-    if measured := progress.measure(moves, now_ms):
-        bar.update(measured, now_ms)
-    else:
-        bar.update_text(_unknown_progress(progress, moves), now_ms)
-
-
-def _unknown_progress(progress: MovesProgress, moves: Sequence[Reassignment]) -> str:
-    return f"{count_of(len(moves), 'partition')} moving; the bytes are unknown: {progress.problem}"
-
-
-def _copy_progress(admin: Admin, plan: ReassignmentPlan, status: PlanStatus) -> CopyProgress:
-    """Return how much data the plan's reassignments have copied."""
-    partitions = {target.topic_partition for target in plan.targets}
-    moves = [move for move in status.moves if move.topic_partition in partitions]
+def _read_progress(admin: Admin, status: PlanStatus) -> CopyProgress:
+    moves = status.own_moves
     topics = admin.describe_topics(sorted({move.topic for move in moves})) if moves else ()
     return queries.measure_copies(admin, moves, leaders_by_partition(topics))
+
+
+def _confirm_clearing(planned: PlanThrottles, request: ReassignRequest) -> bool:
+    """Return whether to clear the throttles. A read-only or protected cluster that has none is left alone."""
+    is_needless = planned.in_force == throttles.NOWHERE
+    if is_needless and protection.current_mark() and not request.yes:
+        return False
+    try:
+        guard.approve_change()
+    except guard.ChangeNotAllowed as refusal:
+        if is_needless:
+            return False
+        refusal.advice = "The throttles were not cleared. To only check the plan, add --preserve-throttles."
+        raise
+    return True
+
+
+def _planned_clearing(planned: PlanThrottles | None) -> str | None:
+    if planned is None:
+        return None
+    changes = render.planned_releases(planned.in_force) if planned.in_force else ["clear the throttles of the plan"]
+    return "\n".join(f"Would {change}." for change in changes)
+
+
+def _show_status(status: PlanStatus, presentation: Presentation) -> None:
+    """Print the status before the change, which may prompt or be rejected."""
+    if presentation.is_terminal_view:
+        print_result(wrapped_text(_summary(status)), nl=False)
+    elif presentation.is_text:
+        print_result(render.verified(status.partitions, status.replicas), nl=False)
+
+
+def _summary(status: PlanStatus) -> list[str]:
+    unfinished = _unfinished_partitions(status)
+    total = len(status.partitions)
+    verdict = {"done": "complete", "failed": "not complete, and not running"}.get(status.state, status.state)
+    summary = f"The plan is {verdict}: {total - len(unfinished)} of {count_of(total, 'partition')} in place."
+    return (
+        [summary, "", *render_runs.partition_table(("NOW", "PLAN", "STATE"), unfinished), ""]
+        if unfinished
+        else [summary]
+    )
+
+
+def _unfinished_partitions(status: PlanStatus) -> dict[TopicPartition, tuple[str, str, str]]:
+    """Return a table row for each partition that is not in place, or else for a replica in the wrong directory."""
+    rows = {
+        move.replica.topic_partition: (
+            f"{move.broker}:{move.current or '?'}",
+            f"{move.broker}:{move.target}",
+            move.state,
+        )
+        for move in status.replicas
+        if move.state != "completed"
+    }
+    for partition in status.partitions:
+        if not partition.done:
+            state = "in progress" if partition.moving else "not moving" if partition.replicas else "does not exist"
+            rows[partition.topic_partition] = (
+                render.broker_ids(partition.replicas),
+                render.broker_ids(partition.target),
+                state,
+            )
+    return dict(sorted(rows.items()))
+
+
+def _report(
+    status: PlanStatus,
+    progress: CopyProgress | None,
+    clearing: Clearing | None,
+    request: ReassignRequest,
+    presentation: Presentation,
+) -> Report:
+    data = {
+        "action": "verify",
+        "state": status.state,
+        "partitions": [*map(render.status_data, status.partitions)],
+        "replicas": [*map(render.log_dir_status_data, status.replicas)],
+        "progress": progress and progress._asdict(),
+        "clearedThrottles": clearing and clearing.cleared.data,
+    }
+    report = Report(
+        wrapped_text(_next_steps(status, progress, request)) if presentation.is_terminal_view else "",
+        data,
+        render.missing_partitions(
+            [partition.topic_partition for partition in status.partitions if not partition.replicas]
+        ),
+        exit_code=EXIT_CODES[status.state] if request.strict or request.waits else SUCCESS,
+    )
+    report = plan_throttles.add_to_report(report, clearing, presentation)
+    return report_or_raise(report, clearing.failure if clearing else None, presentation)
+
+
+def _next_steps(status: PlanStatus, progress: CopyProgress | None, request: ReassignRequest) -> Iterator[str]:
+    plan_file = request.reassignment_json_file
+    if progress and progress.total:
+        yield f"The moving partitions have copied {format_size(progress.copied)} of {format_size(progress.total)}."
+    if status.state == "in progress":
+        preserve = ["--preserve-throttles"] if request.preserve_throttles else []
+        yield f"Wait for the rest: {suggest_command('reassign', 'verify', plan_file, '--wait', *preserve)}"
+    elif status.moves and not request.preserve_throttles:
+        yield "Other reassignments are in progress, so no throttle was cleared. Repeat this command after them."

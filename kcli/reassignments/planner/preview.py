@@ -51,11 +51,7 @@ def preview(
         )
         for broker in sorted(layout.brokers)
     )
-    warnings = (
-        *too_few_replicas(layout.partitions, moves, min_isr),
-        *_worse_racks(layout, moves),
-        *_low_disk_space(changes, disks),
-    )
+    warnings = (*placement_warnings(layout, moves, min_isr), *_low_disk_space(changes, disks))
     seconds = None
     if throttle is not None:
         planned = [_copy(layout, partition, replicas) for partition, replicas in moves.items()]
@@ -94,7 +90,15 @@ def _load(loads: BrokerLoads, broker: int) -> BrokerLoad:
     return BrokerLoad(loads.replicas[broker], loads.leaders[broker], loads.bytes[broker])
 
 
-def too_few_replicas(
+def placement_warnings(
+    layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas], min_isr: Mapping[str, int]
+) -> Iterator[str]:
+    """Warnings about partitions that would survive fewer failures than now."""
+    yield from _too_few_replicas(layout.partitions, moves, min_isr)
+    yield from _worse_racks(layout, moves)
+
+
+def _too_few_replicas(
     partitions: Mapping[TopicPartition, Replicas], moves: Mapping[TopicPartition, Replicas], min_isr: Mapping[str, int]
 ) -> Iterator[str]:
     """Warnings about topics whose new replication factor leaves no replica to spare, or may not."""

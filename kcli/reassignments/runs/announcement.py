@@ -1,26 +1,28 @@
 """What the user sees before a reassignment run: its moves, its warnings, and the confirmation prompt."""
 
 from kcli.client.admin import Admin
-from kcli.command_line import prompts
+from kcli.command_line import dry_runs, prompts
 from kcli.command_line.confirmation import Subject, prompt_yes_no
 from kcli.errors import ConfigurationError
 from kcli.printing import print_message
 from kcli.reassignments import cordons, render
-from kcli.reassignments.model import MAX_DISK, ReplicaMove
-from kcli.reassignments.planner.preview import too_few_replicas
-from kcli.reassignments.plans.copies import duration_notice, throttle_warnings
+from kcli.reassignments.model import MAX_DISK
+from kcli.reassignments.plans.copies import throttle_warnings
 from kcli.reassignments.runs import render_runs, throttles
-from kcli.reassignments.runs.plan import first_look
+from kcli.reassignments.runs.plan import first_look, reconcile
 from kcli.reassignments.runs.plan.cancellations import below_min_isr_if_cancelled
 from kcli.reassignments.runs.plan.next_batch import NEVER
+from kcli.reassignments.runs.plan.plan_preview import PlanLimits, PlanPreview, preview_plan
 from kcli.reassignments.runs.preparation import PreparedRun
+from kcli.reassignments.runs.previews import with_write_rates
 from kcli.reassignments.throttles import throttle_claims
+from kcli.report import Report
+from kcli.text.tables import is_on_terminal
 
 
-def planned_changes(admin: Admin, run: PreparedRun) -> list[str]:
-    """Return the remaining steps of the plan, for a dry run, and print its warnings."""
-    _warn_of_lost_replicas(run)
-    _show_duration(run)
+def dry_run_report(admin: Admin, run: PreparedRun) -> Report:
+    """Show the preview, and report the remaining steps of the plan."""
+    _show_preview(admin, run, with_table=is_on_terminal())
     for line in render_runs.skipped_partitions(run.preview.skipped):
         print_message(line)
     restored = cordons.restorations(admin, run.task.previous_cordons)
@@ -31,35 +33,33 @@ def planned_changes(admin: Admin, run: PreparedRun) -> list[str]:
         if target.topic_partition in run.copies and target.topic_partition not in moving
     ]
     replicas = {target.topic_partition: run.first.replicas(target.topic_partition) for target in targets}
-    return [
+    preparations = [
         *(f"restore the former cordons of {change.name}" for change in restored),
         *(f"cordon {change.name}" for change in cordons.additions(admin, run.plan.cordons)),
         *(f"cancel the move of {partition}" for partition in sorted(run.goal.to_cancel)),
         *(f"wait for {partition}, which is moving" for partition in sorted(moving)),
-        *render.planned_moves(targets, replicas),
-        *render.planned_releases(throttle_claims.places(run.state.throttle.claims)),
     ]
+    releases = render.planned_releases(throttle_claims.places(run.state.throttle.claims))
+    report = dry_runs.report([*preparations, *render.planned_moves(targets, replicas), *releases])
+    # On a terminal, the table has shown the moves.
+    return report._replace(text=dry_runs.report([*preparations, *releases]).text) if is_on_terminal() else report
 
 
 def confirm_run(admin: Admin, run: PreparedRun) -> None:
-    """Show a reassignment's replica moves, unless they were already shown, and prompt for confirmation.
-
-    Raises ConfigurationError if the user declines.
-    """
+    """Show the preview, unless the command has shown its own, and prompt. Raises ConfigurationError on a no."""
     if not run.has_moves:
         return
-    title = run.task.title
-    if title is not None:
-        _show_moves(run, title)
-        _warn_of_lost_replicas(run)
-    if run.options.fixed_rate is not None:
-        for warning in throttle_warnings(run.copies.values(), run.options.fixed_rate):
-            print_message(f"Warning: {warning}")
-    if title is None:
+    if run.task.title is None:
+        if run.options.fixed_rate is not None:
+            for warning in throttle_warnings(run.copies.values(), run.options.fixed_rate):
+                print_message(f"Warning: {warning}")
         return
-    _show_duration(run)
+    preview = _show_preview(admin, run, with_table=True)
+    # Scripts apply the plans that kcli has written without --yes, even on a terminal.
+    is_from_kcli = run.plan.cluster_id and not run.task.undone
+    must_prompt = preview.warnings and prompts.is_typed() if is_from_kcli else prompts.can_prompt()
     subject = Subject(admin, {topic for topic, _ in run.first.partitions})
-    if not run.task.yes and prompts.can_prompt() and not prompt_yes_no("Apply this plan?", subject=subject):
+    if must_prompt and not run.task.yes and not prompt_yes_no("Apply this plan?", subject=subject):
         raise ConfigurationError("Nothing was changed.")
 
 
@@ -83,37 +83,36 @@ def describe_start(admin: Admin, run: PreparedRun) -> None:
         print_message(render_runs.unmeasured(unmeasured))
 
 
-def _show_moves(run: PreparedRun, title: str) -> None:
-    moves = [
-        ReplicaMove(
-            target.topic_partition,
-            before=run.first.replicas(target.topic_partition),
-            after=target.replicas,
-            size=run.state.sizes.get(target.topic_partition),
-            log_dirs={broker: target.directories[broker] for broker in run.copies[target.topic_partition].relocating},
-        )
-        for target in run.state.targets
-        if target.topic_partition in run.copies
-    ]
-    broker = run.cluster.brokers[0]
-    where = f"on the cluster {run.cluster.id or 'without an id'} ({broker.host}:{broker.port})"
-    print_message(render_runs.moves(f"{title} {where}", moves))
+def _show_preview(admin: Admin, run: PreparedRun, *, with_table: bool) -> PlanPreview:
+    preview = _preview(admin, run)
+    if with_table:
+        broker = run.cluster.brokers[0]
+        where = f"on the cluster {run.cluster.id or 'without an id'} ({broker.host}:{broker.port})"
+        print_message(render_runs.moves(f"{run.task.title} {where}", preview.moves))
+    for line in preview.notices:
+        print_message(line)
+    return preview
 
 
-def _warn_of_lost_replicas(run: PreparedRun) -> None:
-    """Warn if a lower replication factor or a cancellation leaves too few replicas for min.insync.replicas."""
-    targets = {
-        target.topic_partition: target.replicas for target in run.state.targets if target.topic_partition in run.copies
-    }
-    replicas = {partition: run.first.replicas(partition) for partition in targets}
-    for warning in too_few_replicas(replicas, targets, run.goal.min_isr):
-        print_message(f"Warning: {warning}")
-    cancelled = [run.first.moves[partition] for partition in sorted(run.goal.to_cancel.keys() & run.first.moves.keys())]
-    if endangered := below_min_isr_if_cancelled(cancelled, run.first.partitions, run.goal.min_isr):
-        print_message(f"Warning: {render_runs.below_min_isr(endangered)}")
-
-
-def _show_duration(run: PreparedRun) -> None:
-    rate = run.options.fixed_rate
-    if rate and (notice := duration_notice(run.copies.values(), rate, run.options.pace.moves_per_broker)):
-        print_message(notice)
+def _preview(admin: Admin, run: PreparedRun) -> PlanPreview:
+    throttle = run.state.throttle
+    limits = PlanLimits(
+        rate=throttle.fixed_rate,
+        log_dir_rate=throttle.fixed_rate,
+        is_auto=throttle.auto is not None,
+        lower_rates=reconcile.lower_rates_at_start(throttle, run.copies, run.first),
+        moves_per_broker=run.options.pace.moves_per_broker,
+        max_disk=run.options.max_disk,
+    )
+    # The run replaces the throttles of its earlier attempts.
+    restored = {key: claim.original for key, claim in throttle.claims.items()}
+    cluster = run.first._replace(configs={**run.first.configs, **restored})
+    targets = [target for target in run.state.targets if target.topic_partition in run.copies]
+    preview = preview_plan(targets, cluster, run.cluster.brokers, run.goal.min_isr, limits)
+    cancelled = [cluster.moves[partition] for partition in sorted(run.goal.to_cancel.keys() & cluster.moves.keys())]
+    if endangered := below_min_isr_if_cancelled(cancelled, cluster.partitions, run.goal.min_isr):
+        preview = preview._replace(risks=[*preview.risks, render_runs.below_min_isr(endangered)])
+    # A throttled run has measured the produce rates already.
+    return (
+        with_write_rates(admin, preview) if throttle.rate is None else preview.with_write_rates(run.state.write_rates)
+    )

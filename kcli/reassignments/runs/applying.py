@@ -5,7 +5,7 @@ Prepare the run, prompt the user, write the journal entry, run the plan, and rec
 
 from kcli.client.admin import Admin
 from kcli.client.model.moves import ANY, NO_CORDONS, ReassignmentPlan, ReplicaKey, TargetReplicas
-from kcli.command_line import dry_runs, suggestions
+from kcli.command_line import suggestions
 from kcli.command_line.protection import current_connection
 from kcli.errors import ClusterChanged, Failure
 from kcli.printing import print_message
@@ -35,9 +35,9 @@ def apply_plan(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task
     """Apply a plan, or the rest of it. Raises Failure if it does not fit the cluster, or the user declines."""
     options = options._replace(default_throttle=policy.default_throttle(current_connection()))
     prepared = prepare(admin, plan, options, task)
-    if task.dry_run:
-        return dry_runs.report(announcement.planned_changes(admin, prepared))
     prepared = _with_write_rates(admin, prepared)
+    if task.dry_run:
+        return announcement.dry_run_report(admin, prepared)
     announcement.confirm_run(admin, prepared)
     if task.undone and live_entry.is_running(task.undone.id):
         print_message(f"Stopping the run {task.undone.id}.")

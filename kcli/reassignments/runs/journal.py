@@ -11,10 +11,18 @@ from kcli import guard
 from kcli.changes import journal
 from kcli.changes.journal import Document, Journal
 from kcli.client.model import TopicPartition
-from kcli.client.model.moves import STORED_CLAIM_FIELDS, ConfigKey, RecordedReassignment, TargetReplicas, ThrottleClaim
+from kcli.client.model.moves import (
+    STORED_CLAIM_FIELDS,
+    ConfigKey,
+    ReassignmentPlan,
+    RecordedReassignment,
+    TargetReplicas,
+    ThrottleClaim,
+)
 from kcli.errors import Failure
 from kcli.reassignments import render
 from kcli.reassignments.plans.documents import cordons_document, is_valid_journal_entry, parse_cordons, parse_targets
+from kcli.reassignments.runs.plan.entries import resumed_entry
 from kcli.reassignments.throttles.throttle_claims import Claims
 
 AUTO = "auto"
@@ -136,6 +144,13 @@ def record_cancellation(cluster_id: str | None, partitions: Collection[TopicPart
         and {target.topic_partition for target in entry.plan} <= {*partitions}
     ):
         JOURNAL.complete(entry.id, outcome="stopped")
+
+
+def record_completion(cluster_id: str | None, plan: ReassignmentPlan) -> None:
+    """Record that `--verify` has found the plan of an `--execute` complete."""
+    entry = resumed_entry(recent_entries(cluster_id), plan, None)
+    if entry and entry.action == "execute" and entry.outcome is None:
+        JOURNAL.complete(entry.id, outcome="done")
 
 
 def _read(entry: str, document: Document) -> RecordedReassignment:

@@ -1,14 +1,14 @@
 """Move replicas to other log directories of their brokers."""
 
 from collections.abc import Mapping
+from typing import NamedTuple
 
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, ReplicaKey
-from kcli.client.model.results import require_all
+from kcli.client.model.results import successes
 from kcli.errors import BrokerError, Failure
 from kcli.polling import Polling
-from kcli.printing import print_result
 from kcli.reassignments import cordons, queries, render
 from kcli.reassignments.plans.partition_status import future_replica_sizes, log_dir_statuses
 from kcli.reassignments.runs.output import PlainFailure
@@ -36,43 +36,51 @@ def log_dir_moves_in_progress(admin: Admin) -> dict[ReplicaKey, str]:
     return {status.replica: status.current for status in statuses if status.current is not None}
 
 
-def move_log_dirs(admin: Admin, moves: Mapping[ReplicaKey, str], timeout_ms: int, *, is_shown: bool = True) -> None:
-    """Have brokers move replicas to other log directories. Retries for replicas that the broker does not have yet.
+class LogDirMoves(NamedTuple):
+    """The moves between log directories that brokers have accepted, and why the others were not started."""
 
-    Raises PlainFailure if some moves have not started in time, or Failure if a broker rejects a move.
-    """
-    pending = dict(moves)
+    started: Mapping[ReplicaKey, str] = {}
+    failure: Failure | None = None
+
+
+def move_log_dirs(admin: Admin, moves: Mapping[ReplicaKey, str], timeout_ms: float) -> LogDirMoves:
+    """Have brokers move replicas to other log directories. Retries for replicas that the broker does not have yet."""
+    started = dict[ReplicaKey, str]()
     polling = Polling(timeout_ms / 1000, RETRY_S)
-    while True:
-        started = {}
-        paths: dict[int, dict[TopicPartition, str]] = {}
-        for replica, path in pending.items():
-            paths.setdefault(replica.broker, {})[replica.topic_partition] = path
-        rejections = []
-        for broker, results in require_all(admin.alter_replica_log_dirs(paths)).items():
-            for (topic, partition), rejected in results.items():
-                replica_key = ReplicaKey(topic, partition, broker)
-                if rejected is None:
-                    started[replica_key] = pending[replica_key]
-                elif rejected.code != ErrorCode.REPLICA_NOT_AVAILABLE:
-                    rejections.append(Failure(f"Failed to alter dir for {replica_key}", rejected.message))
-        print_result(render.log_dir_moves_started(started) if is_shown else "", nl=False, text_only=True)
-        if rejections:
-            raise rejections[0]
-        pending = {replica: path for replica, path in pending.items() if replica not in started}
-        if not pending:
-            return
-        if not polling.pause():
-            raise PlainFailure(render.log_dir_moves_timed_out([*pending]))
+    while pending := {replica: path for replica, path in moves.items() if replica not in started}:
+        accepted, failure = _request_moves(admin, pending)
+        started |= accepted
+        if failure is None and len(started) < len(moves) and not polling.pause():
+            failure = PlainFailure(render.log_dir_moves_timed_out(moves.keys() - started.keys()))
+        if failure is not None:
+            return LogDirMoves(started, failure)
+    return LogDirMoves(started)
+
+
+def _request_moves(admin: Admin, moves: Mapping[ReplicaKey, str]) -> LogDirMoves:
+    paths: dict[int, dict[TopicPartition, str]] = {}
+    for replica, path in moves.items():
+        paths.setdefault(replica.broker, {})[replica.topic_partition] = path
+    responses = admin.alter_replica_log_dirs(paths)
+    failures: list[Failure] = [response for response in responses.values() if isinstance(response, Failure)]
+    started = {}
+    for broker, results in successes(responses).items():
+        for partition, rejection in results.items():
+            replica = ReplicaKey(*partition, broker)
+            if rejection is None:
+                started[replica] = moves[replica]
+            elif rejection.code != ErrorCode.REPLICA_NOT_AVAILABLE:
+                failures.append(Failure(f"Failed to alter dir for {replica}", rejection.message))
+    return LogDirMoves(started, next(iter(failures), None))
 
 
 def cancel_log_dir_moves(
-    admin: Admin, present: Mapping[ReplicaKey, str], timeout_ms: int = LOG_DIRS_TIMEOUT_MS, *, is_shown: bool = False
-) -> None:
+    admin: Admin, present: Mapping[ReplicaKey, str], timeout_ms: float = LOG_DIRS_TIMEOUT_MS
+) -> LogDirMoves:
     """Cancel the moves of replicas away from their current directories.
 
     A broker cancels a move when it gets a request to move the replica to its current directory. It rejects that for a
     cordoned directory, such as one that is being drained, so the cordon is lifted briefly.
     """
     with cordons.without_cordons(admin, {(broker, path) for (_, _, broker), path in present.items()}):
-        move_log_dirs(admin, present, timeout_ms, is_shown=is_shown)
+        return move_log_dirs(admin, present, timeout_ms)

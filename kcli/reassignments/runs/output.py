@@ -1,48 +1,55 @@
-"""The output of reassignment commands: text as soon as it is known, failures as in Kafka's tool, progress on stderr."""
+"""The output of reassignment commands: failures as in Kafka's tool, progress on stderr."""
 
 import functools
 from collections.abc import Callable
-from typing import ParamSpec, TypeVar
 
 from kcli.client.model.moves import PlanProgress
 from kcli.clock import wall_clock_ms
+from kcli.command_line import options
 from kcli.command_line.progress import ProgressLine
 from kcli.errors import BrokerError, Failure, exception_class
-from kcli.printing import is_text_output, line_width, print_message
+from kcli.presentation import Presentation
+from kcli.printing import line_width, print_message, print_result
 from kcli.reassignments.runs import render_runs
+from kcli.report import Report
 from kcli.text.format_timestamps import format_utc
 
-Parameters = ParamSpec("Parameters")
-Result = TypeVar("Result")
 LOG_INTERVAL_MS = 30_000
 
 
 class PlainFailure(Failure):
     """A failure that Kafka's tool prints on standard output without "Error:" before it."""
 
-    framed = False
 
-    def __init__(self, message: str, advice: str | None = None) -> None:
-        super().__init__(message, advice)
-        self.stdout = is_text_output()
-
-
-def with_kafka_errors(function: Callable[Parameters, Result]) -> Callable[Parameters, Result]:
+def with_kafka_errors(body: Callable[..., Report]) -> Callable[..., Report]:
     """Print failures like Kafka's tool: on stdout, after "Error: ", with the exception's name for a broker's error."""
 
-    @functools.wraps(function)
-    def run(*args: Parameters.args, **values: Parameters.kwargs) -> Result:
+    @options.presented
+    @functools.wraps(body)
+    def run(presentation: Presentation, **arguments: object) -> Report:
         try:
-            return function(*args, **values)
+            return body(**arguments)
         except Failure as failure:
-            if failure.framed:
+            if failure.framed and presentation.has_kafka_notices:
                 name = f"{exception_class(failure.code)}: " if isinstance(failure, BrokerError) else ""
-                failure.message = f"Error: {name}{failure.message}"
-                failure.stdout = is_text_output()
+                prefix = "" if isinstance(failure, PlainFailure) else f"Error: {name}"
+                failure.message = prefix + failure.message
+                failure.stdout = presentation.is_text
                 failure.framed = False
             raise
 
     return run
+
+
+def report_or_raise(report: Report, failure: Failure | None, presentation: Presentation) -> Report:
+    """Return the report of a change. If `failure` has ended the change early, print what was done, and raise it."""
+    if failure is None:
+        return report
+    if presentation.is_text:
+        print_result(report.text, nl=False)
+    if report.advice:
+        print_message(report.advice)
+    raise failure
 
 
 class ProgressBar(ProgressLine):

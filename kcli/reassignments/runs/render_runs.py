@@ -8,13 +8,15 @@ from kcli.errors import few_of
 from kcli.reassignments.model import ReplicaMove
 from kcli.reassignments.planner.render_preview import amount_to_copy
 from kcli.reassignments.runs.plan.waits import Wait
-from kcli.text.tables import table_lines
+from kcli.text.tables import is_on_terminal, table_lines
 from kcli.text.units import count_of, format_bar, format_duration, format_size
+from kcli.topics.plan.internal_topics import is_internal
 
 BAR_WIDTH = 30
 MIN_BAR_WIDTH = 10
 MAX_NAMED = 10  # partitions in a line
 MAX_ROWS = 20  # of a table or message with a line for each partition
+MAX_TERMINAL_ROWS = 12  # a preview has to fit 24 lines
 
 
 def names(partitions: Sequence[TopicPartition]) -> str:
@@ -33,27 +35,31 @@ def skipped(partitions: Sequence[TopicPartition]) -> tuple[str, ...]:
 
 def moves(title: str, replica_moves: Sequence[ReplicaMove]) -> str:
     """Render a table of each partition's current and new replicas. `title` states the plan's purpose."""
+    if not replica_moves:
+        return f"{title}: Nothing has to move."
     new_replicas = sum(move.new_replicas for move in replica_moves)
     size = sum(move.copies * (move.size or 0) for move in replica_moves)
     unknown = sum(move.size is None and move.copies > 0 for move in replica_moves)
     to_copy = amount_to_copy(size, unknown)
     counts = f"{count_of(len(replica_moves), 'partition')} to change, {count_of(new_replicas, 'new replica')}"
     summary = f"{title}: {counts}, {to_copy}."
-    cells = [
-        (
-            str(move.topic_partition),
+    cells = {
+        move.topic_partition: (
             _ids(move.before),
             _places(move.after, move.log_dirs),
             "-" if not move.copies else "?" if move.size is None else format_size(move.copies * move.size),
         )
-        for move in replica_moves[:MAX_ROWS]
-    ]
-    return "\n".join([summary, "", *table_lines(("PARTITION", "FROM", "TO", "COPY"), cells), *_more(replica_moves), ""])
+        for move in replica_moves
+    }
+    return "\n".join([summary, "", *partition_table(("FROM", "TO", "COPY"), cells), ""])
 
 
-def _more(rows: Sequence[object]) -> list[str]:
-    """Return an "and N more" line for the rows beyond MAX_ROWS, if there are any."""
-    return [f"and {len(rows) - MAX_ROWS} more"] if len(rows) > MAX_ROWS else []
+def partition_table(headings: Sequence[str], rows: Mapping[TopicPartition, Sequence[str]]) -> list[str]:
+    """Return a table that fits a screen: the first rows, those of the user's topics first, and a count of the rest."""
+    partitions = sorted(rows, key=lambda partition: is_internal(partition.topic))
+    max_rows = MAX_TERMINAL_ROWS if is_on_terminal() else MAX_ROWS
+    lines = table_lines(("PARTITION", *headings), [(str(tp), *rows[tp]) for tp in partitions[:max_rows]])
+    return [*lines, f"and {len(rows) - max_rows} more"] if len(rows) > max_rows else lines
 
 
 def submitted(partitions: Sequence[TopicPartition], remaining: int) -> str:

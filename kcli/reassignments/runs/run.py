@@ -227,8 +227,8 @@ class Run:
             return
         self.has_changed_replicas = True
         responses = self._admin.alter_partition_reassignments(dict.fromkeys(partitions)) if partitions else {}
-        if relocations:
-            cancel_log_dir_moves(self._admin, relocations)
+        if relocations and (failure := cancel_log_dir_moves(self._admin, relocations).failure):
+            raise failure
         cancelled = sorted(
             {partition for partition in partitions if responses[partition] is None}
             | {replica.topic_partition for replica in relocations}

@@ -8,14 +8,14 @@ from kcli import guard
 from kcli.brokers.offered import NOT_OFFERED, is_not_offered
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigChange, ConfigEntry, ConfigResource, TopicPartition
-from kcli.client.model.moves import ConfigKey, LeftoverThrottles, ReassignmentPlan, RecordedReassignment
+from kcli.client.model.moves import ConfigKey, LeftoverThrottles, RecordedReassignment
 from kcli.command_line import dry_runs, suggestions
 from kcli.errors import BrokerError, Failure, Unreachable, few_lines
-from kcli.printing import print_message, print_result
+from kcli.printing import print_message
 from kcli.reassignments import render
 from kcli.reassignments.plans.copies import Copy, joint_throttle_warnings
 from kcli.reassignments.plans.partition_status import leaders_by_partition
-from kcli.reassignments.queries import QUERY_TIMEOUT_MS, change_configs, is_transient
+from kcli.reassignments.queries import QUERY_TIMEOUT_MS, is_transient
 from kcli.reassignments.rates import current_write_rates
 from kcli.reassignments.runs import journal, live_entry
 from kcli.reassignments.runs.log_dir_moves import log_dir_moves_in_progress
@@ -30,7 +30,7 @@ NOWHERE = LeftoverThrottles((), ())
 
 def read_throttles(admin: Admin, brokers: Collection[int], topics: Collection[str]) -> tuple[ThrottleConfigs, set[int]]:
     """Return the throttles that the user may read, and the brokers that did not respond. A deleted topic has none."""
-    configs = _describe(admin, brokers, topics)
+    configs = describe_throttles(admin, brokers, topics)
     unresponsive = set[int]()
     for resource, rejection in configs.items():
         if isinstance(rejection, BrokerError) and rejection.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
@@ -42,7 +42,7 @@ def read_throttles(admin: Admin, brokers: Collection[int], topics: Collection[st
     return throttle_configs.throttle_configs(configs), unresponsive
 
 
-def _describe(
+def describe_throttles(
     admin: Admin, brokers: Collection[int], topics: Collection[str]
 ) -> dict[ConfigResource, tuple[ConfigEntry, ...] | BrokerError]:
     resources = [ConfigResource("broker", str(broker)) for broker in sorted(brokers)]
@@ -71,7 +71,7 @@ def require_known(admin: Admin, keys: Collection[ConfigKey], configs: ThrottleCo
 
 def _cause_of_failed_read(admin: Admin, brokers: Collection[int], topics: Collection[str]) -> Failure:
     """Repeat a failed read to learn its error. If it succeeds now, the error was transient."""
-    for configs in _describe(admin, brokers, topics).values():
+    for configs in describe_throttles(admin, brokers, topics).values():
         if isinstance(configs, BrokerError):
             return configs if is_transient(configs) else rejected_throttle(admin, configs)
     return BrokerError(ErrorCode.REQUEST_TIMED_OUT, "The current throttles could not be read.")
@@ -108,15 +108,13 @@ def rejected_throttle(admin: Admin, rejection: BrokerError) -> Failure:
 def set_throttles(admin: Admin, values: Mapping[ConfigKey, str], alive: Collection[int]) -> frozenset[int]:
     """Set throttle configs, and return the brokers that were throttled. Raises Failure.
 
-    Each broker stores its own rates, so a dead broker (which copies nothing) is skipped with a message.
+    Each broker stores its own rates, so a dead broker (which copies nothing) is skipped.
     """
     brokers = {*throttle_claims.places(values).brokers}
     reachable = {key: value for key, value in values.items() if key.kind == "topic" or int(key.name) in alive}
     rejections = change_throttles(admin, {key: ConfigChange(key.config, value) for key, value in reachable.items()})
     for rejection in rejections.values():
         raise rejection if is_transient(rejection) else rejected_throttle(admin, rejection)
-    for broker in sorted(brokers - {*alive}):
-        print_message(f"Broker {broker} is not alive, so no throttle is set on it.")
     return frozenset(brokers & {*alive})
 
 
@@ -178,39 +176,6 @@ class ClearedThrottles(NamedTuple):
         return {"brokers": list(brokers), "topics": list(topics)} if brokers or topics else None
 
 
-def clear_throttles(
-    admin: Admin, plan: ReassignmentPlan, *, controllers: bool = False, replicas: Collection[int] = ()
-) -> ClearedThrottles:
-    """Clear the throttles of all brokers and of the plan's topics, and report the clearing as Kafka's tool does.
-
-    Raises BrokerError.
-
-    controllers  whether `admin` is connected to controllers. Controllers list no brokers, but can alter the configs of
-                 any broker, even a dead one. So the plan's brokers and `replicas` (the moves' sources) are cleared
-    """
-    cluster = admin.describe_cluster(controllers=controllers)
-    reachable = {node.id for node in cluster.brokers}
-    brokers = reachable | {broker for target in plan.targets for broker in target.replicas}
-    if controllers:
-        brokers = reachable = brokers | {*replicas}
-    topics = sorted({target.topic for target in plan.targets})
-    throttled = set[int]()
-    if topics and not controllers:
-        resources = [ConfigResource("topic", name) for name in topics]
-        throttled = throttle_configs.throttled_brokers(
-            admin.describe_configs(resources, throttle_configs.TOPIC_CONFIGS)
-        )
-    print_result(render.clearing_brokers(brokers), nl=False, text_only=True)
-    cleared = _clear(admin, reachable, ())
-    print_result(render.clearing_topics(topics), nl=False, text_only=True)
-    change_configs(admin, throttle_configs.clear_throttles((), topics)[1])
-    for broker in sorted((brokers | throttled) - reachable):  # its configs will be in force again when it is back
-        print_message(render.throttle_of_dead_broker(broker, _unthrottle_command()))
-    places = LeftoverThrottles(cleared.places.brokers, tuple(topics))
-    drop_claims(cluster.id, places)
-    return cleared._replace(places=places)
-
-
 def release(
     admin: Admin, claims: Claims, partitions: Collection[TopicPartition], *, is_late: bool = False
 ) -> ClearedThrottles:
@@ -244,7 +209,7 @@ def release(
             failures[key] = Failure(
                 "it is not alive" if is_broker and int(key.name) not in alive else "it cannot be read"
             )
-    command = _unthrottle_command("--leftovers")
+    command = unthrottle_command("--leftovers")
     reasons = {f"{key.kind} {key.name}": failures[key].message for key in sorted(failures)}
     needed = in_use.keys() - failures.keys()
     return ClearedThrottles(
@@ -281,7 +246,7 @@ def drop_claims(cluster_id: str | None, places: LeftoverThrottles) -> None:
             journal.record_claims(entry.id, claims)
 
 
-def _clear(admin: Admin, brokers: Collection[int], topics: Collection[str]) -> ClearedThrottles:
+def clear_throttles(admin: Admin, brokers: Collection[int], topics: Collection[str]) -> ClearedThrottles:
     """Clear all throttles of these brokers and topics. A failure for one resource does not stop the others."""
     of_brokers, of_topics = throttle_configs.clear_throttles(brokers, topics)
     responses = admin.incremental_alter_configs({**of_brokers, **of_topics}) if brokers or topics else {}
@@ -292,14 +257,14 @@ def _clear(admin: Admin, brokers: Collection[int], topics: Collection[str]) -> C
     )
     # A service that does not support throttles also rejects their deletion.
     remaining = [
-        render.uncleared_throttle(f"{resource.kind} {resource.name}", rejection.message, _unthrottle_command())
+        render.uncleared_throttle(f"{resource.kind} {resource.name}", rejection.message, unthrottle_command())
         for resource, rejection in rejected.items()
         if rejection.code not in (*NOT_OFFERED, ErrorCode.INVALID_CONFIG)
     ]
     return ClearedThrottles(places, tuple(remaining))
 
 
-def _unthrottle_command(*options: str) -> str:
+def unthrottle_command(*options: str) -> str:
     if "--bootstrap-controller" in suggestions.cluster_options():
         return "kcli reassign unthrottle --bootstrap-server HOST:PORT"
     return suggestions.suggest_command("reassign", "unthrottle", *options)
@@ -319,7 +284,9 @@ def find_throttles(admin: Admin) -> LeftoverThrottles:
 
 def listed_brokers(admin: Admin) -> set[int]:
     """Return the brokers that appear in any topic's throttled replica lists."""
-    return throttle_configs.throttled_brokers(_describe(admin, (), [topic.name for topic in admin.list_topics()]))
+    return throttle_configs.throttled_brokers(
+        describe_throttles(admin, (), [topic.name for topic in admin.list_topics()])
+    )
 
 
 def warn_of_throttles(admin: Admin, cleared: LeftoverThrottles = NOWHERE) -> None:
@@ -337,7 +304,7 @@ def warn_of_throttles(admin: Admin, cleared: LeftoverThrottles = NOWHERE) -> Non
     print_message(render.idle_throttles(places))
     ended = [entry for entry in journal.recent_entries(admin.cluster_id()) if not live_entry.is_running(entry.id)]
     if throttle_claims.left_behind(ended, throttle_configs.throttle_configs(described)):
-        print_message(f"To clear those that kcli has left behind: {_unthrottle_command('--leftovers')}")
+        print_message(f"To clear those that kcli has left behind: {unthrottle_command('--leftovers')}")
 
 
 def unthrottle_cluster(admin: Admin, *, force: bool, dry_run: bool = False) -> Report:
@@ -356,11 +323,11 @@ def unthrottle_cluster(admin: Admin, *, force: bool, dry_run: bool = False) -> R
     for entry in live_entry.running_entries(admin.cluster_id()):
         guard.approve_change()
         journal.record_throttle(entry.id, None, {})
-    cleared = _clear(admin, leftover.brokers, leftover.topics)
+    cleared = clear_throttles(admin, leftover.brokers, leftover.topics)
     drop_claims(admin.cluster_id(), cleared.places)
     for broker in admin.describe_cluster(fenced=True).brokers:
         if broker.fenced:
-            print_message(render.throttle_of_dead_broker(broker.id, _unthrottle_command()))
+            print_message(render.throttle_of_dead_broker(broker.id, unthrottle_command()))
     unread = [
         f"The throttle of {resource.kind} {resource.name} is unknown: {rejection.message}"
         for resource, rejection in configs.items()

@@ -19,7 +19,9 @@ from kcli.client.model import Broker, Topic
 from kcli.client.model.moves import ANY, TargetReplicas
 from kcli.errors import Failure
 from kcli.reassignments.model import Replicas
+from kcli.reassignments.plans.checks import dead_broker
 from kcli.reassignments.plans.documents import reject_duplicates
+from kcli.reassignments.plans.partition_status import replicas_by_partition
 
 RandomBelow = Callable[[int], int]  # returns a random number from 0 up to, not including, its argument
 NO_RACK = ""
@@ -28,7 +30,7 @@ NO_RACK = ""
 def propose(
     topics: Collection[Topic], brokers: Collection[Broker], random_below: RandomBelow
 ) -> tuple[TargetReplicas, ...]:
-    """New replicas for all partitions of `topics`; each topic keeps the replication factor of its partition 0.
+    """New replicas for all partitions of `topics`; each topic keeps the replication factor of its first one.
 
     Raises Failure: there are fewer brokers than replicas.
     """
@@ -40,6 +42,28 @@ def propose(
             for partition, replicas in zip(topic.partitions, assignments, strict=True)
         ]
     return tuple(targets)
+
+
+def assign(topics: Collection[Topic], replicas: Replicas, alive: Collection[int]) -> tuple[TargetReplicas, ...]:
+    """Give all partitions of `topics` these replicas. Raises Failure if a dead broker would get a new one."""
+    targets = []
+    for partition, current in sorted(replicas_by_partition(topics).items()):
+        if dead := {*replicas}.difference(alive, current):
+            raise dead_broker(min(dead), alive)
+        targets.append(TargetReplicas(*partition, replicas, (ANY,) * len(replicas)))
+    return tuple(targets)
+
+
+def with_partitions(topic: Topic, ids: Collection[int]) -> Topic:
+    """Return a topic with only these partitions, or with all if `ids` is empty. Raises Failure if it lacks one."""
+    if missing := {*ids}.difference(partition.id for partition in topic.partitions):
+        advice = f"The last partition of {topic.name} is {len(topic.partitions) - 1}."
+        raise Failure(f"Unable to find partition: {topic.name}-{min(missing)}", advice)
+    return (
+        topic._replace(partitions=tuple(partition for partition in topic.partitions if partition.id in ids))
+        if ids
+        else topic
+    )
 
 
 def place(brokers: Collection[Broker], count: int, factor: int, random_below: RandomBelow) -> list[Replicas]:
@@ -155,3 +179,12 @@ def parse_broker_list(text: str) -> tuple[int, ...]:
     brokers = tuple(map(int, words))
     reject_duplicates("Broker list", brokers)
     return brokers
+
+
+def parse_partitions(texts: Collection[str]) -> frozenset[int]:
+    """Parse the values of --partition, such as `0,3`. Raises Failure."""
+    try:
+        return frozenset(int(word) for text in texts for word in text.split(","))
+    except ValueError as error:
+        message = f"Cannot parse argument '{','.join(texts)}' of option partition"
+        raise Failure(message, "Specify partition numbers, such as 0,3.") from error

@@ -170,6 +170,17 @@ def _throttle(moving: Collection[Copy], starts: Starts, view: RoundView) -> tupl
     return throttle_claims.claim_throttles(view.state.throttle, use, cluster.configs, others, idle)
 
 
+def lower_rates_at_start(
+    throttle: Throttle, copies: Mapping[TopicPartition, Copy], cluster: Observation
+) -> dict[int, int]:
+    """Return the brokers that would keep a lower rate if these copies started now, with that rate."""
+    other_moves = [move for partition, move in cluster.moves.items() if partition not in copies]
+    others = throttle_claims.other_throttles(other_moves, cluster.configs)
+    use = _throttle_use(copies.values(), cluster)
+    claimed, _ = throttle_claims.claim_throttles(throttle, use, cluster.configs, others, ())
+    return throttle_claims.lower_rates(claimed, cluster.configs)
+
+
 def _throttle_use(copies: Iterable[Copy], cluster: Observation) -> ThrottleUse:
     routes = {}
     relocating = set[int]()

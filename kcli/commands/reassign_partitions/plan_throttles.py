@@ -1,0 +1,86 @@
+"""Like Kafka's tool, `verify` and `cancel` end by clearing the throttles of all brokers and of the plan's topics."""
+
+from collections.abc import Collection
+from typing import NamedTuple
+
+from kcli.client.admin import Admin
+from kcli.client.model.moves import LeftoverThrottles, ReassignmentPlan
+from kcli.errors import Failure
+from kcli.presentation import Presentation
+from kcli.reassignments import queries, render
+from kcli.reassignments.runs import throttles
+from kcli.reassignments.runs.throttles import ClearedThrottles
+from kcli.reassignments.throttles import throttle_configs
+from kcli.report import Report
+
+
+class PlanThrottles(NamedTuple):
+    """The throttles to clear after a plan.
+
+    brokers   the live brokers and those of the plan
+    dead      the brokers that may have a throttle, which will be in force again when they are back
+    in_force  where a throttle is set; None if that is not known everywhere
+    """
+
+    cluster_id: str | None
+    brokers: Collection[int]
+    topics: Collection[str]
+    dead: Collection[int] = ()
+    in_force: LeftoverThrottles | None = None
+
+
+class Clearing(NamedTuple):
+    """The outcome of `clear`. `failure` is what has ended it early."""
+
+    planned: PlanThrottles
+    cleared: ClearedThrottles
+    failure: Failure | None = None
+
+
+def read(admin: Admin, plan: ReassignmentPlan) -> PlanThrottles:
+    cluster = admin.describe_cluster()
+    alive = {broker.id for broker in cluster.brokers}
+    brokers = alive.union(*(target.replicas for target in plan.targets))
+    topics = sorted({target.topic for target in plan.targets})
+    described = throttles.describe_throttles(admin, alive, topics)
+    dead = sorted((brokers | throttle_configs.throttled_brokers(described)) - alive)
+    is_known = not any(isinstance(configs, Failure) for configs in described.values())
+    return PlanThrottles(
+        cluster.id, brokers, topics, dead, throttle_configs.find_leftover(described) if is_known else None
+    )
+
+
+def read_at_controllers(admin: Admin, plan: ReassignmentPlan, sources: Collection[int]) -> PlanThrottles:
+    """Controllers list no brokers, but can alter the configs of any. `sources` are the brokers that the moves left."""
+    cluster = admin.describe_cluster(controllers=True)
+    nodes = {node.id for node in cluster.brokers}.union(sources, *(target.replicas for target in plan.targets))
+    return PlanThrottles(cluster.id, nodes, sorted({target.topic for target in plan.targets}))
+
+
+def clear(admin: Admin, planned: PlanThrottles) -> Clearing:
+    """Clear the throttles, even those that seem to be unset: the broker that said so may lag."""
+    cleared = ClearedThrottles()
+    try:
+        cleared = throttles.clear_throttles(admin, {*planned.brokers}.difference(planned.dead), ())
+        queries.change_configs(admin, throttle_configs.clear_throttles((), planned.topics)[1])
+    except Failure as failure:
+        return Clearing(planned, cleared, failure)
+    places = cleared.places._replace(topics=tuple(planned.topics))
+    throttles.drop_claims(planned.cluster_id, places)
+    return Clearing(planned, cleared._replace(places=places))
+
+
+def add_to_report(report: Report, clearing: Clearing | None, presentation: Presentation) -> Report:
+    if clearing is None:
+        return report
+    planned, cleared, failure = clearing
+    if not presentation.is_terminal_view:
+        text = render.clearing_brokers(planned.brokers) + render.clearing_topics(planned.topics)
+    elif failure or cleared.remaining or planned.in_force == throttles.NOWHERE:
+        text = ""
+    else:
+        text = "The throttles have been cleared.\n"
+    notes = [render.throttle_of_dead_broker(broker, throttles.unthrottle_command()) for broker in planned.dead]
+    return report._replace(
+        text=report.text + text, failures=(*report.failures, *cleared.remaining), advice="\n".join(notes)
+    )

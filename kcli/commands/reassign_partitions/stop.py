@@ -1,0 +1,125 @@
+"""kcli reassign stop: cancel all reassignments in progress."""
+
+from collections.abc import Collection, Iterable, Mapping
+
+import click
+
+from kcli.client.admin import Admin
+from kcli.client.model import Reassignment
+from kcli.client.model.moves import ReplicaKey
+from kcli.command_line import confirmation, dry_runs, options
+from kcli.errors import Failure, few_of
+from kcli.printing import print_message
+from kcli.reassignments import queries, render
+from kcli.reassignments.plans.end_state import partitions_of
+from kcli.reassignments.plans.partition_status import replicas_if_cancelled
+from kcli.reassignments.runs import live_entry, render_runs, stopping
+from kcli.reassignments.runs.journal import recent_entries
+from kcli.reassignments.runs.log_dir_moves import log_dir_moves_in_progress
+from kcli.reassignments.runs.output import with_kafka_errors
+from kcli.reassignments.runs.plan.cancellations import below_min_isr_if_cancelled
+from kcli.reassignments.runs.plan.entries import previous_orders
+from kcli.reassignments.runs.stop_requests import Stopped, StopRequests
+from kcli.reassignments.runs.throttles import ClearedThrottles, release_entries
+from kcli.report import Report
+from kcli.text.units import count_of
+
+
+@click.command(cls=options.Tool, examples="kcli reassign stop")
+@options.dry_run
+@options.yes
+@options.connection
+@options.output
+@with_kafka_errors
+def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
+    """Cancel all reassignments in progress, whoever started them. Partitions keep their original replicas.
+
+    A run of 'apply' on this machine ends first, so that it starts no further batch.
+    """
+    runs = live_entry.running_entries(admin.cluster_id())
+    moves = stopping.active_moves(admin)
+    relocating = log_dir_moves_in_progress(admin)
+    half_stopped = stopping.half_stopped_partitions(admin)
+    changes = [f"stop the run {run.id}" for run in runs]
+    changes += render.planned_cancellations(moves, relocating)
+    changes += [f"restore the order of the replicas of {partition}" for partition in half_stopped]
+    _warn_of_min_isr(admin, moves)
+    if dry_run:
+        return dry_runs.report([*changes, "clear the throttles"] if changes else [])
+    if not changes:
+        lists = dict.fromkeys(("cancelled", "failed", "logDirMoves"), ())
+        # The moves of an interrupted run may have ended by themselves.
+        cleared = release_entries(admin, recent_entries(admin.cluster_id()))
+        text = "No partition is moving.\n" + (render.unthrottled(cleared.places) if cleared.data else "")
+        return Report(text, {"action": "cancel", **lists, "clearedThrottles": cleared.data}, cleared.remaining)
+    orders = previous_orders(
+        recent_entries(admin.cluster_id()), {move.topic_partition: replicas_if_cancelled(move) for move in moves}
+    )
+    lines = [f"  the run {run.id} ends" for run in runs]
+    lines += [f"  {move.topic_partition} stays on {','.join(map(str, orders[move.topic_partition]))}" for move in moves]
+    lines += [
+        f"  {replica.topic_partition} stays in {path} on broker {replica.broker}"
+        for replica, path in relocating.items()
+    ]
+    lines += [f"  {partition} gets the former order of its replicas" for partition in half_stopped]
+    topics = {move.topic for move in moves} | {topic for topic, _, _ in relocating}
+    subject = confirmation.Subject(admin, topics | {topic for topic, _ in half_stopped})
+    confirmation.confirm_plan(lines, "Cancel these reassignments?", yes=yes, subject=subject)
+    if runs:
+        moves, relocating = stopping.stop_runs(admin, runs, moves, relocating)
+        print_message(f"Stopped the run {few_of([run.id for run in runs])}.")
+    stop = stopping.begin_stop(admin, moves, relocating, half_stopped)
+    with StopRequests() as stop_requests:
+        try:
+            stop.run.complete(stop_requests, stopping.INTERVAL_MS)
+        except Stopped as stopped:
+            raise Failure(
+                "Interrupted: partitions may still be moving", "Repeat the command.", stopped.exit_code
+            ) from None
+        return _stop_report(stop, stop.end(admin), moves, relocating)
+
+
+def _warn_of_min_isr(admin: Admin, moves: Collection[Reassignment]) -> None:
+    if topics := sorted({move.topic for move in moves}):
+        partitions = partitions_of(admin.describe_topics(topics))
+        if endangered := below_min_isr_if_cancelled(moves, partitions, queries.min_in_sync_replicas(admin, topics)):
+            print_message(f"Warning: {render_runs.below_min_isr(endangered)}")
+
+
+def _stop_report(
+    stop: stopping.Stop, cleared: ClearedThrottles, moves: Iterable[Reassignment], relocating: Mapping[ReplicaKey, str]
+) -> Report:
+    run = stop.run
+    cancelled = run.cancelled & {move.topic_partition for move in moves}
+    present_directories = {
+        replica: path for replica, path in relocating.items() if replica.topic_partition in run.cancelled
+    }
+    rejected = run.rejected_cancellations
+    data = {
+        "action": "cancel",
+        "cancelled": [render.partition_data(partition) for partition in sorted(cancelled)],
+        "failed": render.rejections_data(rejected),
+        "logDirMoves": render.log_dir_moves_data(present_directories),
+        "clearedThrottles": cleared.data,
+    }
+    text = render.cancelled(cancelled) if cancelled else ""
+    if present_directories:
+        text += f"Cancelled {count_of(len(present_directories), 'move')} between log directories.\n"
+    if stop.reordered:
+        text += f"Restored the order of the replicas of {count_of(len(stop.reordered), 'partition')}.\n"
+    text += f"{render.not_cancelled(rejected)}\n" if rejected else ""
+    text += render.unthrottled(cleared.places) if cleared.data else ""
+    # A failure to restore the order of the replicas does not undo a cancellation.
+    reasons = {partition: reason for partition, reason in run.state.failed.items() if partition not in rejected}
+    unstopped = {
+        partition: reason
+        for partition, reason in reasons.items()
+        if partition not in run.cancelled or partition in run.state.cancelling
+    }
+    notes = [
+        *render_runs.skipped_partitions(run.decision.skipped),
+        *render_runs.failures({partition: reasons[partition] for partition in reasons.keys() - unstopped.keys()}),
+        *cleared.notes,
+    ]
+    failures = (*render_runs.failures(unstopped), *cleared.remaining)
+    return Report(text, data, failures, failed=bool(rejected), advice="\n".join(notes) or None)
