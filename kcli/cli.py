@@ -1,7 +1,6 @@
 """The `kcli` program: a table of commands, each imported when it is used. Errors become messages and exit codes."""
 
 import errno
-import importlib
 import os
 import sys
 from collections.abc import Sequence
@@ -12,10 +11,11 @@ import click
 from kcli import version_line
 from kcli.client.transport import request_trace
 from kcli.command_line import confluent_scripts, guesses, kafka_scripts
+from kcli.command_line.catalog import find_command
 from kcli.command_line.conventions import ALIASES, NESTED_COMMANDS
 from kcli.command_line.kafka_scripts import command_name
 from kcli.errors import FAILED, INTERRUPTED, NO_BROKER, SUCCESS, BrokerError, Failure, UsageError
-from kcli.printing import print_message, print_result
+from kcli.printing import READER_GONE, finish_output, print_message, print_result, print_stream
 from kcli.text import spelling
 
 if TYPE_CHECKING:
@@ -129,16 +129,14 @@ class Commands(click.Group):
         return sorted(COMMANDS)
 
     def get_command(self, ctx: click.Context, name: str) -> click.Command | None:
-        name, _, subcommand = ALIASES[name].partition(" ") if name in ALIASES else (name, "", "")
-        if name not in COMMANDS and name not in HIDDEN:
+        if name not in COMMANDS and name not in ALIASES and name not in HIDDEN:
             return None
-        command = _import_command(name)
-        if not isinstance(command, click.Group):
-            return command
-        # Commands do not know each other, so they are put together here.
-        for word, nested_name in NESTED_COMMANDS.get(name, {}).items():
-            command.add_command(_import_command(nested_name), word)
-        return command.get_command(ctx, subcommand) if subcommand else command
+        command = find_command(name)
+        if isinstance(command, click.Group):
+            # Commands do not know each other, so they are put together here.
+            for word, nested_name in NESTED_COMMANDS.get(name, {}).items():
+                command.add_command(find_command(nested_name), word)
+        return command
 
     def resolve_command(
         self, ctx: click.Context, args: list[str]
@@ -171,12 +169,6 @@ class Commands(click.Group):
             CompletionItem(name, help=summaries[name]) for name in sorted(summaries) if name.startswith(incomplete)
         ]
         return names + click.Command.shell_complete(self, ctx, incomplete)
-
-
-def _import_command(name: str) -> click.Command:
-    command: click.Command = importlib.import_module(f"kcli.commands.{name.replace('-', '_')}").command
-    command.name = name
-    return command
 
 
 def _show_all_commands(ctx: click.Context, param: click.Parameter, value: bool) -> None:
@@ -232,10 +224,20 @@ def _run_and_explain(args: Sequence[str], obj: Any) -> int:
 
 
 def _run_and_report(args: Sequence[str], obj: Any) -> int:
+    try:
+        code = _exit_code_of(args, obj)
+    finally:
+        error = finish_output()
+    if error is None:
+        return code
+    print_message(f"Cannot write: {error.strerror}")
+    return code or FAILED
+
+
+def _exit_code_of(args: Sequence[str], obj: Any) -> int:
     debug = "--debug" in args
     try:
-        code = _invoke(_normalize(args), obj)
-        _flush_output()
+        return _invoke(_normalize(args), obj)
     except Failure as failure:
         return _report(failure, debug)
     except NO_COMMAND as error:
@@ -248,8 +250,7 @@ def _run_and_report(args: Sequence[str], obj: Any) -> int:
     except (click.Abort, KeyboardInterrupt):
         return INTERRUPTED
     except BrokenPipeError:
-        _discard_output()  # the reader of the pipe has what it wanted
-        return SUCCESS
+        return SUCCESS  # the reader of a stream has what it wanted
     except (ValueError, MemoryError) as error:
         rejection = _unusable_input(error, args)
         if rejection is None:
@@ -259,13 +260,11 @@ def _run_and_report(args: Sequence[str], obj: Any) -> int:
         if isinstance(error, FileNotFoundError) and not _current_directory_exists():
             return _report(Failure("The current directory no longer exists", "Change to another directory: cd"), debug)
         if _output_is_closed():
-            _discard_output()
             return SUCCESS
         if error.errno not in DISK_FULL:
             raise
-        _discard_output()
+        finish_output()
         return _report(Failure(f"Cannot write: {error.strerror}", None), debug)
-    return code
 
 
 def _explain_leading_option(args: Sequence[str]) -> str | None:
@@ -301,16 +300,25 @@ def _normalize(args: Sequence[str]) -> list[str]:
         return ["--version"]
     if not args or kafka_scripts.is_script_call() or "_KCLI_COMPLETE" in os.environ:
         return list(args)
-    return guesses.translate_guesses(args, {*COMMANDS, *ALIASES}, _parses)
+    return guesses.translate_guesses(args, {*COMMANDS, *ALIASES}, _is_declared)
 
 
-def _parses(words: Sequence[str]) -> bool:
-    """Whether the command in `words[0]` recognizes all the remaining arguments."""
-    from kcli.command_line.jopt_simple import KafkaCommand  # not for --help
+def _is_declared(words: Sequence[str]) -> bool:
+    """Whether a line selects a subcommand of its command, or has an action and no word that the command rejects."""
+    from kcli.command_line.tool import Tool  # not for --help
 
-    command = _import_command(words[0])
+    command = find_command(words[0])
+    assert isinstance(command, Tool)
+    if command.subcommand(words[1]):
+        return True
+    if not any(word.lstrip("-") in command.actions for word in words[1:]):
+        return False
     context = click.Context(command, click.Context(cli, info_name="kcli", **cli.context_settings), info_name=words[0])
-    return isinstance(command, KafkaCommand) and command.knows_words(context, words[1:])
+    try:
+        command.parser_class(context, words[1:]).normalize()
+    except Failure:
+        return False
+    return True
 
 
 def _current_directory_exists() -> bool:
@@ -321,29 +329,14 @@ def _current_directory_exists() -> bool:
     return True
 
 
-def _flush_output() -> None:
-    """Flush standard output. If its reader has gone away, the exit code does not change."""
-    try:
-        sys.stdout.flush()
-    except OSError:
-        if not _output_is_closed():
-            raise
-        _discard_output()
-
-
 def _output_is_closed() -> bool:
     """Whether standard output is a closed terminal, or a pipe without a reader."""
     try:
         os.write(sys.stdout.fileno(), b"")
         sys.stdout.flush()
     except OSError as error:
-        return error.errno in (errno.EIO, errno.EPIPE)
+        return error.errno in READER_GONE
     return False
-
-
-def _discard_output() -> None:
-    """Send what is still buffered to /dev/null: otherwise Python reports the failed write again when it exits."""
-    os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
 
 
 def _invoke(args: list[str], obj: Any) -> int:
@@ -376,9 +369,9 @@ def _report(failure: Failure, debug: bool) -> int:
     out, err = failure_streams(failure)
     try:
         if out:
-            print_result(out)
+            print_stream(out)
     except OSError as error:  # standard output is full or closed
-        _discard_output()
+        finish_output()
         print_message(f"{out}\nCannot write: {error.strerror}")
     if err:
         print_message(err)
@@ -404,7 +397,7 @@ def _suggest_command(name: str, rest: Sequence[str]) -> str:
     from kcli.command_line import hints, old_names
     from kcli.text import shell_commands
 
-    if hint := hints.WORD_HINTS[""].get(name):
+    if hint := hints.COMMAND_HINTS.get(name):
         return hint
     command = old_names.COMMON_GUESSES.get(name) or spelling.nearest(name, [*COMMANDS, *ALIASES])
     if (hyphenated := "-".join([name, *rest[:1]])) in COMMANDS:

@@ -4,21 +4,28 @@ Both may be given names that other people have chosen, such as those of topics, 
 unchanged. On a terminal their control characters are escaped, so that a name cannot forge or hide output.
 """
 
+import errno
 import os
 import re
 import sys
 import threading
 from collections.abc import Iterator, Sequence
-from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from contextlib import ExitStack, contextmanager, suppress
+from contextvars import ContextVar
 
 import click
 
+from kcli.presentation import Presentation
 from kcli.report import printable
 
+# The errors of a write to a pipe without a reader, and to a closed terminal.
+READER_GONE = (errno.EPIPE, errno.EIO)
 USUAL_COLUMNS = 80
 RED = "\x1b[31m{}\x1b[0m"
 CLEAR_LINE = "\r\x1b[K"
 
+_is_text_output = ContextVar("is_text_output", default=True)
+_output_error: OSError | None = None
 _wraps_messages = True
 _is_progress_shown = False
 # Another thread shows what the command waits for.
@@ -28,11 +35,21 @@ _progress_lock = threading.RLock()
 def print_result(text: str, *, nl: bool = True, text_only: bool = False, alarms: Sequence[str] = ()) -> None:
     """Print a result, or a part of it, on standard output.
 
+    Printing never ends a command: output that cannot be written is discarded, and `finish_output` reports the cause.
+
     text_only  print nothing if --output is JSON or YAML
     alarms     words that a terminal shows in red, unless the user has turned colors off
     """
     if text_only and not is_text_output():
         return
+    with _discarding_on_error():
+        print_stream(text, nl=nl, alarms=alarms)
+
+
+def print_stream(text: str, *, nl: bool = True, alarms: Sequence[str] = ()) -> None:
+    """Print the next part of a long or endless output. Raises OSError, so that the command ends with its reader."""
+    if _output_error:
+        raise _output_error
     if sys.stdout.isatty():
         text = _escape_control_characters(text)
         if alarms and not os.environ.get("NO_COLOR") and not _is_dumb_terminal():
@@ -46,6 +63,24 @@ def print_result(text: str, *, nl: bool = True, text_only: bool = False, alarms:
         click.echo(text, nl=nl, color=True)  # noqa: TID251
 
 
+def finish_output() -> OSError | None:
+    """Flush standard output. Return the error that has cost some of it, unless its reader has simply gone away."""
+    global _output_error
+    with _discarding_on_error():
+        sys.stdout.flush()
+    error, _output_error = _output_error, None
+    return None if error is None or error.errno in READER_GONE else error
+
+
+@contextmanager
+def _discarding_on_error() -> Iterator[None]:
+    global _output_error
+    try:
+        yield
+    except OSError as error:
+        _output_error = error
+
+
 def print_message(text: str, *, nl: bool = True, on_stdout: bool = False, required: bool = False) -> None:
     """Print a warning, an error or a note on standard error, after the results so far, in place of a progress line.
 
@@ -53,10 +88,9 @@ def print_message(text: str, *, nl: bool = True, on_stdout: bool = False, requir
     required   raise OSError if it cannot be written. Otherwise the command continues without its messages
     """
     if on_stdout and is_text_output():
-        print_result(text, nl=nl)
+        (print_stream if required else print_result)(text, nl=nl)
         return
-    # Results that cannot be written stay in the buffer, and the command fails when it flushes them again.
-    with suppress(OSError):
+    with _discarding_on_error():
         sys.stdout.flush()
     with _progress_lock:
         clear_progress()
@@ -116,8 +150,7 @@ def clear_progress() -> None:
 
 def is_text_output() -> bool:
     """Whether standard output is text for people. It is data if the running command has --output json or yaml."""
-    context = click.get_current_context(silent=True)
-    return context is None or context.params.get("output", "text") == "text"
+    return _is_text_output.get()
 
 
 def terminal_columns(*, err: bool = False) -> int | None:
@@ -134,14 +167,17 @@ def terminal_columns(*, err: bool = False) -> int | None:
     return USUAL_COLUMNS
 
 
-def table_layout(output: str) -> AbstractContextManager[None]:
-    """Return a context in which kcli's own tables fit the terminal, if stdout is a terminal and `output` is "text"."""
-    if not sys.stdout.isatty():
-        return nullcontext()
-    # Imported late, to keep startup fast for scripts.
-    from kcli.text import tables
+@contextmanager
+def presenting(presentation: Presentation) -> Iterator[None]:
+    """Within this block, text stays out of JSON and YAML output, and kcli's own tables fit the terminal."""
+    with ExitStack() as stack:
+        stack.callback(_is_text_output.reset, _is_text_output.set(presentation.is_text))
+        if presentation.is_terminal:
+            # Imported late, to keep startup fast for scripts.
+            from kcli.text import tables
 
-    return tables.on_terminal(terminal_columns() if output == "text" else None)
+            stack.enter_context(tables.on_terminal(terminal_columns() if presentation.is_text else None))
+        yield
 
 
 def _is_dumb_terminal() -> bool:

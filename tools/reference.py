@@ -124,3 +124,8 @@ def _escaped(text: str) -> str:
 
 def _table(heading: str, rows: Iterable[tuple[str, str]]) -> str:
     return "\n".join([f"| {heading} | meaning |", "|---|---|", *(f"| {name} | {text} |" for name, text in rows)])
+
+
+def changing_commands() -> set[str]:
+    """Return the names of the commands that change a cluster, which they declare by having --dry-run."""
+    return {name for name, context in command_contexts() if context.command.option("--dry-run")}

@@ -8,15 +8,28 @@ import os
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from itertools import chain
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import click
 
 from kcli.changes import change_history, journal
 from kcli.changes.change_history import HistoryCommand, UndoneEntries
 from kcli.changes.journal import Entry
-from kcli.command_line import conventions
+from kcli.command_line.catalog import find_command
+from kcli.command_line.declaration import DeclaredCommand
 from kcli.errors import Failure
+
+# The tools with a journal. Each has `history` and `undo`; `kcli history` and `kcli undo` work across all of them.
+JOURNALED = (
+    "topics",
+    "configs",
+    "acls",
+    "consumer-groups",
+    "share-groups",
+    "reassign-partitions",
+    "features",
+    "manifest",
+)
 
 UNLISTED = ""
 
@@ -58,7 +71,7 @@ def entry_ids() -> Iterator[tuple[str, str]]:
 
     A directory that cannot be listed counts as one unreadable entry, UNLISTED, as old as the last write to it.
     """
-    journals = {tool: _last_activities(tool) for tool in conventions.JOURNALED}
+    journals = {tool: _last_activities(tool) for tool in JOURNALED}
     uses = Counter(chain.from_iterable(journals.values()))
     # In earlier releases, changes by different tools in the same second could share an id. Then file times decide.
     unclear_seconds = {journal.entry_order(entry_id)[0] for entry_id, count in uses.items() if count > 1}
@@ -114,9 +127,7 @@ def readable_changes(corrupt: list[Failure]) -> Iterator[ToolChange]:
 
 def subcommand(tool: str, name: str) -> click.Command:
     """Return a tool's `history` or `undo` subcommand, resolving the alias if the tool uses a different name."""
-    root = click.get_current_context().find_root()
-    assert isinstance(root.command, click.Group)
-    command: Any = root.command.get_command(root, tool)
-    subcommands = command.commands if isinstance(command, click.Group) else command.subcommands
-    chosen: click.Command = subcommands[conventions.SUBCOMMAND_ALIASES.get(tool, {}).get(name, name)]
+    command = find_command(tool)
+    chosen = command.subcommand(name) if isinstance(command, DeclaredCommand) else None
+    assert chosen is not None
     return chosen

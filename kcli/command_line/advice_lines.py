@@ -1,4 +1,4 @@
-"""Rewrites suggested command lines into the short forms that the tutorial uses. Does no I/O.
+"""Rewrites suggested command lines into the short forms that the tutorial uses.
 
 Code builds a line in Kafka's syntax, in which every name is safe, and JSON output keeps that syntax.
 """
@@ -6,7 +6,8 @@ Code builds a line in Kafka's syntax, in which every name is safe, and JSON outp
 from collections.abc import Iterable, Sequence
 from itertools import pairwise
 
-from kcli.command_line import conventions
+from kcli.command_line.catalog import find_command
+from kcli.command_line.declaration import DeclaredCommand
 from kcli.text import shell_commands
 
 # Command line prefixes and their replacements. The first match applies.
@@ -30,20 +31,18 @@ def advice_line(words: Sequence[str], cluster_options: Iterable[str] = ()) -> st
 
 def shortened(words: Sequence[str]) -> list[str]:
     """Rewrite a kcli command line with positional arguments: `--describe --topic t` becomes `describe t`."""
-    command, *rest = _with_short_beginning(words)
-    name = conventions.ALIASES.get(command, command)
-    beginning = [command]
-    if rest and f"{name} {rest[0]}" in conventions.MAIN_OPTIONS:
-        name = f"{name} {rest[0]}"
+    name, *rest = _with_short_beginning(words)
+    beginning = [name]
+    command = find_command(name)
+    assert isinstance(command, DeclaredCommand)
+    if rest and isinstance(subcommand := command.subcommand(rest[0]), DeclaredCommand):
+        command = subcommand
         beginning.append(rest.pop(0))
-    main_option = conventions.MAIN_OPTIONS.get(name)
-    if (
-        rest
-        and rest[0].removeprefix("--") in conventions.ACTION_WORDS
-        and (main_option or name in conventions.ACTION_FLAGS)
-    ):
+    actions = [*command.action_words, *command.action_values]
+    if rest and rest[0].removeprefix("--") in actions and (command.positional or "list" in actions):
         beginning.append(rest.pop(0).removeprefix("--"))
-    if not (rest[1:] and rest[0] == main_option and rest.count(rest[0]) == 1 and _is_plain_name(rest[1])):
+    has_name = command.positional and rest[1:] and rest[0] == command.positional.option and rest.count(rest[0]) == 1
+    if not (has_name and _is_plain_name(rest[1], actions)):
         return [*beginning, *rest]
     # A word after an option may be its value.
     options = [
@@ -60,6 +59,6 @@ def _with_short_beginning(words: Sequence[str]) -> list[str]:
     return [*words]
 
 
-def _is_plain_name(name: str) -> bool:
+def _is_plain_name(name: str, actions: Sequence[str]) -> bool:
     """Return whether a name is safe as a positional argument: not like an option, a key=value pair or an action."""
-    return name[:1] not in ("", "-") and "=" not in name and name not in conventions.ACTION_WORDS
+    return name[:1] not in ("", "-") and "=" not in name and name not in actions

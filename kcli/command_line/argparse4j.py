@@ -20,88 +20,89 @@ from typing import Any, NamedTuple, Self, overload
 import click
 
 from kcli.client.connection import Connection
-from kcli.command_line import jopt_simple, options
-from kcli.command_line.jopt_simple import GivenOptions, UnknownWord
+from kcli.command_line import invocation, jopt_simple, options, tool
+from kcli.command_line.given_options import GivenOptions
+from kcli.command_line.jopt_simple import UnknownWord
+from kcli.command_line.option_types import INT, LONG, OptionalValue, long_name
 from kcli.command_line.options import Body, Decorator
 from kcli.errors import ConfigurationError, Failure, UsageError
 from kcli.printing import print_message
 from kcli.text import spelling
 
 FILE_PREFIX = "@"
-TYPE_NAMES: dict[object, str] = {jopt_simple.INT: "Integer", jopt_simple.LONG: "Long", None: "Integer"}
+TYPE_NAMES: dict[object, str] = {INT: "Integer", LONG: "Long", None: "Integer"}
 
 
-class _Argparse4jCommand(jopt_simple.KafkaCommand):
-    """A command with argparse4j's error messages, in which a repeated option replaces its earlier value."""
+class Parser(jopt_simple.Parser):
+    """A parser with argparse4j's error messages, in which a repeated option replaces its earlier value."""
 
-    def __init__(self, *args: Any, **rest: Any) -> None:
-        super().__init__(*args, **{"abbreviations": True} | rest)
-
-    def _find_option(self, by_spelling: Mapping[str, click.Option], token: str) -> click.Option:
+    def find_option(self, by_spelling: Mapping[str, click.Option], token: str) -> click.Option:
         try:
-            return super()._find_option(by_spelling, token)
+            return super().find_option(by_spelling, token)
         except UnknownWord as unknown:
             unknown.message = f"unrecognized arguments: '{token.partition('=')[0]}'"
             raise
 
-    def _take_value(self, option: click.Option, token: str, rest: list[str], given: GivenOptions) -> str:
-        needs_value = not option.is_flag and not isinstance(option, jopt_simple.OptionalValue)
+    def take_value(self, option: click.Option, token: str, rest: list[str]) -> str:
+        needs_value = not option.is_flag and not isinstance(option, OptionalValue)
         if needs_value and "=" not in token and not rest:
             raise UsageError(f"argument {_spelled(option)}: expected one argument")
         if not option.multiple:
-            given.forget(jopt_simple.long_name(option))
-        return super()._take_value(option, token, rest, given)
+            self.given.forget(long_name(option))
+        return super().take_value(option, token, rest)
 
-    def _invalid_value(self, error: click.BadParameter, given: GivenOptions) -> Failure:
+    def invalid_value(self, error: click.BadParameter) -> Failure:
         option = error.param
         if not isinstance(option, click.Option):
-            return super()._invalid_value(error, given)
+            return super().invalid_value(error)
         if isinstance(error, click.MissingParameter):
             return UsageError(f"argument {_spelled(option)} is required")
-        value = given.values(jopt_simple.long_name(option))[-1]
+        value = self.given.values(long_name(option))[-1]
         if isinstance(option.type, click.Choice):
             # This option is kcli's own, so argparse4j has no message for it.
-            if jopt_simple.long_name(option) == "output":
-                return super()._invalid_value(error, given)
+            if long_name(option) == "output":
+                return super().invalid_value(error)
             choices = ",".join(map(str, option.type.choices))
             return UsageError(f"argument {_spelled(option)}: invalid choice: '{value}' (choose from {{{choices}}})")
         kind = TYPE_NAMES.get(getattr(option.type, "func", None), "Double")
         message = f"could not convert '{value}' to {kind} (For input string: \"{value}\")"
         # Imported here because only the error path needs it.
-        from kcli.command_line import short_forms
+        from kcli.command_line import hints
 
-        return UsageError(f"argument {_spelled(option)}: {message}", short_forms.explain_units(option, value))
+        return UsageError(f"argument {_spelled(option)}: {message}", hints.for_unit(option, value))
 
 
-class Tool(_Argparse4jCommand, jopt_simple.Tool):
+class Tool(tool.Tool):
     """A sub-command that parses its arguments like Kafka's argparse4j-based tools.
 
     exclusive  groups of long names (`--status`) of which at most one may be given
     bare_help  whether a call without arguments prints the help
     """
 
+    parser_class = Parser
+
     def __init__(
         self, *args: Any, exclusive: Sequence[Sequence[str]] = (), bare_help: bool = False, **rest: Any
     ) -> None:
         self.exclusive = exclusive
         self.bare_help = bare_help
-        super().__init__(*args, **rest)
+        super().__init__(*args, abbreviations=True, **rest)
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         return super().parse_args(ctx, args or (["--help"] if self.bare_help else []))
 
-    def _check_options(self, given: GivenOptions) -> None:
+    def check_usage(self, given: GivenOptions) -> None:
         for group in self.exclusive:
             first, second, *_ = *(name for name in given.names() if f"--{name}" in group), None, None
             if first and second:
                 raise UsageError(f"argument {self._named(second)}: not allowed with argument {self._named(first)}")
-        super()._check_options(given)
+        super().check_usage(given)
 
     def _named(self, name: str) -> str:
         return next(_spelled(p) for p in self.params if isinstance(p, click.Option) and f"--{name}" in p.opts)
 
 
-class ToolGroup(_Argparse4jCommand, jopt_simple.ToolGroup):
+class ToolGroup(tool.ToolGroup):
     """A command with sub-commands.
 
     from_files   a word `@FILE` is replaced by the lines of the file
@@ -110,6 +111,7 @@ class ToolGroup(_Argparse4jCommand, jopt_simple.ToolGroup):
     """
 
     command_class = Tool
+    parser_class = Parser
 
     def __init__(
         self,
@@ -122,7 +124,7 @@ class ToolGroup(_Argparse4jCommand, jopt_simple.ToolGroup):
         self.from_files = from_files
         self.abbreviated = abbreviated
         self.misleading = misleading
-        super().__init__(*args, **rest)
+        super().__init__(*args, abbreviations=True, **rest)
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         if self.from_files:
@@ -132,9 +134,9 @@ class ToolGroup(_Argparse4jCommand, jopt_simple.ToolGroup):
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        return super().resolve_command(ctx, [self._full_name(args[0]), *args[1:]])
+        return super().resolve_command(ctx, [self._full_name(ctx, args[0]), *args[1:]])
 
-    def _full_name(self, typed: str) -> str:
+    def _full_name(self, ctx: click.Context, typed: str) -> str:
         """Resolve a sub-command's name or unique prefix to its full name. Raises UsageError."""
         names = list(self.commands)
         if typed in names:
@@ -150,7 +152,7 @@ class ToolGroup(_Argparse4jCommand, jopt_simple.ToolGroup):
         choices = ", ".join(f"'{name}'" for name in names)
         message = f"invalid choice: '{typed}' (choose from {choices})"
         unknown = UnknownWord(message, spelling.did_you_mean(typed, names), f"command '{typed}'")
-        raise unknown.for_reader(click.get_current_context())
+        raise unknown.for_reader(ctx)
 
     def invoke(self, ctx: click.Context) -> Any:
         try:
@@ -220,7 +222,7 @@ def connection_of_group(body: Body) -> Body:
 
 def command_config() -> str | None:
     """The path of --command-config, given before or after the sub-command."""
-    context = click.get_current_context()
+    context = invocation.running_context()
     outer = context.parent.params if context.parent else {}
     path: str | None = context.params["command_config"]
     return outer.get("command_config") if path is None else path
@@ -254,7 +256,7 @@ class _ConnectionOptions(NamedTuple):
 
         Raises UsageError, ConfigurationError.
         """
-        parent = click.get_current_context().parent
+        parent = invocation.running_context().parent
         outer = parent.params if parent else {}
         merged = self._replace(
             **{name: outer[name] for name in self._fields if getattr(self, name) is None and name in outer}

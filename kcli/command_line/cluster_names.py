@@ -6,12 +6,9 @@ which of them is meant.
 
 from collections.abc import Sequence
 
-import click
-
+from kcli.command_line import invocation
 from kcli.errors import few_of
 
-# The key in click's context for the name of this call's cluster.
-CLUSTER_NAME = "kcli.cluster_name"
 MAX_ADDRESSES = 3
 
 
@@ -24,10 +21,11 @@ def cluster_name(options: Sequence[str], addresses: str) -> str:
 
 def remember(name: str) -> None:
     """Store the name of the cluster that this invocation works on."""
-    click.get_current_context().meta[CLUSTER_NAME] = name
+    invocation.current().cluster_name = name
 
 
 def current() -> str:
-    """Return the name of this invocation's cluster. Raises KeyError, which is a bug, if none has been chosen yet."""
-    name: str = click.get_current_context().meta[CLUSTER_NAME]
+    """Return the name of this invocation's cluster, which must have been chosen."""
+    name = invocation.current().cluster_name
+    assert name is not None
     return name

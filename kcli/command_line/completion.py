@@ -12,8 +12,9 @@ from typing import Any, NamedTuple
 import click
 from click.shell_completion import CompletionItem, get_completion_class
 
-from kcli.command_line import conventions, help_page, short_forms
-from kcli.command_line.jopt_simple import OptionalValue, long_name
+from kcli.command_line import help_page
+from kcli.command_line.declaration import declared
+from kcli.command_line.option_types import OptionalValue, long_name
 from kcli.errors import UsageError
 
 VARIABLE = "_KCLI_COMPLETE"
@@ -72,7 +73,7 @@ def completions(program: click.Group, args: Sequence[str], incomplete: str, obj:
 def _read_line(ctx: click.Context, args: Sequence[str]) -> Line:
     """Parse an unfinished command line, skipping words that the command does not know."""
     by_spelling, subcommands = help_page.options_by_spelling(ctx), help_page.subcommands(ctx)
-    aliases = conventions.SUBCOMMAND_ALIASES.get(short_forms.command_name(ctx), {})
+    aliases = declared(ctx).spellings.aliases
     values: list[tuple[click.Option, str | None]] = []
     words, rest, pending = list[str](), list(args), None
     while rest:
@@ -96,7 +97,16 @@ def _read_line(ctx: click.Context, args: Sequence[str]) -> Line:
             return _read_line(inner, [*args[: len(args) - len(rest) - 1], *rest])
         elif not token.startswith("-"):
             words.append(token)
-    if main_option := help_page.main_option(ctx):
+    return _with_values(ctx, values, words, pending)
+
+
+def _with_values(
+    ctx: click.Context, values: list[tuple[click.Option, str | None]], words: list[str], pending: click.Option | None
+) -> Line:
+    """Assign the plain words to their options, and store all values in the context, where completers look for them."""
+    if (action_option := declared(ctx).action_option) and words and words[0].lower() in declared(ctx).action_values:
+        values, words = [*values, (action_option, words[0])], words[1:]
+    if main_option := _main_option(ctx, [long_name(option) for option, _ in values]):
         values, words = values + [(main_option, word) for word in words], []
     tokens = [f"--{long_name(option)}={value}" for option, value in values if value is not None]
     tokens += [f"--{long_name(option)}" for option, _ in values if option.is_flag]
@@ -129,6 +139,9 @@ def _plain_words(line: Line, incomplete: str) -> list[CompletionItem]:
     ctx, by_spelling = line.ctx, help_page.options_by_spelling(line.ctx)
     actions = [] if set(line.options) & set(help_page.actions(ctx)) else help_page.actions(ctx)
     described = [(action, by_spelling[f"--{action}"].help) for action in actions]
+    if (action_option := declared(ctx).action_option) and long_name(action_option) not in line.options:
+        actions = declared(ctx).action_values
+        described = [(action, None) for action in actions]
     if isinstance(ctx.command, click.Group) or not (line.options or line.words):
         described += [(name, help_page.summary(inner)) for name, inner in help_page.subcommands(ctx).items()]
     parameter = None if actions else _next_parameter(line)
@@ -141,8 +154,12 @@ def _next_parameter(line: Line) -> click.Parameter | None:
     for position, argument in enumerate(arguments):
         if position == len(line.words) or argument.nargs < 0:
             return argument
-    main_option = help_page.main_option(line.ctx)
+    main_option = _main_option(line.ctx, line.options)
     return main_option if main_option and _may_follow(line, main_option) else None
+
+
+def _main_option(ctx: click.Context, options: Sequence[str]) -> click.Option | None:
+    return help_page.main_option(ctx, next((name for name in options if name in declared(ctx).actions), None))
 
 
 def _unused_options(line: Line) -> list[tuple[str, str | None]]:

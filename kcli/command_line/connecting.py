@@ -17,8 +17,8 @@ import click
 from kcli.client import admin as admin_client
 from kcli.client.connection import Connection, contexts, target
 from kcli.client.transport import request_trace
-from kcli.command_line import cluster_names, protection, waiting
-from kcli.command_line.jopt_simple import CONTEXT, LONG
+from kcli.command_line import cluster_names, invocation, protection, waiting
+from kcli.command_line.option_types import LONG
 from kcli.command_line.suggestions import cluster_options, store_cluster_options
 from kcli.errors import ConfigurationError, Failure
 from kcli.printing import print_message
@@ -63,7 +63,7 @@ def open_admin(connection: Connection) -> admin_client.Admin:
 
 def admin_factory() -> Callable[[Connection], admin_client.Admin]:
     """Return this invocation's Admin factory, for code that opens several Admins or opens one in another thread."""
-    return click.get_current_context().obj or admin_client.connect
+    return invocation.running_context().obj or admin_client.connect
 
 
 @overload
@@ -190,13 +190,14 @@ def connect_to(
 
     overrides    key=value strings that take precedence over the file
     controllers  whether `bootstrap` is the address of controllers
-    raises       Setup: an unknown config looks like a misspelled address or security config
+    raises       ConfigurationError: an unknown config looks like a misspelled address or security config
     """
-    context = click.get_current_context(silent=True)
-    typed = (bootstrap, config, tuple(overrides), context.meta.get(CONTEXT) if context else None)
+    context = invocation.click_context()
+    context_name = invocation.current().context_name
+    typed = (bootstrap, config, tuple(overrides), context_name)
     connection = target.connection(*typed)
     if context is not None:
-        is_typed = bootstrap is not None or CONTEXT in context.meta
+        is_typed = bootstrap is not None or context_name is not None
         store_cluster_options(target.options(*typed, controllers=controllers), is_typed=is_typed)
         cluster_names.remember(cluster_names.cluster_name(cluster_options(), connection.named))
         connection = protection.use_connection(waiting.with_wait(connection))

@@ -2,10 +2,8 @@
 
 from collections.abc import Iterable, Sequence
 
-import click
-
+from kcli.command_line import invocation
 from kcli.command_line.conventions import NOTHING_CHANGED
-from kcli.command_line.jopt_simple import DRY_RUN
 from kcli.report import Report
 
 # Scripts may look for these closing words, so they are replaced by the common sentence only on a terminal.
@@ -30,7 +28,7 @@ def report(changes: Iterable[str], failures: Sequence[str] = ()) -> Report:
 
 def mark_as_dry_run() -> None:
     """Mark the running command as a dry run, because it has only shown its plan even though --dry-run was not given."""
-    click.get_current_context().meta[DRY_RUN] = True
+    invocation.current().is_dry_run = True
 
 
 def with_closing(text: str) -> str:

@@ -15,9 +15,7 @@ import functools
 from collections.abc import Callable
 from typing import Any, NamedTuple, TypeVar
 
-import click
-
-from kcli.command_line.jopt_simple import PRESENTATION
+from kcli.command_line import invocation
 
 Result = TypeVar("Result")
 # The attribute of a decorated function that holds its classes. A test uses it to compare all fields with their options.
@@ -39,7 +37,7 @@ def gathered(**classes: type[NamedTuple]) -> Callable[[Callable[..., Result]], C
                 values = class_._field_defaults | {
                     name: arguments.pop(name) for name in class_._fields if name in arguments
                 }
-                values["is_short_form"] = click.get_current_context().meta[PRESENTATION].is_short_form
+                values["is_short_form"] = invocation.current().given.presentation.is_short_form
                 arguments[keyword] = class_._make(values[name] for name in class_._fields)
             return body(**arguments)
 
@@ -54,6 +52,16 @@ def presented(body: Callable[..., Result]) -> Callable[..., Result]:
 
     @functools.wraps(body)
     def with_presentation(**arguments: Any) -> Result:
-        return body(presentation=click.get_current_context().meta[PRESENTATION], **arguments)
+        return body(presentation=invocation.current().given.presentation, **arguments)
 
     return with_presentation
+
+
+def as_typed(body: Callable[..., Result]) -> Callable[..., Result]:
+    """Pass the GivenOptions to the body, as `given`: for a command that depends on their order or presence."""
+
+    @functools.wraps(body)
+    def with_given(**arguments: Any) -> Result:
+        return body(given=invocation.current().given, **arguments)
+
+    return with_given

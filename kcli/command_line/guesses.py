@@ -10,7 +10,6 @@ In a translation, {} or {0} is a value as it was typed, and {:TYPE} a value that
 import re
 from collections.abc import Callable, Container, Mapping, Sequence
 
-from kcli.command_line.conventions import ACTION_WORDS
 from kcli.errors import UsageError
 
 # Other names of commands. kcat has a flag for each mode.
@@ -102,6 +101,7 @@ LINES = {
     },
     "configs describe _ _": "configs describe {0} --only={1}",
     "configs alter _ _ _": "configs alter {0} --add-config={1}={2:list}",
+    "configs alter _ _ -1": "configs alter {0} --add-config={1}=-1",
     "configs unset _ _": "configs alter {0} --delete-config={1}",
     **{f"topics alter _ {option}": "configs alter {0} --add-config" for option in ("--config", "--set", "-c")},
     "topics alter _ --retention _": "configs alter {0} --add-config=retention.ms={1:retention}",
@@ -112,8 +112,6 @@ LINES = {
         f"topics describe _ {option}": "topics describe {0}"
         for option in ("--partitions", "-p", "--config", "--configs", "-c")
     },
-    **{f"groups {action}": f"groups {action}" for action in ("list", "describe", "reset", "delete")},
-    "groups _": "groups describe {0}",
     "groups reset _ _": "groups reset {0} --to={1}",
     "consume _ -f $": "consume {0} --follow",
     **{f"consume _ {option} _ -f $": f"{_TAIL} --follow" for option in ("--last", "--tail")},
@@ -129,125 +127,26 @@ LINES = {
 }
 # Other programs take these before the command.
 LEADING_OPTIONS = ("-b", "--bootstrap-server", "--brokers", "--context")
-# The action that these commands assume if their only positional argument is not an action.
-DEFAULT_ACTIONS = dict.fromkeys(("topics", "configs", "consumer-groups"), "describe")
-# Without an action, these commands list, or describe if an option needs that.
-LISTS = ("topics", "groups", "consumer-groups", "share-groups", "streams-groups", "acls", "schemas", "context")
-# The option that receives positional arguments like retention.ms=1h, by command and action.
-PAIR_OPTIONS = {("configs", "alter"): "--add-config", ("topics", "create"): "--config"}
 
-# In the other tools, a record count starts at the beginning of the topic, unless the line specifies another start.
-_COUNT = "--command-property=auto.offset.reset=earliest --max-messages={}"
-_PRINT = "--formatter-property=print.{}=true"
-_KEY_SEPARATOR = ("-K", "--key-separator", "--key-delimiter", "--separator")
-_PARSE_KEY = "--reader-property=parse.key=true"
-# For each command, options with the words that take their place; {} is the value. "*" stands for all commands.
-# A guess applies only if the command has the options in the replacement.
-OPTIONS: Mapping[str, Mapping[str, str]] = {
-    "*": {
-        "--brokers": "--bootstrap-server={}",
-        "-X": "--command-property={}",
-        "-J": "--output=json",
-        "--yaml": "--output=yaml",
-        **dict.fromkeys(("-y", "--no-confirm"), "--yes"),
-    },
-    "console-consumer": {
-        **dict.fromkeys(("-e", "--exit", "--exit-on-eof", "--to-end", "--until-end"), "--until=latest"),
-        **dict.fromkeys(("-n", "-c", "--num", "--count", "--limit", "--max-records"), _COUNT),
-        **dict.fromkeys(("--first", "--head"), "--until=latest --max-messages={}"),
-        **dict.fromkeys(("--beginning", "--earliest", "--from-start", "--from-earliest"), "--from-beginning"),
-        **dict.fromkeys(("--from", "--start", "--from-time", "--from-timestamp", "--after"), "--since={}"),
-        **dict.fromkeys(("--to", "--end", "--to-time", "--to-timestamp", "--before"), "--until={}"),
-        **dict.fromkeys(("--search", "--filter", "--contains", "--match"), "--grep={}"),
-        **{
-            f"--{verb}{part}{plural}": _PRINT.format(part)
-            for verb in ("print-", "show-", "with-")
-            for part in ("key", "timestamp", "partition", "offset")
-            for plural in ("", "s")
-        },
-        **dict.fromkeys(("--print-headers", "--show-headers", "--with-headers", "--headers"), _PRINT.format("headers")),
-        **dict.fromkeys(_KEY_SEPARATOR, _PRINT.format("key") + " --formatter-property=key.separator={:separator}"),
-        **dict.fromkeys(
-            ("-v", "--verbose", "--meta", "--metadata"),
-            " ".join(map(_PRINT.format, ("timestamp", "partition", "offset", "headers", "key"))),
-        ),
-        **dict.fromkeys(("--all", "--once", "--no-follow"), "--until=latest"),
-        **dict.fromkeys(("-C", "-q", "-u", "--quiet"), ""),
-        "--keys-only": _PRINT.format("key") + " --formatter-property=print.value=false",
-        "--keys": _PRINT.format("key"),
-        "--tail": "--last={}",
-        "--to-offset": "--until-offset={}",
-        "--partitions": "--partition={}",
-        "--timeout": "--timeout-ms={}",
-        "--read-committed": "--isolation-level=read_committed",
-        **dict.fromkeys(("-G", "--group-id"), "--group={}"),
-        "-i": "--ignore-case",
-    },
-    "console-producer": {
-        **dict.fromkeys(_KEY_SEPARATOR, _PARSE_KEY + " --reader-property=key.separator={:separator}"),
-        **dict.fromkeys(("-v", "-m", "--message"), "--value={}"),
-        **dict.fromkeys(("--tombstone", "--null-value", "--delete"), "--null"),
-        **dict.fromkeys(("-z", "--compression", "--codec"), "--compression-codec={}"),
-        "--parse-key": _PARSE_KEY,
-        "--headers": "--header={}",
-        "--acks": "--request-required-acks={}",
-        "-Z": "--reader-property=null.marker=",
-        "-P": "",
-    },
-    "topics": {
-        **dict.fromkeys(("-r", "--rf", "--replicas", "--replication"), "--replication-factor={}"),
-        **dict.fromkeys(("--partition", "--num-partitions"), "--partitions={}"),
-        **dict.fromkeys(("-c", "--configs", "--topic-config"), "--config={}"),
-        **dict.fromkeys(("--compact", "--compacted"), "--config=cleanup.policy=compact"),
-        **dict.fromkeys(("-l", "-v", "--long", "--size", "--verbose", "--detailed", "--details"), "--sizes"),
-        **dict.fromkeys(("--wide", "--offsets", "--count"), "--sizes"),
-        **dict.fromkeys(("-a", "-i", "--all", "--include-internal"), "--internal"),
-        **dict.fromkeys(("--urp", "--under-replicated"), "--under-replicated-partitions"),
-        **dict.fromkeys(("--no-internal", "--hide-internal"), "--exclude-internal"),
-        **dict.fromkeys(("--min-isr", "--min-insync-replicas"), "--config=min.insync.replicas={}"),
-        "--name": "--topic={}",
-        "--force": "--yes",
-        "--retention": "--config=retention.ms={:retention}",
-        "--retention-ms": "--config=retention.ms={}",
-        "--retention-bytes": "--config=retention.bytes={}",
-        "--cleanup-policy": "--config=cleanup.policy={}",
-        "--unavailable": "--unavailable-partitions",
-    },
-    "configs": {
-        **dict.fromkeys(("-c", "--set", "--add", "--config"), "--add-config={}"),
-        **dict.fromkeys(("--unset", "--delete", "--remove"), "--delete-config={}"),
-        **dict.fromkeys(("-a", "--defaults", "--include-defaults"), "--all"),
-        "--retention": "--add-config=retention.ms={:retention}",
-    },
-    "lag": {
-        **dict.fromkeys(("-w", "-f", "--follow"), "--watch"),
-        **dict.fromkeys(("-v", "--verbose"), "--partitions"),
-        **dict.fromkeys(("-a", "--all", "--all-groups"), ""),
-    },
-    "get-offsets": {"--earliest": "--time=earliest", "--latest": "--time=latest", "--at": "--time={}"},
-    "history": dict.fromkeys(("-n", "--limit"), "--last={}"),
-    "groups": {"--type": "--group-type={}", **dict.fromkeys(("-a", "--all", "-l", "-v", "--verbose"), "")},
-    "groups describe": dict.fromkeys(("--all", "--all-groups", "--offsets", "--lag", "--state", "-v", "--verbose"), ""),
-    "groups delete": {"--force": "--yes"},
-    "groups reset": {
-        **dict.fromkeys(("--to-earliest", "--earliest", "--oldest", "--to-start", "--to-beginning"), "--to=earliest"),
-        **dict.fromkeys(("--to-latest", "--latest", "--newest", "--to-end"), "--to=latest"),
-        **dict.fromkeys(("--to-datetime", "--to-time", "--to-timestamp", "--by-duration", "--since"), "--to={}"),
-        **dict.fromkeys(("--execute", "--all-topics"), ""),
-        "--offset": "--to-offset={}",
-        "--shift": "--shift-by={}",
-        "--topics": "--topic={}",
-    },
+KEY_SEPARATORS = ("-K", "--key-separator", "--key-delimiter", "--separator")
+# The options that all commands accept, with the words that take their place; a command declares further ones. A guess
+# applies only if the command has the options in the replacement.
+OPTIONS = {
+    "--brokers": "--bootstrap-server={}",
+    "-X": "--command-property={}",
+    "-J": "--output=json",
+    "--yaml": "--output=yaml",
+    **dict.fromkeys(("-y", "--no-confirm"), "--yes"),
 }
 
-_PLACEHOLDER = re.compile(r"\{(\d?)(?::(\w+))?\}")
-_ESCAPE = re.compile(r"\\([nrt]|x[0-7][0-9a-fA-F])")
+_PLACEHOLDER = r"\{(\d?)(?::(\w+))?\}"
+_ESCAPE = r"\\([nrt]|x[0-7][0-9a-fA-F])"
 _ESCAPED_LETTERS = {"n": "\n", "r": "\r", "t": "\t"}
 
 
 def _separator(text: str) -> str:
     r"""Expand the escapes \t, \n, \r and \xNN in a separator, as kcat does."""
-    return _ESCAPE.sub(lambda match: _ESCAPED_LETTERS.get(match[1]) or chr(int(match[1][1:], 16)), text)
+    return re.sub(_ESCAPE, lambda match: _ESCAPED_LETTERS.get(match[1]) or chr(int(match[1][1:], 16)), text)
 
 
 def _retention(text: str) -> str:
@@ -267,12 +166,12 @@ VALUE_TYPES: Mapping[str, Callable[[str], str]] = {
 
 
 def translate_guesses(
-    args: Sequence[str], commands: Container[str], parses: Callable[[Sequence[str]], bool]
+    args: Sequence[str], commands: Container[str], is_declared: Callable[[Sequence[str]], bool]
 ) -> list[str]:
     """Translate a command typed in another tool's style (`get topics`) into kcli's syntax. Raises UsageError.
 
-    commands  the names of the existing commands
-    parses    whether a command's parser knows all words of a line
+    commands     the names of the existing commands
+    is_declared  whether a line has an action or a subcommand of its command, and needs no translation
     """
     words = [*args]
     leading: list[str] = []
@@ -294,18 +193,14 @@ def translate_guesses(
     if words[1:] and (phrase := phrases.get(words[1]) or phrases.get(VERBS.get(words[1], ""))):
         beginning = filled(phrase, words[1])
         # `topics consume --describe` is about a topic named consume. Only the parser can tell an action from a value.
-        may_have_action = any(word.lstrip("-") in ACTION_WORDS for word in words[2:])
-        if beginning != words[:2] and not (may_have_action and parses(words)):
+        if beginning != words[:2] and not is_declared(words):
             words[:2] = beginning
     if words[:2] in (["reset", "offset"], ["reset", "offsets"]) and _has_name(words[2:]):
         words = _reset_offsets(words[2], words[3:])
+    if words[0] == "groups" and _has_name(words[1:]) and not _has_name(words[2:]) and not is_declared(words[:2]):
+        words.insert(1, "describe")
     words = next(filter(None, (_rewritten(words, line) for line in LINES if line.startswith(words[0]))), words)
     return [*words, *leading] if words[0] in commands or not leading else [*args]
-
-
-def option_translation(command: str, spelled: str) -> str | None:
-    """Return kcli's equivalent of another tool's option, as a template with placeholders; None if unknown."""
-    return OPTIONS.get(command, {}).get(spelled, OPTIONS["*"].get(spelled))
 
 
 def filled(translation: str, *values: str) -> list[str]:
@@ -315,7 +210,7 @@ def filled(translation: str, *values: str) -> list[str]:
         value = values[int(placeholder[1] or 0)]
         return VALUE_TYPES[placeholder[2]](value) if placeholder[2] else value
 
-    return [_PLACEHOLDER.sub(convert, word) for word in translation.split()]
+    return [re.sub(_PLACEHOLDER, convert, word) for word in translation.split()]
 
 
 def _reset_offsets(name: str, options: Sequence[str]) -> list[str]:

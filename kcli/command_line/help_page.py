@@ -9,6 +9,8 @@ from typing import NamedTuple
 import click
 
 from kcli.command_line import conventions, short_forms
+from kcli.command_line.declaration import declared
+from kcli.command_line.option_types import long_name
 
 CONNECTION_OPTIONS = (
     "bootstrap-server",
@@ -24,8 +26,6 @@ FEW_OPTIONS = 10
 FEW_OPTIONS_OF_ACTION = 6
 # A longer list of choices is shown in the option's description instead of its placeholder.
 MAX_CHOICES_WIDTH = 48
-# The usage line's name for a main option's value, where it differs from the option's name.
-MAIN_OPTION_NAMES = {"files": "FILE", "from-context": "CONTEXT", "reassignment-json-file": "PLAN"}
 OPTION_IN_EXAMPLE = re.compile(r"(?<!\S)--?[A-Za-z][\w.-]*")
 
 
@@ -86,16 +86,13 @@ def help_page(ctx: click.Context) -> HelpPage:
 def action_page(ctx: click.Context, action: str) -> HelpPage:
     """The help of one action of the context's command, with only the examples and options that concern the action."""
     by_spelling = options_by_spelling(ctx)
-    names = conventions.MAIN_OPTIONS_OF_ACTIONS.get((short_forms.command_name(ctx), action))
-    main = by_spelling[names[0]] if names else main_option(ctx)
-    if main and not short_forms.takes_option(ctx, action, _long_name(main)):
-        main = None
+    main = main_option(ctx, action)
     examples = [example for example in _examples(ctx) if {action, f"--{action}"} & {*example.command.split()}]
     options = [
         option
         for option in _options(ctx, main)
         if option.kind is not Kind.ACTION
-        and all(short_forms.takes_option(ctx, action, name[2:]) for name in option.spellings)
+        and all(declared(ctx).takes_option(action, name[2:]) for name in option.spellings)
     ]
     return HelpPage(
         usage=_usage(ctx, action, main),
@@ -120,7 +117,7 @@ def subcommands(ctx: click.Context) -> Mapping[str, click.Command]:
     command = ctx.command
     if isinstance(command, click.Group):
         return {name: inner for name in command.list_commands(ctx) if (inner := command.get_command(ctx, name))}
-    return getattr(command, "subcommands", {})
+    return declared(ctx).subcommands
 
 
 def summary(command: click.Command) -> str:
@@ -130,25 +127,28 @@ def summary(command: click.Command) -> str:
 
 def actions(ctx: click.Context) -> list[str]:
     """Return the actions of the context's command, each of which may be given as a flag or as a positional word."""
-    return [*getattr(ctx.command, "actions", ()), *conventions.ACTION_FLAGS.get(short_forms.command_name(ctx), ())]
+    return declared(ctx).action_words
 
 
-def main_option(ctx: click.Context) -> click.Option | None:
+def main_option(ctx: click.Context, action: str | None = None) -> click.Option | None:
     """Return the option whose value may also be typed as a positional argument, such as --topic, or None."""
-    return options_by_spelling(ctx).get(conventions.MAIN_OPTIONS.get(short_forms.command_name(ctx), ""))
+    command = declared(ctx)
+    positional = command.positional_of(action)
+    option = command.option(positional.option) if positional else None
+    return option if option and (action is None or command.takes_option(action, long_name(option))) else None
 
 
 def options_by_spelling(ctx: click.Context) -> dict[str, click.Option]:
     """Return the command's visible options by spelling, including the short spellings that `conventions` adds."""
     options = [param for param in ctx.command.get_params(ctx) if isinstance(param, click.Option) and not param.hidden]
-    declared = {spelling: option for option in options for spelling in option.opts}
-    by_spelling = dict(declared)
+    own = {spelling: option for option in options for spelling in option.opts}
+    by_spelling = dict(own)
     for short in conventions.SHORT_OPTIONS:
-        name = short_forms.short_option(short, declared)
+        name = short_forms.short_option(short, own)
         # In a tool that accepts abbreviations, a letter that begins exactly one option's name stands for that option.
-        begun = [spelling for spelling in declared if spelling.startswith(f"-{short}")]
-        if name and not (getattr(ctx.command, "abbreviations", False) and len(begun) == 1 and name not in begun):
-            by_spelling.setdefault(short, declared[name])
+        begun = [spelling for spelling in own if spelling.startswith(f"-{short}")]
+        if name and not (declared(ctx).abbreviations and len(begun) == 1 and name not in begun):
+            by_spelling.setdefault(short, own[name])
     return by_spelling
 
 
@@ -156,14 +156,14 @@ def _usage(ctx: click.Context, action: str | None, main: click.Option | None) ->
     if isinstance(ctx.command, click.Group):
         return f"{ctx.command_path} COMMAND [OPTIONS]"
     words = [piece for param in ctx.command.params for piece in param.get_usage_pieces(ctx)]
-    if main:
-        name = MAIN_OPTION_NAMES.get(_long_name(main)) or _long_name(main).upper()
+    if main and (positional := declared(ctx).positional_of(action)):
+        name = positional.name or long_name(main).upper()
         words.append(f"[{name}...]" if main.multiple else f"[{name}]")
     return " ".join([ctx.command_path, *([action] if action else []), *words, "[OPTIONS]"])
 
 
 def _examples(ctx: click.Context) -> list[Example]:
-    lines = (line.strip().partition("  # ") for line in getattr(ctx.command, "examples", "").strip().splitlines())
+    lines = (line.strip().partition("  # ") for line in declared(ctx).examples.strip().splitlines())
     return [Example(command.rstrip(), comment) for command, _, comment in lines]
 
 
@@ -180,11 +180,11 @@ def _options(ctx: click.Context, main: click.Option | None) -> Iterator[OptionHe
 
 
 def _kind(option: click.Option, ctx: click.Context, *, is_main: bool) -> Kind:
-    name = _long_name(option)
+    name = long_name(option)
     if name in actions(ctx):
         return Kind.ACTION
     # `context set` stores these options, and `schemas` has versions of subjects.
-    if name in CONNECTION_OPTIONS and not option.is_flag and getattr(ctx.command, "connects", False):
+    if name in CONNECTION_OPTIONS and not option.is_flag and declared(ctx).connects:
         return Kind.CONNECTION
     if name in GENERAL_OPTIONS and not option.expose_value:
         return Kind.GENERAL
@@ -193,10 +193,6 @@ def _kind(option: click.Option, ctx: click.Context, *, is_main: bool) -> Kind:
 
 def _is_used(option: OptionHelp, used: set[str]) -> bool:
     return option.kind is Kind.RARE and not used.isdisjoint(option.spellings)
-
-
-def _long_name(option: click.Option) -> str:
-    return max(option.opts, key=len).lstrip("-")
 
 
 def _placeholder(option: click.Option) -> str:

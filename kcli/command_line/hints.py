@@ -1,97 +1,133 @@
-"""Advice for guessed commands, actions and options that kcli rejects. The accepted guesses are in `guesses`."""
+"""Advice for command lines that kcli rejects. A command declares the hints for its own options and actions."""
 
-from collections.abc import Mapping
+import os
+from collections.abc import Collection
 
-_ALTER_CONFIGS = "To change configs: kcli configs alter TOPIC --add-config NAME=VALUE"
-_PLAN_IS_A_WORD = "Write the plan after the action: kcli reassign execute plan.json"
+import click
+
+from kcli.client.connection import properties
+from kcli.command_line import conventions, help_page, old_names
+from kcli.command_line.declaration import DeclaredCommand, declared
+from kcli.command_line.given_options import GivenOptions
+from kcli.command_line.option_types import PATH_TYPES, long_name
+from kcli.text import quantities, spelling
+
 _ELECT = "Run: kcli leader-election preferred [TOPIC], or kcli leader-election unclean TOPIC"
-_NUM_RECORDS = dict.fromkeys(
-    ("-n", "-c", "--count", "--num", "--records"), "For the number of records: --num-records N"
-)
-# Advice for options that are not accepted, because they have several meanings, or there is no such option.
-OPTION_HINTS: Mapping[str, Mapping[str, str]] = {
-    "console-consumer": {
-        **dict.fromkeys(("--latest", "--newest-first", "--reverse"), "For the latest records: --newest N"),
-        **dict.fromkeys(("-r", "--regex"), "For topics: --include REGEX. For keys: --key-regex REGEX."),
-        **dict.fromkeys(("--pretty", "--pretty-print"), "To indent JSON values, pipe them into jq."),
-        "--raw": "Values are printed as they are. To skip decoding by a schema: --value-format bytes",
-        "--value": "To search values: --grep TEXT",
-    },
-    "console-producer": {
-        **dict.fromkeys(
-            ("-f", "-l", "--from-file"),
-            "For one record per line: < FILE. For the whole file as one record: --file FILE.",
-        ),
-        "--timestamp": 'Set the timestamp with --input json: {"timestamp": 1769860800000, "value": "a"}',
-    },
-    "topics": {"--set": _ALTER_CONFIGS, "--add-config": _ALTER_CONFIGS, "-f": "To skip the prompt: --yes"},
-    "delete-records": {"--all": "For all records: --before latest"},
-    "consumer-groups": {"--to": "Run: kcli groups reset GROUP --to earliest"},
-    "groups": dict.fromkeys(("-t", "--topic"), "For the groups of a topic: kcli lag -t TOPIC"),
-    "groups reset": dict.fromkeys(("-p", "--partition", "--partitions"), "Add partitions to the topic: -t orders:0,1"),
-    "reassign-partitions": {
-        **dict.fromkeys(("-f", "--file", "--plan", "--json-file"), _PLAN_IS_A_WORD),
-        **dict.fromkeys(("-o", "--out", "--output-file", "--save"), "To save a generated plan: --plan-file FILE"),
-        **dict.fromkeys(("--to", "--to-brokers", "--target"), "Run: kcli reassign generate TOPIC --brokers 0,1,2"),
-        **dict.fromkeys(("--rate", "--limit", "--bandwidth"), "To limit the replication traffic: --throttle 50MB"),
-        "--all": "For all topics, omit the topic. To cancel all reassignments: kcli reassign stop",
-        "--all-topics": "For all topics, omit the topic: kcli reassign generate --brokers 0,1,2",
-    },
-    "leader-election": {
-        **dict.fromkeys(("--preferred", "--unclean"), _ELECT),
-        **dict.fromkeys(("--all-topics", "--all-partitions"), "For all partitions: --all"),
-    },
-    "producer-perf-test": {
-        **_NUM_RECORDS,
-        **dict.fromkeys(("-s", "--size"), "For the size of a record: --record-size BYTES"),
-        "--threads": "For several producers: --producers N",
-        **dict.fromkeys(("--rate", "--rps"), "To limit the records per second: --throughput N"),
-        **dict.fromkeys(("-z", "--compression"), "To compress: --command-property compression.type=lz4"),
-    },
-    "consumer-perf-test": _NUM_RECORDS,
-}
 _GENERATE = "Run: kcli reassign generate TOPIC --brokers 0,1,2 --plan-file plan.json"
 _BALANCE = "To even out the brokers: kcli reassign balance"
 _DRAIN = "To move all replicas off a broker: kcli reassign drain BROKER"
 _PERF = "Run: kcli perf produce TOPIC --num-records N, or kcli perf consume TOPIC --num-records N"
 _EMPTY_TOPIC = "To delete all records: kcli delete-records TOPIC --before latest"
-# Advice for words that are not a command, or not an action of their command.
-WORD_HINTS: Mapping[str, Mapping[str, str]] = {
-    "": {
-        **dict.fromkeys(("purge", "empty", "truncate"), _EMPTY_TOPIC),
-        **dict.fromkeys(("search", "grep", "find"), "To search: kcli consume TOPIC --grep TEXT --until latest"),
-        **dict.fromkeys(("tail", "head"), "Run: kcli consume TOPIC --last 10, or kcli consume TOPIC --follow"),
-        **dict.fromkeys(("reset", "rewind", "seek"), "To reset a group: kcli groups reset GROUP --to -1h"),
-        **dict.fromkeys(("delete", "rm"), "Run: kcli topics delete NAME, or kcli groups delete NAME"),
-        **dict.fromkeys(("balance", "rebalance"), _BALANCE),
-        **dict.fromkeys(("drain", "decommission"), _DRAIN),
-        **dict.fromkeys(("move", "migrate"), _GENERATE),
-        **dict.fromkeys(("bench", "benchmark", "perf-test", "load-test"), _PERF),
-        "elect": _ELECT,
-        "txn": "Run: kcli transactions list",
-        "cluster-info": "Run: kcli brokers",
-    },
-    "topics": {
-        **dict.fromkeys(("purge", "empty", "truncate", "clear", "trim", "trim-prefix"), _EMPTY_TOPIC),
-        **dict.fromkeys(
-            ("copy", "clone", "rename"), "To copy a topic: kcli copy --topic TOPIC --to-topic NEW --create"
-        ),
-        **dict.fromkeys(
-            ("resize", "expand", "increase-partitions"), "To add partitions: kcli topics alter TOPIC --partitions N"
-        ),
-    },
-    "configs": {"unset": "Run: kcli configs alter TOPIC --delete-config NAME"},
-    "reassign-partitions": {
-        **dict.fromkeys(("plan", "create", "propose", "move"), _GENERATE),
-        **dict.fromkeys(("run", "start"), "Run: kcli reassign execute plan.json"),
-        **dict.fromkeys(
-            ("status", "progress", "show", "describe", "watch", "wait", "check"),
-            "Run: kcli reassign list --watch, or kcli reassign verify plan.json --wait",
-        ),
-        **dict.fromkeys(("abort", "kill"), "Run: kcli reassign cancel plan.json, or kcli reassign stop for all"),
-        **dict.fromkeys(("decommission", "remove-broker"), _DRAIN),
-        "pause": "To slow the reassignments down: kcli reassign throttle 1MB. To cancel them: kcli reassign stop",
-        "revert": "Run: kcli reassign rollback",
-    },
-    "perf": dict.fromkeys(("latency", "e2e"), "For the end-to-end latency: kcli perf mixed, or kcli e2e-latency"),
+# Advice for words that are not a command.
+COMMAND_HINTS = {
+    **dict.fromkeys(("purge", "empty", "truncate"), _EMPTY_TOPIC),
+    **dict.fromkeys(("search", "grep", "find"), "To search: kcli consume TOPIC --grep TEXT --until latest"),
+    **dict.fromkeys(("tail", "head"), "Run: kcli consume TOPIC --last 10, or kcli consume TOPIC --follow"),
+    **dict.fromkeys(("reset", "rewind", "seek"), "To reset a group: kcli groups reset GROUP --to -1h"),
+    **dict.fromkeys(("delete", "rm"), "Run: kcli topics delete NAME, or kcli groups delete NAME"),
+    **dict.fromkeys(("balance", "rebalance"), _BALANCE),
+    **dict.fromkeys(("drain", "decommission"), _DRAIN),
+    **dict.fromkeys(("move", "migrate"), _GENERATE),
+    **dict.fromkeys(("bench", "benchmark", "perf-test", "load-test"), _PERF),
+    "elect": _ELECT,
+    "txn": "Run: kcli transactions list",
+    "cluster-info": "Run: kcli brokers",
 }
+
+
+def for_unknown_option(command: DeclaredCommand, spelled: str, spellings: Collection[str]) -> str | None:
+    """Return advice for an option that is not among the command's `spellings`."""
+    if hint := command.spellings.hints.get(spelled):
+        return hint
+    if spelled == "--dry-run":
+        return f"This command has no dry run. {conventions.NOTHING_CHANGED}"
+    if spelled in conventions.SHORT_OPTIONS:
+        advice = f"{spelled} is short for {conventions.SHORT_OPTIONS[spelled][0]}, which this command does not have."
+        return (
+            f"{advice} For JSON, write {conventions.JSON}." if spelled == "-o" and "--output" in spellings else advice
+        )
+    name = spelled.lstrip("-")
+    if "--command-property" in spellings and (hint := _for_client_config(command, name.replace("-", "."))):
+        return hint
+    known = [option for option in spellings if option.startswith("--")]
+    if current := old_names.current_option(name, known):
+        return f"--{name} is {current} now."
+    suggested = [option for option in known if option != "--help-all" or name.startswith("h")]  # not for --all
+    return spelling.did_you_mean(name, suggested) or old_names.REMOVED.get(name)
+
+
+def _for_client_config(command: DeclaredCommand, name: str) -> str | None:
+    """Return advice for an option such as --linger-ms of a producer or consumer."""
+    from kcli.client.pipeline import known_configs
+
+    configs = {"producer": known_configs.PRODUCERS, "consumer": known_configs.CONSUMERS}
+    if any(name in configs.get(word, ()) for word in str(command.name).split("-")):
+        return f"{name} is a client config: --command-property {name}=VALUE"
+    return None
+
+
+def for_second_action(command: DeclaredCommand, given: GivenOptions) -> str | None:
+    """Return advice for `topics describe list`: the second action may be meant as a name."""
+    if command.positional is None or not given.action_words or given.has(command.positional.option.lstrip("-")):
+        return None
+    word = given.action_words[-1]
+    return f"If '{word}' is a name, write {command.positional.option} {word}."
+
+
+def for_second_value(option: click.Option, word: str, given: GivenOptions) -> str | None:
+    """Return a hint for an extra argument after an option's value, such as to quote * or repeat the option."""
+    name = long_name(option)
+    value = (given.values(name) or [""])[-1]
+    if option.is_flag or not value:
+        return None
+    if option.metavar not in PATH_TYPES and os.path.lexists(value) and os.path.lexists(word):
+        return f"The shell expanded * to file names. Quote it: --{name} '*'"
+    if option.multiple and ("=" in word) == ("=" in value):
+        return f"--{name} takes one value. Repeat the option for each value: --{name} {properties.hide_secrets(word)}"
+    return None
+
+
+def for_stray_word(command: DeclaredCommand, word: str, given: GivenOptions) -> str | None:
+    """Return a hint for an unexpected positional argument: a mistyped action, or a missing option name."""
+    if "=" in word and command.option("--add-config"):
+        return f"Did you mean --add-config {properties.hide_secrets(word)}?"
+    if "=" in word:
+        return (
+            conventions.PAIR_ADVICE if command.option("--command-property") and not command.option("--config") else None
+        )
+    if not word:
+        return "Is a shell variable unset?"
+    if word in [*command.subcommands]:
+        return f"{word} must come before all options."
+    if command.actions and not any(map(given.has, command.actions)):
+        actions = [*command.action_words, *command.subcommands]
+        return spelling.did_you_mean(word, actions) or f"Specify an action first: {', '.join(actions)}."
+    subject = next((name for name in ("topic", "group") if command.option(f"--{name}")), None)
+    return f"Did you mean --{subject} {word}?" if subject and not given.has(subject) else None
+
+
+def for_unit(option: click.Option, value: str) -> str | None:
+    """Advice for a number with a unit that an option does not know."""
+    if not (value[:1].isdigit() and value[-1:].isalpha()):
+        return None
+    if "--last" in option.opts:
+        return f"--last takes a number of records. For a time: --since {value}"
+    if option.metavar in conventions.DURATION_METAVARS:
+        return f"Write a duration as {quantities.DURATION_EXAMPLES}."
+    if option.metavar == conventions.SIZE_METAVAR:
+        return f"Write a size as {quantities.SIZE_EXAMPLES}."
+    return None
+
+
+def first_example(ctx: click.Context, given: GivenOptions) -> str | None:
+    """Return advice with the first example of the action or subcommand typed as a plain word; otherwise None."""
+    action = given.action(declared(ctx).actions)
+    if action is not None and action in given.action_words:
+        examples = help_page.action_page(ctx, action).examples
+        path = f"{ctx.command_path} {action}"
+    elif " " in str(ctx.info_name):  # see Tool.make_context
+        examples = help_page.help_page(ctx).examples
+        path = ctx.command_path
+    else:
+        return None
+    return f"For example: {examples[0].command}\nTry '{path} --help'." if examples else None

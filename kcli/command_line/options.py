@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from kcli.clock import wall_clock_ms
+from kcli.command_line import invocation
 from kcli.command_line.connecting import (
     BOOTSTRAP_HELP,
     Body,
@@ -32,20 +33,11 @@ from kcli.command_line.connecting import (
     open_admin,
     together,
 )
-from kcli.command_line.gathering import gathered, presented
-from kcli.command_line.jopt_simple import (
-    DRY_RUN,
-    INT,
-    LONG,
-    SHORT_FORM,
-    GivenOptions,
-    KafkaCommand,
-    OptionalValue,
-    Tool,
-    ToolGroup,
-    ToolWithSubcommands,
-    long_name,
-)
+from kcli.command_line.declaration import Action, KafkaTool, Positional, Spellings
+from kcli.command_line.gathering import as_typed, gathered, presented
+from kcli.command_line.given_options import GivenOptions
+from kcli.command_line.option_types import INT, LONG, OptionalValue, long_name
+from kcli.command_line.tool import Tool, ToolGroup
 from kcli.errors import FAILED, SUCCESS, ConfigurationError
 from kcli.printing import print_message, print_result
 from kcli.report import Report, printable_json
@@ -57,15 +49,18 @@ __all__ = [
     "BOOTSTRAP_HELP",
     "INT",
     "LONG",
+    "Action",
     "Body",
     "Decorator",
     "GivenOptions",
-    "KafkaCommand",
+    "KafkaTool",
     "OptionalValue",
+    "Positional",
+    "Spellings",
     "Tool",
     "ToolGroup",
-    "ToolWithSubcommands",
     "admin_factory",
+    "as_typed",
     "check_timestamp",
     "config_names",
     "connect_to",
@@ -92,8 +87,6 @@ __all__ = [
 
 # The key in click's context for the reports that are returned instead of printed.
 REPORTS = "kcli.reports"
-# The key of the journal entry that the running command has written.
-JOURNAL_ENTRY = "kcli.journal_entry"
 # A command that is run for its report gets these options as they were typed.
 PASSED_ON = ("bootstrap-server", "command-config", "output")
 
@@ -109,11 +102,12 @@ def output(body: Callable[..., Report]) -> Body:
     @functools.wraps(body)
     def print_report(output: str, **arguments: Any) -> int:
         report = body(**arguments)
-        context = click.get_current_context()
+        context = invocation.running_context()
+        call = invocation.current()
         if (reports := context.meta.get(REPORTS)) is not None:
             reports.append(report)
             return SUCCESS
-        if output == "text" and context.meta.get(DRY_RUN) and sys.stdout.isatty():
+        if output == "text" and call.is_dry_run and sys.stdout.isatty():
             # Only dry runs need this.
             from kcli.command_line import dry_runs
 
@@ -122,8 +116,8 @@ def output(body: Callable[..., Report]) -> Body:
             print_result(report.text, nl=False, alarms=report.alarms)
         else:
             data = report.data
-            if JOURNAL_ENTRY in context.meta and isinstance(data, dict):
-                data = {**data, "journal": context.meta[JOURNAL_ENTRY]}
+            if call.is_journaled and isinstance(data, dict):
+                data = {**data, "journal": call.journal_entry}
             text = _serialize(data, output)
             print_result(printable_json(text) if output == "json" and sys.stdout.isatty() else text, nl=False)
         for failure in report.failures:
@@ -139,21 +133,22 @@ def output(body: Callable[..., Report]) -> Body:
 
 def report_journal_entry(entry: str | None) -> None:
     """Add the id that `kcli undo` takes to the command's JSON output, as `journal`; None if there is no id."""
-    if context := click.get_current_context(silent=True):
-        context.meta[JOURNAL_ENTRY] = entry or context.meta.get(JOURNAL_ENTRY)
+    call = invocation.current()
+    call.is_journaled = True
+    call.journal_entry = entry or call.journal_entry
 
 
 def run_command(command: click.Command, name: str, words: Sequence[str]) -> int:
     """Run another command of kcli in this process, and return its exit code."""
     command.name = name
-    with command.make_context(name, [*words], click.get_current_context().find_root()) as context:
+    with command.make_context(name, [*words], invocation.running_context().find_root()) as context:
         exit_code: int | None = context.command.invoke(context)  # which may be a subcommand
     return exit_code or 0
 
 
 def run_for_report(command: click.Command, name: str, words: Sequence[str]) -> Report:
     """Run another command on the cluster of this call, and return its Report instead of printing it."""
-    context = click.get_current_context()
+    context = invocation.running_context()
     values = [(option, context.params[option.replace("-", "_")]) for option in PASSED_ON]
     values += [("command-property", pair) for pair in context.params["command_property"]]
     passed_on = [f"--{option}={value}" for option, value in values if value is not None]
@@ -168,13 +163,12 @@ def run_for_report(command: click.Command, name: str, words: Sequence[str]) -> R
 
 def output_format() -> str:
     """The value of --output of the running command, or "text" if it has no such option."""
-    return str(click.get_current_context().params.get("output", "text"))
+    return str(invocation.running_context().params.get("output", "text"))
 
 
 def is_short_form() -> bool:
     """Whether the running command was typed in a short form (`topics delete orders`), and not in Kafka's syntax."""
-    context = click.get_current_context(silent=True)
-    return context is not None and SHORT_FORM in context.meta
+    return invocation.current().given.presentation.is_short_form
 
 
 def is_short_form_on_terminal() -> bool:
@@ -238,7 +232,7 @@ def check_timestamp(
 ) -> None:
     """Warn about a timestamp that may be a mistake: a number in another unit, an unintended UTC time, a future time.
 
-    changes        whether the time determines a change: then a suspicious number is rejected with Setup
+    changes        whether the time determines a change: then a suspicious number is rejected
     offset_option  the option of the command that takes an offset instead
     """
     # Few commands have a timestamp.

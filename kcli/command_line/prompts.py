@@ -5,12 +5,8 @@ import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, redirect_stderr, suppress
 
-import click
-
+from kcli.command_line import invocation
 from kcli.command_line.kafka_scripts import is_script_call
-
-# The key in click's context that is set once the user has agreed at a prompt.
-ANSWERED = "kcli.prompt_answered"
 
 
 def can_prompt() -> bool:
@@ -31,13 +27,11 @@ def is_typed() -> bool:
 
 def record_confirmation() -> None:
     """Record that the user confirmed a plan at a prompt, after which the command may make only those changes."""
-    if context := click.get_current_context(silent=True):
-        context.meta[ANSWERED] = True
+    invocation.current().is_confirmed = True
 
 
 def was_confirmed() -> bool:
-    context = click.get_current_context(silent=True)
-    return context is not None and ANSWERED in context.meta
+    return invocation.current().is_confirmed
 
 
 @contextmanager

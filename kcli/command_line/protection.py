@@ -17,9 +17,8 @@ from kcli import guard
 from kcli.client.connection import Address, Connection
 from kcli.client.connection.cluster_pin import ClusterPin
 from kcli.client.connection.registry_configs import RegistryIdentity
-from kcli.command_line import prompts
+from kcli.command_line import invocation, prompts
 from kcli.command_line.conventions import NOTHING_CHANGED
-from kcli.command_line.jopt_simple import DRY_RUN, YES
 from kcli.errors import Unreachable
 from kcli.guard import ChangeNotAllowed
 from kcli.printing import print_message
@@ -80,7 +79,7 @@ class CommandGuard:
 
     def approve(self, mark: "Mark | None") -> None:
         """Raise ChangeNotAllowed unless a cluster with this mark may be changed; prompt if it is protected."""
-        if self._call.meta.get(DRY_RUN):
+        if invocation.of(self._call).is_dry_run:
             raise ChangeNotAllowed("This dry run cannot continue without changing the cluster", NOTHING_CHANGED)
         if mark is None:
             return
@@ -94,7 +93,7 @@ class CommandGuard:
                 raise ChangeNotAllowed(f"That is not the name of the context '{mark.context}'", NOTHING_CHANGED)
 
     def _is_approved(self, context: str | None) -> bool:
-        return bool(self._call.meta.get(YES)) or os.environ.get(APPROVED) == context
+        return invocation.of(self._call).given.has("yes") or os.environ.get(APPROVED) == context
 
     def _cluster_id(self, connection: Connection, *, may_be_down: bool) -> str | None:
         # Only users with a marked context need this.

@@ -7,27 +7,15 @@ specify the cluster, because they may run in a shell with other variables or ano
 import os
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import Any
-
-import click
 
 from kcli.client.connection import target
 from kcli.client.connection.properties import SECRET, hide_url_passwords
+from kcli.command_line import invocation
 from kcli.command_line.kafka_scripts import is_script_call
 from kcli.errors import ConfigurationError, Failure
 
-# The key in click's context for the options that select this invocation's cluster.
-CLUSTER_OPTIONS = "kcli.cluster_options"
-# The key for the first of these options and its value, if the environment or the current context has supplied them.
-IMPLIED_OPTIONS = "kcli.implied_cluster_options"
 # A program that runs kcli with private files sets this variable to the options by which its user knows the cluster.
 SHOWN_OPTIONS = "KCLI_SHOWN_CLUSTER_OPTIONS"
-
-
-def _context_data() -> dict[str, Any]:
-    """Return click's `meta` dictionary for this invocation; an empty dictionary if kcli is used as a library."""
-    context = click.get_current_context(silent=True)
-    return {} if context is None else context.meta
 
 
 def cluster_options(*, private: bool = False) -> tuple[str, ...]:
@@ -35,7 +23,7 @@ def cluster_options(*, private: bool = False) -> tuple[str, ...]:
 
     private  for a command that this process runs itself: with passwords, and with files that only it can read
     """
-    options: tuple[str, ...] = _context_data().get(CLUSTER_OPTIONS, ())
+    options = invocation.current().cluster_options or ()
     if private:
         return options
     if any(map(_is_temporary, options)) and os.environ.get(SHOWN_OPTIONS):
@@ -53,7 +41,7 @@ def printable_options(options: Sequence[str]) -> tuple[str, ...]:
 
 def without_implied(options: Sequence[str]) -> tuple[str, ...]:
     """Return `options` without a leading --bootstrap-server or --context that only repeats the default."""
-    is_implied = tuple(options[:2]) == _context_data().get(IMPLIED_OPTIONS)
+    is_implied = tuple(options[:2]) == invocation.current().implied_options
     return tuple(options[2:] if is_implied else options)
 
 
@@ -99,7 +87,7 @@ def remember_cluster(values: Callable[[str], Sequence[str]]) -> None:
     )
     # ConfigurationError means that the line selects no cluster.
     with suppress(ConfigurationError):
-        if CLUSTER_OPTIONS not in _context_data():
+        if invocation.current().cluster_options is None:
             options = target.options(address, config, values("command-property"), context)
             store_cluster_options(options, is_typed=address is not None or context is not None)
 
@@ -107,7 +95,9 @@ def remember_cluster(values: Callable[[str], Sequence[str]]) -> None:
 def store_cluster_options(options: tuple[str, ...], *, is_typed: bool) -> None:
     """Store the options that select this invocation's cluster. `is_typed`: the line has an address or a context."""
     is_implied = not is_typed and options[:1] in (("--bootstrap-server",), ("--context",))
-    _context_data().update({CLUSTER_OPTIONS: options, IMPLIED_OPTIONS: options[:2] if is_implied else None})
+    call = invocation.current()
+    call.cluster_options = options
+    call.implied_options = options[:2] if is_implied else None
 
 
 def use_cluster(address: str, config: str | None) -> None:

@@ -24,6 +24,7 @@ from kcli.command_line.options import INT, GivenOptions
 from kcli.errors import ConfigurationError, Failure, UsageError
 from kcli.perf import consumer_run, json_results, perf_consumers, progress, render
 from kcli.perf.client_option import KAFKA_PYTHON, client_option
+from kcli.perf.hints import explain_record_count
 from kcli.perf.java_dates import format_local_time
 from kcli.perf.kafka_metrics import consumer_metrics
 from kcli.perf.limits import Limits, with_checks
@@ -47,6 +48,10 @@ Print the consumer's metrics for the whole run, under Kafka's names. Not include
 listeners, fatal errors.\
 """
 PURPOSE = "This tool is used to verify the consumer performance."
+SPELLINGS = options.Spellings(
+    old={"--broker-list": "--bootstrap-server", "--new-consumer": None},
+    hints=dict.fromkeys(("-n", "-c", "--count", "--num", "--records"), "For the number of records: --num-records N"),
+)
 
 
 class ConsumerPerfRequest(NamedTuple):
@@ -69,7 +74,14 @@ def check_options(given: GivenOptions) -> None:
     perf_consumers.warn_of_deprecated_options(given)
 
 
-@click.command(cls=options.Tool, check=check_options, examples=EXAMPLES, purpose=PURPOSE, ignores_pairs=True)
+@click.command(
+    cls=options.Tool,
+    check=check_options,
+    examples=EXAMPLES,
+    positional=options.Positional("--topic", explain_surplus=explain_record_count),
+    spellings=SPELLINGS,
+    kafka=options.KafkaTool(purpose=PURPOSE, ignores_pairs=True, wait_ms=10_000, wait_option="timeout"),
+)
 @click.option("--bootstrap-server", metavar="HOST:PORT,...", help=options.BOOTSTRAP_HELP)
 @perf_consumers.topic
 @click.option(

@@ -37,7 +37,7 @@ MARK_OPTIONS = ("read-only", "protected", "writable")
 LOOKUP_TIMEOUT_MS = 3_000
 
 
-@click.group(cls=options.ToolGroup, examples=EXAMPLES)
+@click.group(cls=options.ToolGroup, examples=EXAMPLES, spellings=options.Spellings(lists_by_default=True))
 def command() -> None:
     """Save cluster connections as named contexts, and switch between them."""
 

@@ -101,7 +101,11 @@ def check_options(given_options: GivenOptions) -> None:
     cls=options.Tool,
     check=check_options,
     examples=EXAMPLES,
-    purpose="This tool helps to delete records of the given partitions down to the specified offset.",
+    positional=options.Positional("--topic"),
+    spellings=options.Spellings(hints={"--all": "For all records: --before latest"}),
+    kafka=options.KafkaTool(
+        purpose="This tool helps to delete records of the given partitions down to the specified offset."
+    ),
 )
 @click.option(
     "--offset-json-file",

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 import click
 
 from kcli.command_line import options
-from kcli.command_line.jopt_simple import INT
+from kcli.command_line.options import INT
 from kcli.errors import FAILED, SUCCESS, ConfigurationError, Failure
 from kcli.logs import content_formats, index_dumps, indexes, segment_json, segment_text
 from kcli.logs.batches import read_batches
@@ -72,7 +72,13 @@ def check_options(given_options: options.GivenOptions) -> None:
     given_options.need("files")
 
 
-@click.command(cls=options.Tool, check=check_options, purpose=PURPOSE, examples=EXAMPLES)
+@click.command(
+    cls=options.Tool,
+    check=check_options,
+    examples=EXAMPLES,
+    positional=options.Positional("--files", name="FILE"),
+    kafka=options.KafkaTool(purpose=PURPOSE),
+)
 @click.option("--files", metavar="FILE,...", help=f"The {KINDS} files to dump.")
 @click.option("--print-data-log", is_flag=True, help="Show keys and values. Decoders imply this.")
 @click.option(

@@ -105,7 +105,7 @@ def _number_option(name: str, unit: str, meaning: str) -> Callable[[Callable[...
     return click.option(name, cls=options.OptionalValue, bare="0", type=INT, metavar=unit, default=0, help=meaning)
 
 
-@click.command(cls=Tool, check=check_options, examples=EXAMPLES, purpose=PURPOSE)
+@click.command(cls=Tool, check=check_options, examples=EXAMPLES, kafka=options.KafkaTool(purpose=PURPOSE))
 @click.option(
     "--topic",
     metavar="TOPIC",

@@ -29,6 +29,10 @@ PURPOSE = "An interactive shell for getting topic-partition offsets."
 MAX_LINES = 100  # the maximum number of failed partitions that each get a line
 PREFIX = "Error occurred: "
 PLACES = ", ".join(f"{word} ({number})" for word, number in plan.PLACES.items())
+SPELLINGS = options.Spellings(
+    old={"--broker-list": "--bootstrap-server"},
+    guessed={"--earliest": "--time=earliest", "--latest": "--time=latest", "--at": "--time={}"},
+)
 
 
 class OffsetsRequest(NamedTuple):
@@ -41,16 +45,10 @@ class OffsetsRequest(NamedTuple):
     exclude_internal_topics: bool
 
 
-class _Tool(options.Tool):
-    """The get-offsets command, which prefixes usage errors like all other errors, as kafka-get-offsets.sh does."""
-
-    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        try:
-            return super().parse_args(ctx, args)
-        except Failure as failure:
-            if args:
-                failure.message = PREFIX + failure.message
-            raise
+def _add_prefix(failure: Failure, given: options.GivenOptions) -> None:
+    """Prefix a usage error like all other errors, as kafka-get-offsets.sh does."""
+    if given.arguments:
+        failure.message = PREFIX + failure.message
 
 
 def check_options(given_options: GivenOptions) -> None:
@@ -58,7 +56,14 @@ def check_options(given_options: GivenOptions) -> None:
         raise UsageError("--topic-partitions cannot be used with --topic or --partitions")
 
 
-@click.command(cls=_Tool, check=check_options, examples=EXAMPLES, purpose=PURPOSE)
+@click.command(
+    cls=options.Tool,
+    check=check_options,
+    examples=EXAMPLES,
+    positional=options.Positional("--topic"),
+    spellings=SPELLINGS,
+    kafka=options.KafkaTool(purpose=PURPOSE, reword_usage=_add_prefix),
+)
 @click.option(
     "--topic",
     metavar="REGEX",

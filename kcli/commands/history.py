@@ -10,7 +10,6 @@ from kcli.changes.all_changes import ToolChange
 from kcli.changes.outcomes import outcome_of
 from kcli.client.connection import Connection
 from kcli.command_line import cluster_names, options
-from kcli.command_line.jopt_simple import CONTEXT
 from kcli.errors import Failure
 from kcli.report import Report
 from kcli.text.tables import is_on_terminal, table_text
@@ -27,12 +26,17 @@ CLUSTER_TIMEOUT_MS = 1000
 ALL_CLUSTERS = object()
 
 
-@click.command(cls=options.Tool, examples=EXAMPLES)
+@click.command(
+    cls=options.Tool,
+    examples=EXAMPLES,
+    spellings=options.Spellings(guessed=dict.fromkeys(("-n", "--limit"), "--last={}")),
+)
 @click.option("--last", type=click.IntRange(0), metavar="N", help="Show only the last N changes.")
 @click.option("--all", "show_all", is_flag=True, help="Show all changes on all clusters, even on a terminal.")
 @options.connection(opened=False)
 @options.output
-def command(connection: Connection, last: int | None, show_all: bool) -> Report:
+@options.as_typed
+def command(connection: Connection, given: options.GivenOptions, last: int | None, show_all: bool) -> Report:
     """List the changes made from this machine, newest first. kcli undo reverts them.
 
     On a terminal, shows the last ten changes on the current cluster. Otherwise, shows the changes on all clusters
@@ -41,7 +45,7 @@ def command(connection: Connection, last: int | None, show_all: bool) -> Report:
     corrupt: list[Failure] = []
     changes = all_changes.readable_changes(corrupt)
     is_brief = is_on_terminal() and not show_all
-    cluster_id = _chosen_cluster(connection, is_brief=is_brief)
+    cluster_id = _chosen_cluster(connection, given, is_brief=is_brief)
     if cluster_id is not ALL_CLUSTERS:
         changes = (change for change in changes if change.entry.cluster_id == cluster_id)
     shown = list(islice(changes, RECENT_CHANGES if is_brief and last is None else last))
@@ -53,10 +57,9 @@ def command(connection: Connection, last: int | None, show_all: bool) -> Report:
     return Report(text, data, change_history.unreadable_entries(corrupt), advice=advice)
 
 
-def _chosen_cluster(connection: Connection, *, is_brief: bool) -> object:
+def _chosen_cluster(connection: Connection, given: options.GivenOptions, *, is_brief: bool) -> object:
     """Return the id of the cluster whose change history should be listed, or ALL_CLUSTERS."""
-    context = click.get_current_context()
-    if CONTEXT in context.meta or any(context.params[name] for name in ("bootstrap_server", "command_config")):
+    if any(map(given.has, ("context", "bootstrap-server", "command-config"))):
         with options.open_admin(connection) as admin:
             return admin.cluster_id()
     if is_brief:

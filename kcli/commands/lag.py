@@ -26,7 +26,7 @@ from kcli.groups.plan import lag as plan
 from kcli.groups.plan.stuck import StuckPartition
 from kcli.groups.render import lag as render
 from kcli.groups.render import stuck as stuck_render
-from kcli.printing import print_message, print_result, terminal_columns
+from kcli.printing import print_message, print_stream, terminal_columns
 from kcli.report import Report
 from kcli.topics.plan.selection import topic_matcher
 from kcli.waits import Wait
@@ -45,6 +45,13 @@ INTERVAL_S = 1.0
 RATE_WINDOW_MS = 20_000
 SAMPLE_MS = 1_000
 CLEAR = "\x1b[H\x1b[2J"
+SPELLINGS = options.Spellings(
+    guessed={
+        **dict.fromkeys(("-w", "-f", "--follow"), "--watch"),
+        **dict.fromkeys(("-v", "--verbose"), "--partitions"),
+        **dict.fromkeys(("-a", "--all", "--all-groups"), ""),
+    }
+)
 
 
 def check_options(given: GivenOptions) -> None:
@@ -52,7 +59,13 @@ def check_options(given: GivenOptions) -> None:
         raise UsageError("Option times is only allowed if watch is used")
 
 
-@click.command(cls=options.Tool, check=check_options, examples=EXAMPLES)
+@click.command(
+    cls=options.Tool,
+    check=check_options,
+    examples=EXAMPLES,
+    positional=options.Positional("--group"),
+    spellings=SPELLINGS,
+)
 @click.option(
     "--group",
     metavar="GROUP",
@@ -197,8 +210,8 @@ def _print_table(report: Report) -> None:
     if options.output_format() == "text":
         is_terminal = sys.stdout.isatty()
         click.echo(CLEAR if is_terminal else "", nl=False)  # noqa: TID251 - a control sequence of our own
-        print_result(report.text, nl=not is_terminal)
+        print_stream(report.text, nl=not is_terminal)
     else:
-        print_result(json.dumps(report.data))
+        print_stream(json.dumps(report.data))
     for line in report.failures:
         print_message(line)

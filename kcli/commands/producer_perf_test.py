@@ -35,6 +35,7 @@ from kcli.perf import (
 )
 from kcli.perf.client_option import KAFKA_PYTHON, client_option
 from kcli.perf.disk_use import Room, Writing
+from kcli.perf.hints import explain_record_count
 from kcli.perf.kafka_metrics import producer_metrics
 from kcli.perf.limits import ENDLESS, CheckedLimit, Limits, with_checks
 from kcli.perf.model import Latencies
@@ -84,6 +85,17 @@ KCLI_OPTIONS = {
     *Limits._fields,
 }
 DEPRECATED = {"producer-props": "command-property", "producer.config": "command-config"}
+SPELLINGS = options.Spellings(
+    old={"--broker-list": "--bootstrap-server", "--messages": "--num-records", "--message-size": "--record-size"},
+    later={"--duration": 1},
+    hints={
+        **dict.fromkeys(("-n", "-c", "--count", "--num", "--records"), "For the number of records: --num-records N"),
+        **dict.fromkeys(("-s", "--size"), "For the size of a record: --record-size BYTES"),
+        "--threads": "For several producers: --producers N",
+        **dict.fromkeys(("--rate", "--rps"), "To limit the records per second: --throughput N"),
+        **dict.fromkeys(("-z", "--compression"), "To compress: --command-property compression.type=lz4"),
+    },
+)
 
 
 class ProducerPerfRequest(NamedTuple):
@@ -127,20 +139,24 @@ class ProducerPerfRequest(NamedTuple):
         return OWN_TOPIC if self.topic is None else self.topic
 
 
-class Tool(argparse4j.Tool):
-    """The command's parser, in which a property option takes all words up to the next option."""
-
-    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        return super().parse_args(ctx, repeat_property_options(args))
-
-    def _find_option(self, by_spelling: Mapping[str, click.Option], token: str) -> click.Option:
+class Parser(argparse4j.Parser):
+    def find_option(self, by_spelling: Mapping[str, click.Option], token: str) -> click.Option:
         """Resolve an option, trying Kafka's options first so that kcli's additions make no abbreviation ambiguous."""
         try:
-            return super()._find_option(
+            return super().find_option(
                 {name: option for name, option in by_spelling.items() if option.name not in KCLI_OPTIONS}, token
             )
         except UsageError:
-            return super()._find_option(by_spelling, token)
+            return super().find_option(by_spelling, token)
+
+
+class Tool(argparse4j.Tool):
+    """The command's parser, in which a property option takes all words up to the next option."""
+
+    parser_class = Parser
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        return super().parse_args(ctx, repeat_property_options(args))
 
 
 def repeat_property_options(args: Sequence[str]) -> list[str]:
@@ -216,7 +232,16 @@ def _throughput(text: str) -> float:
     return float(text)
 
 
-@click.command(cls=Tool, check=check_options, examples=EXAMPLES, exclusive=(PAYLOAD_OPTIONS,), bare_help=True)
+@click.command(
+    cls=Tool,
+    check=check_options,
+    examples=EXAMPLES,
+    exclusive=(PAYLOAD_OPTIONS,),
+    bare_help=True,
+    positional=options.Positional("--topic", explain_surplus=explain_record_count),
+    spellings=SPELLINGS,
+    kafka=options.KafkaTool(wait_config="max.block.ms"),
+)
 @click.option("--bootstrap-server", metavar="HOST:PORT,...", help=options.BOOTSTRAP_HELP)
 @click.option(
     "--topic",

@@ -16,6 +16,7 @@ from kcli.command_line import options, suggestions
 from kcli.command_line.options import INT, GivenOptions
 from kcli.errors import Failure, UsageError
 from kcli.perf import json_results, perf_consumers, render, share_consumer_run
+from kcli.perf.hints import explain_record_count
 from kcli.perf.java_dates import format_local_time
 from kcli.perf.kafka_metrics import share_metrics
 from kcli.perf.limits import Limits, with_checks
@@ -52,7 +53,13 @@ def check_options(given: GivenOptions) -> None:
     perf_consumers.warn_of_deprecated_options(given)
 
 
-@click.command(cls=options.Tool, check=check_options, examples=EXAMPLES, purpose=PURPOSE, ignores_pairs=True)
+@click.command(
+    cls=options.Tool,
+    check=check_options,
+    examples=EXAMPLES,
+    positional=options.Positional("--topic", explain_surplus=explain_record_count),
+    kafka=options.KafkaTool(purpose=PURPOSE, ignores_pairs=True, wait_ms=10_000, wait_option="timeout"),
+)
 @click.option("--bootstrap-server", metavar="HOST:PORT,...", help=options.BOOTSTRAP_HELP)
 @perf_consumers.topic
 @perf_consumers.records

@@ -64,7 +64,15 @@ def check_options(given: GivenOptions) -> None:
     argparse4j.check_config(given, "consumer.config")
 
 
-@click.command(cls=argparse4j.Tool, check=check_options, examples=EXAMPLES, bare_help=True)
+@click.command(
+    cls=argparse4j.Tool,
+    check=check_options,
+    examples=EXAMPLES,
+    bare_help=True,
+    positional=options.Positional("--topic"),
+    spellings=options.Spellings(old={"--broker-list": "--bootstrap-server"}),
+    kafka=options.KafkaTool(wait_ms=float("inf")),
+)
 @click.option(
     "--topic", metavar="TOPIC", required=True, shell_complete=options.topic_names, help="The topic to consume from."
 )

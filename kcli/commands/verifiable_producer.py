@@ -60,7 +60,15 @@ def check_options(given: GivenOptions) -> None:
     argparse4j.check_config(given, "producer.config")
 
 
-@click.command(cls=argparse4j.Tool, check=check_options, examples=EXAMPLES, bare_help=True)
+@click.command(
+    cls=argparse4j.Tool,
+    check=check_options,
+    examples=EXAMPLES,
+    bare_help=True,
+    positional=options.Positional("--topic"),
+    spellings=options.Spellings(old={"--broker-list": "--bootstrap-server"}),
+    kafka=options.KafkaTool(wait_config="max.block.ms"),
+)
 @click.option(
     "--topic", metavar="TOPIC", required=True, shell_complete=options.topic_names, help="The topic to produce to."
 )

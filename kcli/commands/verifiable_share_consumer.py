@@ -51,7 +51,13 @@ class VerifiableShareRequest(NamedTuple):
     command_config: str | None
 
 
-@click.command(cls=argparse4j.Tool, examples=EXAMPLES, bare_help=True)
+@click.command(
+    cls=argparse4j.Tool,
+    examples=EXAMPLES,
+    bare_help=True,
+    positional=options.Positional("--topic"),
+    kafka=options.KafkaTool(wait_ms=float("inf")),
+)
 @click.option(
     "--topic", metavar="TOPIC", required=True, shell_complete=options.topic_names, help="The topic to consume from."
 )

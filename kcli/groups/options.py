@@ -26,7 +26,6 @@ OPTIONS_BY_ACTION = {
         "delete-all-internal-topics",
     },
     "delete-offsets": {"group", *_TOPICS, *_CHANGE},
-    "validate-regex": set(),
 }  # fmt: skip
 
 

@@ -165,12 +165,12 @@ def apply_manifest(target: Target, job: Job, mode: Mode) -> Report:
 def _show(text: str, mode: Mode) -> None:
     try:
         if is_text_output() or not mode.yes:
-            print_message(text, on_stdout=True, required=True)
+            print_message(text, on_stdout=True, required=not mode.yes)
         if is_text_output() and not mode.yes and sys.stdin.isatty() and not sys.stdout.isatty():
             # The user should not confirm a plan that only went into a file.
             print_message(text, required=True)
     except BrokenPipeError:
-        # For other commands, a closed output is a success.
+        # Nobody can confirm a plan that was not shown.
         raise Failure("The plan cannot be shown: the output is closed", "Nothing was changed.") from None
 
 

@@ -20,7 +20,11 @@ _BINDING = {
     "operation", "allow-principal", "deny-principal", "allow-host", "deny-host", "producer", "idempotent", "consumer",
     "dry-run", "yes",
 }  # fmt: skip
-OPTIONS_BY_ACTION = {"list": {"principal"}, "add": _BINDING, "remove": {"force", *_BINDING}}
+ACTIONS = {
+    "list": options.Action("List ACLs: all, or those of the given resources.", {"principal"}),
+    "add": options.Action("Add ACLs.", _BINDING),
+    "remove": options.Action("Remove ACLs; without a principal, all ACLs of the resources.", {"force", *_BINDING}),
+}
 EXAMPLES = """
     kcli acls list --topic orders --resource-pattern-type match
     kcli acls add --allow-principal User:ann --operation Read --topic orders
@@ -29,7 +33,6 @@ EXAMPLES = """
     kcli acls check --principal User:ann --operation Write --topic orders
     kcli acls undo
 """
-ACTIONS = ("list", "add", "remove")
 SUBCOMMANDS = {"check": check_access.check, "history": change.history, "undo": change.undo}
 ENVELOPE = "Error while executing ACL command: "
 
@@ -37,8 +40,7 @@ ENVELOPE = "Error while executing ACL command: "
 class AclsRequest(NamedTuple):
     """The options of `kcli acls`."""
 
-    list_: bool
-    add: bool
+    action: str
     resources: plan.ResourceOptions
     access: plan.EntryOptions
     principal: tuple[str, ...]
@@ -71,18 +73,13 @@ def check_options(given: GivenOptions) -> None:
 
 
 @click.command(
-    cls=options.ToolWithSubcommands,
+    cls=options.Tool,
     subcommands=SUBCOMMANDS,
-    options_by_action=OPTIONS_BY_ACTION,
     check=check_options,
-    envelope=ENVELOPE,
     examples=EXAMPLES,
-    purpose="This tool helps to manage acls on kafka.",
-)
-@click.option("--list", "list_", is_flag=True, help="List ACLs: all, or those of the given resources.")
-@click.option("--add", is_flag=True, help="Add ACLs.")
-@click.option(
-    "--remove", is_flag=True, expose_value=False, help="Remove ACLs; without a principal, all ACLs of the resources."
+    spellings=options.Spellings(lists_by_default=True),
+    actions=ACTIONS,
+    kafka=options.KafkaTool(purpose="This tool helps to manage acls on kafka.", envelope=ENVELOPE, checks_action=True),
 )
 @click.option(
     "--topic", metavar="TOPIC", multiple=True, shell_complete=options.topic_names, help="A topic; '*' for all."
@@ -131,9 +128,9 @@ def check_options(given: GivenOptions) -> None:
 @options.gathered(resources=plan.ResourceOptions, access=plan.EntryOptions, request=AclsRequest)
 def command(admin: Admin, controllers: bool, request: AclsRequest) -> Report:
     """List, add or remove ACLs, which grant or deny permissions on topics, groups and the cluster."""
-    if request.list_:
+    if request.action == "list":
         return _list(admin, request)
-    if request.add:
+    if request.action == "add":
         plan.check_add(request.resources)
         entries = plan.requested(request.resources, request.access)
         return change.add(admin, plan.additions(entries), dry_run=request.dry_run)

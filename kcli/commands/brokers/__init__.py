@@ -16,7 +16,7 @@ EXAMPLES = """
 SUBCOMMANDS = LazySubcommands({"can-stop": f"{__package__}.can_stop"})
 
 
-@click.command(cls=options.ToolWithSubcommands, subcommands=SUBCOMMANDS, examples=EXAMPLES)
+@click.command(cls=options.Tool, subcommands=SUBCOMMANDS, examples=EXAMPLES)
 @options.connection
 @options.output
 def command(admin: Admin) -> Report:

@@ -20,12 +20,14 @@ from kcli.commands.client_metrics import otlp_metrics, plan, render
 from kcli.errors import BrokerError, ConfigurationError, Failure, UsageError
 from kcli.report import Report
 
-OPTIONS_BY_ACTION = {
-    "list": set(),
-    "describe": {"name"},
-    "alter": {"name", "generate-name", "interval", "match", "metrics", "dry-run", "yes"},
-    "delete": {"name", "dry-run", "yes"},
-    "received": {"metrics"},
+ACTIONS = {
+    "alter": options.Action(
+        "Create or change a subscription.", {"name", "generate-name", "interval", "match", "metrics", "dry-run", "yes"}
+    ),
+    "delete": options.Action("Delete a subscription.", {"name", "dry-run", "yes"}),
+    "describe": options.Action("Describe one subscription, or all.", {"name"}),
+    "list": options.Action("List the names of subscriptions."),
+    "received": options.Action("Show the last metrics of each client (only kcli's brokers keep them).", {"metrics"}),
 }
 EXAMPLES = """
     kcli client-metrics --list
@@ -35,7 +37,6 @@ EXAMPLES = """
     kcli client-metrics --delete --name latency
     kcli client-metrics --received --metrics org.apache.kafka.producer.request.latency
 """
-ACTIONS = ("alter", "delete", "describe", "list")
 KIND = "client-metrics"
 SOURCE = "DYNAMIC_CLIENT_METRICS_CONFIG"
 
@@ -43,7 +44,8 @@ SOURCE = "DYNAMIC_CLIENT_METRICS_CONFIG"
 def check_options(given_options: GivenOptions) -> None:
     """Check the options against the usage rules of Kafka's tool, in the same order."""
     if given_options.has("received"):
-        given_options.forbid("received", *ACTIONS, "name", "generate-name", "interval", "match", "dry-run")
+        given_options.forbid("received", "alter", "delete", "describe", "list")
+        given_options.forbid("received", "name", "generate-name", "interval", "match", "dry-run")
         return
     if sum(map(given_options.has, ACTIONS)) != 1:
         raise UsageError("Command must include exactly one action: --alter, --delete, --describe or --list.")
@@ -54,17 +56,16 @@ def check_options(given_options: GivenOptions) -> None:
 
 @click.command(
     cls=options.Tool,
-    options_by_action=OPTIONS_BY_ACTION,
     check=check_options,
     examples=EXAMPLES,
-    envelope="Error while executing client metrics command : ",
-    purpose="This tool helps to manipulate and describe client metrics configurations.",
+    positional=options.Positional("--name", may_be_action=True),
+    actions=ACTIONS,
+    kafka=options.KafkaTool(
+        purpose="This tool helps to manipulate and describe client metrics configurations.",
+        envelope="Error while executing client metrics command : ",
+        checks_action=True,
+    ),
 )
-@click.option("--alter", is_flag=True, help="Create or change a subscription.")
-@click.option("--delete", is_flag=True, help="Delete a subscription.")
-@click.option("--describe", is_flag=True, help="Describe one subscription, or all.")
-@click.option("--list", "list_", is_flag=True, help="List the names of subscriptions.")
-@click.option("--received", is_flag=True, help="Show the last metrics of each client (only kcli's brokers keep them).")
 @click.option("--name", metavar="NAME", help="The subscription.")
 @click.option("--generate-name", is_flag=True, help="With --alter: generate a new name.")
 @click.option("--interval", metavar="MS", help="How often clients send metrics; empty: every 5 minutes.")
@@ -75,26 +76,23 @@ def check_options(given_options: GivenOptions) -> None:
 @options.output
 def command(
     admin: Admin,
-    alter: bool,
-    delete: bool,
-    describe: bool,
+    action: str,
     name: str | None,
     generate_name: bool,
     interval: str | None,
     match: str | None,
     metrics: str | None,
     dry_run: bool,
-    list_: bool,
-    received: bool,
 ) -> Report:
     """Manage the subscriptions that select which metrics clients push to the brokers (KIP-714)."""
-    if received:
+    if action == "received":
         return _received(admin, metrics)
-    plan.check(name, alter=alter, delete=delete, generated=generate_name, interval=interval)
-    if list_:
+    delete = action == "delete"
+    plan.check(name, alter=action == "alter", delete=delete, generated=generate_name, interval=interval)
+    if action == "list":
         names = admin.list_config_resources(KIND)
         return Report(render.listing(names), {"subscriptions": [{"name": subscription} for subscription in names]})
-    if describe:
+    if action == "describe":
         return _describe(admin, name)
     changed: Mapping[str, str | None]
     if delete:

@@ -45,7 +45,11 @@ def check_options(given: GivenOptions) -> None:
 
 
 @click.command(
-    cls=argparse4j.Tool, check=check_options, exclusive=[("--list", "--release", "--clear")], examples=EXAMPLES
+    cls=argparse4j.Tool,
+    check=check_options,
+    exclusive=[("--list", "--release", "--clear")],
+    examples=EXAMPLES,
+    spellings=options.Spellings(later={"--release": 1, "--truncate": 1, "--hold": 1}),
 )
 @selection_options
 @click.option(

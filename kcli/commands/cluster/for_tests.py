@@ -45,7 +45,7 @@ WAIT_EXAMPLES = """
 RESET_LOSSES = "all topics, groups, schemas, ACLs, quotas and dynamic configs"
 
 
-@click.command(cls=argparse4j.Tool, examples=COMPACT_EXAMPLES)
+@click.command(cls=argparse4j.Tool, examples=COMPACT_EXAMPLES, positional=options.Positional("--topic"))
 @click.option(
     "--topic",
     "topics",
@@ -140,7 +140,13 @@ def check_wait_options(given: options.GivenOptions) -> None:
         raise UsageError("--times requires --fault")
 
 
-@click.command(cls=argparse4j.Tool, check=check_wait_options, examples=WAIT_EXAMPLES)
+@click.command(
+    cls=argparse4j.Tool,
+    check=check_wait_options,
+    examples=WAIT_EXAMPLES,
+    positional=options.Positional("--group"),
+    spellings=options.Spellings(later={"--times": 1}),
+)
 @click.option("--group", metavar="GROUP", shell_complete=local_groups, help="The consumer, share or streams group.")
 @click.option(
     "--members",

@@ -1,7 +1,5 @@
 """kcli cluster cluster-id, list-endpoints, api-versions, unregister, unregister-controller: as kafka-cluster.sh."""
 
-from typing import Any
-
 import click
 
 from kcli.brokers.api_versions import report_api_versions
@@ -12,13 +10,15 @@ from kcli.errors import BrokerError, Failure
 from kcli.printing import print_message
 from kcli.report import Report
 
-
-class _Tool(argparse4j.Tool):
-    def __init__(self, *args: Any, **rest: Any) -> None:
-        super().__init__(*args, exclusive=[("--bootstrap-server", "--bootstrap-controller")], **rest)
+ONE_ADDRESS = [("--bootstrap-server", "--bootstrap-controller")]
 
 
-@click.command("cluster-id", cls=_Tool, examples="kcli cluster cluster-id --bootstrap-server localhost:9092")
+@click.command(
+    "cluster-id",
+    cls=argparse4j.Tool,
+    exclusive=ONE_ADDRESS,
+    examples="kcli cluster cluster-id --bootstrap-server localhost:9092",
+)
 @argparse4j.connection(old_config="config")
 @options.output
 def cluster_id(admin: admin_client.Admin, controllers: bool) -> Report:
@@ -29,7 +29,12 @@ def cluster_id(admin: admin_client.Admin, controllers: bool) -> Report:
     return Report(f"Cluster ID: {cluster.id}\n", {"clusterId": cluster.id})
 
 
-@click.command("list-endpoints", cls=_Tool, examples="kcli cluster list-endpoints --include-fenced-brokers")
+@click.command(
+    "list-endpoints",
+    cls=argparse4j.Tool,
+    exclusive=ONE_ADDRESS,
+    examples="kcli cluster list-endpoints --include-fenced-brokers",
+)
 @click.option("--include-fenced-brokers", is_flag=True, help="Also list fenced brokers.")
 @argparse4j.connection(old_config="config")
 @options.output
@@ -46,7 +51,8 @@ def list_endpoints(admin: admin_client.Admin, controllers: bool, include_fenced_
 
 @click.command(
     "api-versions",
-    cls=_Tool,
+    cls=argparse4j.Tool,
+    exclusive=ONE_ADDRESS,
     examples="kcli cluster api-versions\nkcli cluster api-versions --bootstrap-controller localhost:19092",
 )
 @argparse4j.connection(old_config="config")
@@ -57,7 +63,12 @@ def api_versions(admin: admin_client.Admin, controllers: bool) -> Report:
     return report_api_versions(admin, sorted(nodes, key=lambda node: node.id))
 
 
-@click.command(cls=_Tool, examples="kcli cluster unregister --id 2")
+@click.command(
+    cls=argparse4j.Tool,
+    exclusive=ONE_ADDRESS,
+    examples="kcli cluster unregister --id 2",
+    spellings=options.Spellings(later={"--dry-run": 1}),
+)
 @click.option("--id", "-i", "broker", type=options.INT, metavar="ID", required=True, help="The broker's node id.")
 @options.dry_run
 @argparse4j.connection(old_config="config")
@@ -74,7 +85,13 @@ def unregister(admin: admin_client.Admin, controllers: bool, broker: int, dry_ru
     return Report(f"Broker {broker} is no longer registered.\n", {"unregistered": broker})
 
 
-@click.command("unregister-controller", cls=_Tool, examples="kcli cluster unregister-controller --id 2")
+@click.command(
+    "unregister-controller",
+    cls=argparse4j.Tool,
+    exclusive=ONE_ADDRESS,
+    examples="kcli cluster unregister-controller --id 2",
+    spellings=options.Spellings(later={"--dry-run": 1}),
+)
 @click.option("--id", "-i", "node", type=options.INT, metavar="ID", required=True, help="The controller's node id.")
 @options.dry_run
 @argparse4j.connection(old_config="config")

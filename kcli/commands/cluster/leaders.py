@@ -56,7 +56,12 @@ def leader(name: str, to: int | None, timeout_s: float, path: str | None) -> Rep
     return Report(text, {"topic": topic, "partition": partition, "leader": node})
 
 
-@click.command(cls=argparse4j.Tool, exclusive=[("--group", "--transactional-id")], examples=COORDINATOR_EXAMPLES)
+@click.command(
+    cls=argparse4j.Tool,
+    exclusive=[("--group", "--transactional-id")],
+    examples=COORDINATOR_EXAMPLES,
+    positional=options.Positional("--group"),
+)
 @click.option("--group", metavar="GROUP", shell_complete=local_groups, help="The consumer, share or streams group.")
 @click.option("--transactional-id", metavar="ID", help="The transactional id.")
 @to_option

@@ -17,7 +17,7 @@ from kcli.commands.cluster.cluster_directory import cluster_under_test, dir_opti
 from kcli.commands.cluster.request_selection import seconds_of, selection_options, split_requests
 from kcli.errors import FAILED, SUCCESS, Failure, UsageError
 from kcli.polling import Polling
-from kcli.printing import print_message, print_result
+from kcli.printing import print_message, print_stream
 from kcli.report import printable_json
 
 EXAMPLES = """
@@ -76,7 +76,7 @@ def requests(
         ):
             print_message(f"Watching the requests of clients {until}.")
             for recorded in islice(_watch(recording, duration_s, signals), max_requests):
-                print_result(str(recorded) if output == "text" else _json_line(recorded))
+                print_stream(str(recorded) if output == "text" else _json_line(recorded))
                 count += 1
     except Stopped as stop:
         return stop.exit_code

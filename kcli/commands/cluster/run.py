@@ -51,7 +51,15 @@ PASSED_ON = (*FROM_KEYBOARD, signal.SIGTERM, signal.SIGHUP, signal.SIGUSR1, sign
 STDIN = 0
 
 
-@click.command(cls=argparse4j.Tool, examples=EXAMPLES)
+@click.command(
+    cls=argparse4j.Tool,
+    examples=EXAMPLES,
+    spellings=options.Spellings(
+        later=dict.fromkeys(
+            ("--controller-port", "--host", "--advertised-host", "--since", "--schemas", "--max-size"), 1
+        )
+    ),
+)
 @click.argument("command", metavar="-- COMMAND...", nargs=-1)
 @cluster_options(default_port="0")
 @click.option(

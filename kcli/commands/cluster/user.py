@@ -11,7 +11,9 @@ from kcli.commands.cluster.cluster_directory import cluster_to_change, dir_optio
 from kcli.report import Report
 
 
-@click.command(cls=argparse4j.Tool, examples="kcli cluster user ann")
+@click.command(
+    cls=argparse4j.Tool, examples="kcli cluster user ann", spellings=options.Spellings(later={"--dry-run": 1})
+)
 @click.argument("name", metavar="NAME")
 @click.option("--renew", is_flag=True, help="Generate a new password for an existing user.")
 @options.dry_run

@@ -5,7 +5,6 @@ Beyond Kafka: --dry-run, `diff`, and a journal of all changes, from which `undo`
 
 import shlex
 import socket
-from typing import Any
 
 import click
 
@@ -21,9 +20,13 @@ from kcli.errors import ConfigurationError, Failure, UnreadableFile, UsageError
 from kcli.report import Report
 from kcli.text.quantities import explain_config_units
 
-OPTIONS_BY_ACTION = {
-    "describe": {"all", "only"},
-    "alter": {"add-config", "add-config-file", "delete-config", "dry-run", "yes"},
+ACTIONS = {
+    "describe": options.Action("Show the configs of an entity.", {"all", "only"}),
+    "alter": options.Action(
+        "Change the configs of an entity.",
+        {"add-config", "add-config-file", "delete-config", "dry-run", "yes"},
+        options.Positional("--topic", pair_option="--add-config"),
+    ),
 }
 EXAMPLES = """
     kcli configs describe orders
@@ -34,29 +37,22 @@ EXAMPLES = """
     kcli configs diff orders pays
     kcli configs undo
 """
-ACTIONS = {"describe": "Show the configs of an entity.", "alter": "Change the configs of an entity."}
-# These are keys in click's context.
-ENTITIES = "kcli.configs.entities"
-LINE = "kcli.configs.line"
+SPELLINGS = options.Spellings(
+    guessed={
+        **dict.fromkeys(("-c", "--set", "--add", "--config"), "--add-config={}"),
+        **dict.fromkeys(("--unset", "--delete", "--remove"), "--delete-config={}"),
+        **dict.fromkeys(("-a", "--defaults", "--include-defaults"), "--all"),
+        "--retention": "--add-config=retention.ms={:retention}",
+    },
+    hints={"unset": "Run: kcli configs alter TOPIC --delete-config NAME"},
+)
 
 
-class _Tool(options.ToolWithSubcommands):
-    """The configs command. Like Kafka's tool it repeats the command line in errors, but with passwords removed."""
-
-    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        ctx.meta[LINE] = shlex.join(map(properties.hide_secrets, args)).replace("'", "")
-        return super().parse_args(ctx, args)
-
-    def invoke(self, ctx: click.Context) -> Any:
-        try:
-            return super().invoke(ctx)
-        except UsageError:
-            raise
-        except Failure as failure:
-            if isinstance(failure, ConfigurationError) and not isinstance(failure, UnreadableFile):
-                raise
-            failure.message = f"Error while executing config command with args '{ctx.meta[LINE]}'\n{failure.message}"
-            raise
+def _repeat_line(failure: Failure, given: GivenOptions) -> None:
+    """Repeat the command line in an error, as Kafka's tool does, but without its passwords."""
+    if isinstance(failure, UnreadableFile) or not isinstance(failure, UsageError | ConfigurationError):
+        line = shlex.join(map(properties.hide_secrets, given.arguments)).replace("'", "")
+        failure.message = f"Error while executing config command with args '{line}'\n{failure.message}"
 
 
 def _entity_types(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
@@ -82,19 +78,22 @@ def check_options(parsed: GivenOptions) -> None:
     else:
         add, file, delete = map(parsed.has, ("add-config", "add-config-file", "delete-config"))
         plan.check_alter(entities, add=add, file=file, delete=delete)
-    click.get_current_context().meta[ENTITIES] = entities
 
 
 @click.command(
-    cls=_Tool,
+    cls=options.Tool,
     actions=ACTIONS,
-    options_by_action=OPTIONS_BY_ACTION,
-    joint=", ",
     subcommands=SUBCOMMANDS,
     check=check_options,
     examples=EXAMPLES,
-    purpose="This tool helps to manipulate and describe entity config for a topic, client, user, broker, ip, "
-    "client-metrics or group",
+    positional=options.Positional("--topic", default_action="describe"),
+    spellings=SPELLINGS,
+    kafka=options.KafkaTool(
+        purpose="This tool helps to manipulate and describe entity config for a topic, client, user, broker, ip, "
+        "client-metrics or group",
+        joint=", ",
+        reword=_repeat_line,
+    ),
 )
 @click.option(
     "--entity-type",
@@ -149,7 +148,9 @@ def check_options(parsed: GivenOptions) -> None:
 @options.yes
 @options.connection(controllers=True)
 @options.output
+@options.as_typed
 def command(
+    given: GivenOptions,
     admin: Admin,
     controllers: bool,
     action: str,
@@ -163,8 +164,8 @@ def command(
     **_entity_options: object,
 ) -> Report:
     """Describe or alter the configs, quotas and credentials of topics, brokers, groups, users and clients."""
-    # The order of the entity options matters, so `check_options` has parsed them as they were typed.
-    entities: ConfigEntities = click.get_current_context().meta[ENTITIES]
+    # The order of the entity options matters.
+    entities = plan.parse_entities(given.typed)
     _check_addresses(entities)
     if action == "describe":
         return describe.describe(admin, entities, every=every, only=only, controllers=controllers)

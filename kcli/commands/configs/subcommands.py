@@ -77,6 +77,7 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     cls=options.Tool,
     examples="kcli configs diff --topic orders --topic pays\nkcli configs diff --broker 0 --broker-defaults\n"
     "kcli configs diff --topic orders --other-context staging",
+    positional=options.Positional("--topic"),
 )
 @click.option("--topic", metavar="TOPIC", multiple=True, shell_complete=options.topic_names, help="A topic to compare.")
 @click.option("--broker", metavar="ID", multiple=True, help="A broker to compare.")

@@ -37,7 +37,7 @@ def command() -> None:
     """Create the internal topics in which Kafka Connect stores offsets, configs and status."""
 
 
-@command.command(examples=EXAMPLES)
+@command.command(examples=EXAMPLES, spellings=options.Spellings(later={"--dry-run": 1}))
 @click.option(
     "--worker-config", metavar="FILE", help="The worker properties, with the brokers, credentials and topics."
 )

@@ -5,7 +5,8 @@ N records, ranges of times and offsets, filters by key, header and text; keys an
 """
 
 import re
-from collections.abc import Mapping
+import shlex
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 import click
@@ -26,6 +27,7 @@ from kcli.commands.console_consumer.direct_reader import DirectReader
 from kcli.commands.console_consumer.printer import STDOUT
 from kcli.commands.console_consumer.read_range import ReadRange
 from kcli.commands.console_consumer.reader import ReadTask
+from kcli.commands.console_consumer.spellings import SPELLINGS
 from kcli.errors import ConfigurationError, UsageError
 from kcli.printing import print_message
 from kcli.records.consoles import formatter_options
@@ -180,11 +182,21 @@ def _group(request: ConsumerRequest) -> str | None:
     return group
 
 
+def _explain_topics(words: Sequence[str]) -> str:
+    return f"For several: --include {shlex.quote('|'.join(words))}"
+
+
 @click.command(
     cls=options.Tool,
     check=check_options,
     examples=EXAMPLES,
-    purpose="This tool helps to read data from Kafka topics and outputs it to standard output.",
+    positional=options.Positional("--topic", explain_surplus=_explain_topics),
+    spellings=SPELLINGS,
+    kafka=options.KafkaTool(
+        purpose="This tool helps to read data from Kafka topics and outputs it to standard output.",
+        wait_ms=float("inf"),
+        wait_option="timeout_ms",
+    ),
 )
 @click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="The topic to consume.")
 @click.option(

@@ -5,6 +5,7 @@ and reports only the first failures one by one. With a transactional.id, which K
 are one transaction: they become visible together, or never.
 """
 
+import shlex
 from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -13,11 +14,11 @@ import click
 from kcli import guard
 from kcli.client.connection import Connection, properties
 from kcli.client.pipeline.client_configs import ProducerConfig
-from kcli.command_line import confluent_scripts, options
+from kcli.command_line import confluent_scripts, invocation, options
 from kcli.command_line.console_properties import PROPERTIES
-from kcli.command_line.jopt_simple import YES
 from kcli.command_line.options import INT, LONG, GivenOptions
 from kcli.commands.console_producer.sender import LineSender
+from kcli.commands.console_producer.spellings import SPELLINGS
 from kcli.errors import ConfigurationError, Failure, UsageError
 from kcli.printing import print_message
 from kcli.records.consoles import format_options
@@ -119,11 +120,21 @@ def check_options(given: GivenOptions) -> None:
             given.print_deprecation(f"Warning: --{old} is deprecated and will be removed {until}. Use --{new} instead.")
 
 
+def _explain_values(words: Sequence[str]) -> str:
+    return f"To send a record: --value {shlex.quote(' '.join(words[1:]))}"
+
+
 @click.command(
     cls=options.Tool,
     check=check_options,
     examples=EXAMPLES,
-    purpose="This tool helps to read data from standard input and publish it to Kafka.",
+    positional=options.Positional("--topic", explain_surplus=_explain_values),
+    spellings=SPELLINGS,
+    kafka=options.KafkaTool(
+        purpose="This tool helps to read data from standard input and publish it to Kafka.",
+        wait_config="max.block.ms",
+        wait_option="max_block_ms",
+    ),
 )
 @click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="The topic to produce to.")
 @click.option("--bootstrap-server", metavar="HOST:PORT,...", help=options.BOOTSTRAP_HELP)
@@ -246,7 +257,7 @@ def command(request: ProducerRequest) -> Report:
     value = _single_value(request, config)
     if not request.dry_run:
         guard.approve_change(connection)
-        if options.is_short_form_on_terminal() and not click.get_current_context().meta[YES]:
+        if options.is_short_form_on_terminal() and not invocation.current().given.has("yes"):
             _reject_mistyped_topic(connection, request.topic)
     texts = (properties.load(request.reader_config) if request.reader_config else {}) | {"topic": request.topic}
     texts |= properties.parse_pairs((*request.reader_property, *request.old_property))

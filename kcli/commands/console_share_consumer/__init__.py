@@ -73,7 +73,12 @@ def check_options(given: GivenOptions) -> None:
     cls=options.Tool,
     check=check_options,
     examples=EXAMPLES,
-    purpose="This tool helps to read data from Kafka topics using share groups and outputs it to standard output.",
+    positional=options.Positional("--topic"),
+    kafka=options.KafkaTool(
+        purpose="This tool helps to read data from Kafka topics using share groups and outputs it to standard output.",
+        wait_ms=float("inf"),
+        wait_option="timeout_ms",
+    ),
 )
 @click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="The topic to consume.")
 @click.option("--bootstrap-server", metavar="HOST:PORT,...", help=options.BOOTSTRAP_HELP)

@@ -33,29 +33,36 @@ EXAMPLES = """
     kcli consumer-groups undo
 """
 ACTIONS = {
-    "list": "List the groups.",
-    "describe": "Describe the offsets and lag of groups, or their --members or --state.",
-    "delete": "Delete groups that have no members.",
-    "reset-offsets": "Reset the offsets of inactive groups; a dry run unless you add --execute.",
-    "delete-offsets": "Delete a group's committed offsets for the specified topics.",
+    "list": options.Action("List the groups.", shared.OPTIONS_BY_ACTION["list"]),
+    "describe": options.Action(
+        "Describe the offsets and lag of groups, or their --members or --state.", shared.OPTIONS_BY_ACTION["describe"]
+    ),
+    "delete": options.Action("Delete groups that have no members.", shared.OPTIONS_BY_ACTION["delete"]),
+    "reset-offsets": options.Action(
+        "Reset the offsets of inactive groups; a dry run unless you add --execute.",
+        shared.OPTIONS_BY_ACTION["reset-offsets"],
+    ),
+    "delete-offsets": options.Action(
+        "Delete a group's committed offsets for the specified topics.", shared.OPTIONS_BY_ACTION["delete-offsets"]
+    ),
+    "validate-regex": options.Action("Check whether brokers accept a regular expression (RE2).", metavar="REGEX"),
 }
-REGEX = "validate-regex"
 NO_EXECUTE = (
     "WARN: No action will be performed as the --execute option is missing. In version 5.0, this command will require "
     "either --dry-run or --execute to be specified. You should add the --dry-run option explicitly if you are "
     "scripting this command and want to keep the current default behavior without prompting."
 )
+SPELLINGS = options.Spellings(
+    lists_by_default=True, old={"--new-consumer": None}, hints={"--to": "Run: kcli groups reset GROUP --to earliest"}
+)
 
 
-class _Tool(options.ToolWithSubcommands):
-    """The consumer-groups command, with a separate action check because --validate-regex takes a value."""
-
-    def _check_options(self, given_options: GivenOptions) -> None:
-        shared.check_views(given_options)
-        actions = [*ACTIONS, REGEX]
-        if sum(map(given_options.has, actions)) != 1:
-            raise UsageError(f"Command must include exactly one action: {', '.join(f'--{name}' for name in actions)}")
-        check_options(given_options)
+def check_usage(given_options: GivenOptions) -> None:
+    """Like Kafka's tool, check some options before the number of actions."""
+    shared.check_views(given_options)
+    if sum(map(given_options.has, ACTIONS)) != 1:
+        raise UsageError(f"Command must include exactly one action: {', '.join(f'--{name}' for name in ACTIONS)}")
+    check_options(given_options)
 
 
 def check_options(given_options: GivenOptions) -> None:
@@ -91,15 +98,20 @@ def _check_reset(given_options: GivenOptions) -> None:
 
 
 @click.command(
-    cls=_Tool,
+    cls=options.Tool,
     actions=ACTIONS,
-    options_by_action=shared.OPTIONS_BY_ACTION,
     subcommands=SUBCOMMANDS,
-    envelope="\nError: Executing consumer group command failed due to ",
     examples=EXAMPLES,
-    purpose="This tool helps to list, describe, delete and manage the offsets of consumer groups.",
+    positional=options.Positional("--group", default_action="describe"),
+    spellings=SPELLINGS,
+    check=check_usage,
+    kafka=options.KafkaTool(
+        purpose="This tool helps to list, describe, delete and manage the offsets of consumer groups.",
+        envelope="\nError: Executing consumer group command failed due to ",
+        checks_action=True,
+        wait_ms=30_000,
+    ),
 )
-@click.option("--validate-regex", metavar="REGEX", help="Check whether brokers accept a regular expression (RE2).")
 @shared.group
 @click.option("--all-groups", is_flag=True, help="All consumer groups (describe, delete, reset-offsets).")
 @shared.topics("topic", "A topic, or some of its partitions; repeatable (reset-offsets, delete-offsets).")
@@ -124,12 +136,9 @@ def _check_reset(given_options: GivenOptions) -> None:
 @options.output
 @group_connection
 @shared.gathered
-def command(
-    admin: Admin, action: str | None, request: GroupsRequest, validate_regex: str | None, type_: str | None
-) -> Report:
+def command(admin: Admin, action: str, request: GroupsRequest, validate_regex: str | None, type_: str | None) -> Report:
     """List, describe, reset, copy, delete consumer groups."""
-    if action is None:
-        assert validate_regex is not None
+    if validate_regex is not None:
         return list_and_describe.validate(validate_regex)
     match action:
         case "list":

@@ -5,7 +5,7 @@ Kafka has no such tool. Nothing is ever deleted from the topic.
 
 from contextlib import ExitStack
 from itertools import pairwise
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import click
 
@@ -134,20 +134,21 @@ def replay(connection: Connection, typed: SelectionOptions, rules: ReplayRules, 
         return run.dry_run() if dry_run else run.run()
 
 
-class _DeadLettersTool(options.ToolWithSubcommands):
-    """The dead-letters command, which also accepts the subcommand `replay` after the topic or an option's value."""
-
-    def make_context(
-        self, info_name: str | None, args: list[str], parent: click.Context | None = None, **extra: Any
-    ) -> click.Context:
-        for index, (previous, word) in enumerate(pairwise(args), start=1):
-            if word in self.subcommands and not previous.startswith("-") and args[0] not in self.subcommands:
-                args = [word, *args[:index], *args[index + 1 :]]
-                break
-        return super().make_context(info_name, args, parent, **extra)
+def _replay_first(args: list[str]) -> list[str]:
+    """Accept the subcommand `replay` also after the topic or an option's value."""
+    for index, (previous, word) in enumerate(pairwise(args), start=1):
+        if word == "replay" and not previous.startswith("-") and args[0] != word:
+            return [word, *args[:index], *args[index + 1 :]]
+    return args
 
 
-@click.command(cls=_DeadLettersTool, check=check_options, examples=EXAMPLES, subcommands={"replay": replay})
+@click.command(
+    cls=options.Tool,
+    check=check_options,
+    examples=EXAMPLES,
+    subcommands={"replay": replay},
+    spellings=options.Spellings(rewrite=_replay_first),
+)
 @_selecting
 @options.connection(opened=False, defaults=DEFAULTS)
 @options.output

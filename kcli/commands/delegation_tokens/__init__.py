@@ -22,11 +22,15 @@ from kcli.errors import Failure
 from kcli.printing import print_message
 from kcli.report import Report
 
-OPTIONS_BY_ACTION = {
-    "create": {"max-life-time-period", "renewer-principal", "owner-principal", "dry-run", "yes"},
-    "renew": {"hmac", "token-id", "renew-time-period", "dry-run", "yes"},
-    "expire": {"hmac", "token-id", "expiry-time-period", "dry-run", "yes"},
-    "describe": {"owner-principal"},
+ACTIONS = {
+    "create": options.Action(
+        "Create a token.", {"max-life-time-period", "renewer-principal", "owner-principal", "dry-run", "yes"}
+    ),
+    "renew": options.Action("Renew a token.", {"hmac", "token-id", "renew-time-period", "dry-run", "yes"}),
+    "expire": options.Action(
+        "Expire a token, now or later.", {"hmac", "token-id", "expiry-time-period", "dry-run", "yes"}
+    ),
+    "describe": options.Action("Describe tokens.", {"owner-principal"}),
 }
 EXAMPLES = """
     kcli delegation-tokens --command-config ann.properties --create --max-life-time-period -1
@@ -34,12 +38,6 @@ EXAMPLES = """
     kcli delegation-tokens --command-config ann.properties --renew --hmac HMAC --renew-time-period 86400000
     kcli delegation-tokens --command-config ann.properties --expire --hmac HMAC --expiry-time-period -1
 """
-ACTIONS = {
-    "create": "Create a token.",
-    "renew": "Renew a token.",
-    "expire": "Expire a token, now or later.",
-    "describe": "Describe tokens.",
-}
 NOTHING_CHANGED = "Nothing was changed.\n"
 
 
@@ -87,10 +85,9 @@ def _principals(name: str, text: str) -> Callable[[options.Body], options.Body]:
 @click.command(
     cls=options.Tool,
     actions=ACTIONS,
-    options_by_action=OPTIONS_BY_ACTION,
     check=check_options,
     examples=EXAMPLES,
-    purpose="This tool helps to create, renew, expire, or describe delegation tokens.",
+    kafka=options.KafkaTool(purpose="This tool helps to create, renew, expire, or describe delegation tokens."),
 )
 @click.option(
     "--max-life-time-period",

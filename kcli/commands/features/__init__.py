@@ -3,9 +3,8 @@
 Beyond Kafka: the previous levels are written to a journal before each change, and `undo` restores them.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
-from typing import Any, NamedTuple
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
 import click
 
@@ -36,27 +35,15 @@ EXAMPLES = """
 """
 
 
-@contextmanager
-def _on_one_line() -> Iterator[None]:
-    """Format usage errors in this block as a single line, as Kafka's tool does."""
-    try:
-        yield
-    except UsageError as usage:
-        usage.message = f"Command line error: {usage.message}. Type --help for help."
-        raise
+def _on_one_line(failure: Failure, given: options.GivenOptions) -> None:
+    """Format a usage error as a single line, as Kafka's tool does."""
+    if isinstance(failure, UsageError):
+        failure.message = f"Command line error: {failure.message}. Type --help for help."
 
 
-class _Tools(argparse4j.ToolGroup):
-    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        with _on_one_line():
-            return super().parse_args(ctx, args)
-
-    def invoke(self, ctx: click.Context) -> Any:
-        with _on_one_line():
-            return super().invoke(ctx)
-
-
-@click.group(cls=_Tools, examples=EXAMPLES)
+@click.group(
+    cls=argparse4j.ToolGroup, examples=EXAMPLES, kafka=options.KafkaTool(reword_usage=_on_one_line, reword=_on_one_line)
+)
 @argparse4j.connection_of_group
 def command() -> None:
     """Describe, upgrade or downgrade the feature levels of a cluster, such as metadata.version.

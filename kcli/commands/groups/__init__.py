@@ -25,6 +25,11 @@ EXAMPLES = """
     kcli groups --list --output json
 """
 KINDS = ("consumer", "share", "streams")
+SPELLINGS = options.Spellings(
+    lists_by_default=True,
+    guessed={"--type": "--group-type={}", **dict.fromkeys(("-a", "--all", "-l", "-v", "--verbose"), "")},
+    hints=dict.fromkeys(("-t", "--topic"), "For the groups of a topic: kcli lag -t TOPIC"),
+)
 
 
 def check_options(given_options: GivenOptions) -> None:
@@ -36,15 +41,18 @@ def check_options(given_options: GivenOptions) -> None:
 
 
 @click.command(
-    cls=options.ToolWithSubcommands,
+    cls=options.Tool,
     subcommands=LazySubcommands({name: f"kcli.commands.groups.{name}" for name in ("describe", "reset", "delete")}),
-    options_by_action={"list": ()},
     check=check_options,
-    envelope="Error while executing groups command : ",
     examples=EXAMPLES,
-    purpose="This tool helps to list groups of all types.",
+    spellings=SPELLINGS,
+    actions={"list": options.Action("List the groups.")},
+    kafka=options.KafkaTool(
+        purpose="This tool helps to list groups of all types.",
+        envelope="Error while executing groups command : ",
+        checks_action=True,
+    ),
 )
-@click.option("--list", is_flag=True, expose_value=False, help="List the groups.")
 @click.option("--group-type", metavar="TYPE", help="Only groups of this type: classic, consumer, share, streams.")
 @click.option(
     "--state", cls=options.OptionalValue, bare="", metavar="[STATE,...]", help="Show states, or filter by these states."
@@ -59,6 +67,7 @@ def check_options(given_options: GivenOptions) -> None:
 @options.output
 def command(
     admin: Admin,
+    action: str,
     group_type: str | None,
     state: str | None,
     protocol: str | None,

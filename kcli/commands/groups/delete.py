@@ -21,7 +21,13 @@ def check_options(given_options: GivenOptions) -> None:
         raise UsageError("Specify the groups to delete", "For example: kcli groups delete billing")
 
 
-@click.command(cls=options.Tool, check=check_options, examples=EXAMPLES)
+@click.command(
+    cls=options.Tool,
+    check=check_options,
+    examples=EXAMPLES,
+    positional=options.Positional("--group"),
+    spellings=options.Spellings(guessed={"--force": "--yes"}),
+)
 @shared.group
 @options.dry_run
 @options.connection(opened=False)

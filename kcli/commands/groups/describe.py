@@ -15,9 +15,12 @@ EXAMPLES = """
     kcli groups describe billing --members
     kcli groups describe billing audit --json
 """
+SPELLINGS = options.Spellings(
+    guessed=dict.fromkeys(("--all", "--all-groups", "--offsets", "--lag", "--state", "-v", "--verbose"), "")
+)
 
 
-@click.command(cls=options.Tool, examples=EXAMPLES)
+@click.command(cls=options.Tool, examples=EXAMPLES, positional=options.Positional("--group"), spellings=SPELLINGS)
 @shared.group
 @click.option("--members", is_flag=True, help="Show members instead of partitions.")
 @options.output

@@ -25,6 +25,18 @@ EXAMPLES = """
 """
 TARGETS = ("to", "to-offset", "shift-by")
 CHOICES = "earliest, latest, or a time such as -1h, 07:00 or 2026-01-31T12:00"
+SPELLINGS = options.Spellings(
+    guessed={
+        **dict.fromkeys(("--to-earliest", "--earliest", "--oldest", "--to-start", "--to-beginning"), "--to=earliest"),
+        **dict.fromkeys(("--to-latest", "--latest", "--newest", "--to-end"), "--to=latest"),
+        **dict.fromkeys(("--to-datetime", "--to-time", "--to-timestamp", "--by-duration", "--since"), "--to={}"),
+        **dict.fromkeys(("--execute", "--all-topics"), ""),
+        "--offset": "--to-offset={}",
+        "--shift": "--shift-by={}",
+        "--topics": "--topic={}",
+    },
+    hints=dict.fromkeys(("-p", "--partition", "--partitions"), "Add partitions to the topic: -t orders:0,1"),
+)
 
 
 def check_options(given_options: GivenOptions) -> None:
@@ -34,7 +46,13 @@ def check_options(given_options: GivenOptions) -> None:
         raise UsageError("Specify one of --to, --to-offset and --shift-by", f"--to takes {CHOICES}.")
 
 
-@click.command(cls=options.Tool, check=check_options, examples=EXAMPLES)
+@click.command(
+    cls=options.Tool,
+    check=check_options,
+    examples=EXAMPLES,
+    positional=options.Positional("--group"),
+    spellings=SPELLINGS,
+)
 @click.option("--group", metavar="GROUP", shell_complete=options.group_names, help="The group.")
 @click.option("--to", metavar="TIME", help=f"The position to reset to: {CHOICES}.")
 @click.option("--to-offset", type=LONG, metavar="N", help="Reset to this offset in each partition.")

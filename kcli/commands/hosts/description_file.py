@@ -9,7 +9,7 @@ import click
 
 from kcli.cluster.atomic_files import write_atomically
 from kcli.command_line import cluster_names
-from kcli.command_line.suggestions import CLUSTER_OPTIONS
+from kcli.command_line.suggestions import store_cluster_options
 from kcli.commands.hosts.model import HostsCluster
 from kcli.commands.hosts.plan.description import parse_description
 from kcli.errors import Failure
@@ -26,7 +26,7 @@ def file_option(function: Function) -> Function:
     def remember(ctx: click.Context, param: click.Parameter, path: str) -> str:
         cluster_names.remember(f"the hosts of {path}")
         if path != DEFAULT_FILE:
-            ctx.meta[CLUSTER_OPTIONS] = ("--file", path)  # for the commands that this call suggests
+            store_cluster_options(("--file", path), is_typed=True)  # for the commands that this call suggests
         return path
 
     return click.option(

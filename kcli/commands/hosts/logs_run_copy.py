@@ -28,28 +28,30 @@ host_option = click.option(
 )
 
 
-class _RunTool(argparse4j.Tool):
-    """Joins the words of a shell command, so that it can be typed without quotes, as with ssh."""
-
-    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        own_options = list[str]()
-        words = [*args]
-        # After the command's first word, --yes belongs to the command.
-        while words and words[0].partition("=")[0] in (*RUN_OPTIONS, "--yes"):
-            count = 1 if "=" in words[0] or words[0] == "--yes" else 2
-            own_options = own_options + words[:count]
-            words = words[count:]
-        while len(words) > 2 and words[-2] in RUN_OPTIONS:
-            own_options = own_options + words[-2:]
-            words = words[:-2]
-        if words[:1] == ["--"]:
-            words = words[1:]
-        if not words or words[0].startswith("-"):
-            return super().parse_args(ctx, args)
-        return super().parse_args(ctx, [*own_options, " ".join(words)])
+def _join_command(args: list[str]) -> list[str]:
+    """Join the words of a shell command, so that it can be typed without quotes, as with ssh."""
+    own_options = list[str]()
+    words = [*args]
+    # After the command's first word, --yes belongs to the command.
+    while words and words[0].partition("=")[0] in (*RUN_OPTIONS, "--yes"):
+        count = 1 if "=" in words[0] or words[0] == "--yes" else 2
+        own_options = own_options + words[:count]
+        words = words[count:]
+    while len(words) > 2 and words[-2] in RUN_OPTIONS:
+        own_options = own_options + words[-2:]
+        words = words[:-2]
+    if words[:1] == ["--"]:
+        words = words[1:]
+    if not words or words[0].startswith("-"):
+        return args
+    return [*own_options, " ".join(words)]
 
 
-@click.command(cls=_RunTool, examples="kcli hosts run 'df -h'\nkcli hosts run --host h2 'uptime; free -m'")
+@click.command(
+    cls=argparse4j.Tool,
+    spellings=options.Spellings(rewrite=_join_command),
+    examples="kcli hosts run 'df -h'\nkcli hosts run --host h2 'uptime; free -m'",
+)
 @click.argument("line", metavar="COMMAND")
 @host_option
 @file_option

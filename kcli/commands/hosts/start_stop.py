@@ -23,7 +23,7 @@ from kcli.errors import Failure
 from kcli.report import Report
 
 
-@click.command(cls=argparse4j.Tool, examples="kcli hosts start")
+@click.command(cls=argparse4j.Tool, examples="kcli hosts start", spellings=options.Spellings(later={"--dry-run": 1}))
 @hosts_argument
 @options.dry_run
 @options.yes
@@ -63,7 +63,11 @@ def _split_by_setup(
     )
 
 
-@click.command(cls=argparse4j.Tool, examples="kcli hosts stop h2\nkcli hosts stop --yes")
+@click.command(
+    cls=argparse4j.Tool,
+    examples="kcli hosts stop h2\nkcli hosts stop --yes",
+    spellings=options.Spellings(later={"--dry-run": 1}),
+)
 @hosts_argument
 @options.dry_run
 @options.yes
@@ -114,7 +118,11 @@ def _stop(sessions: Sessions, hosts: Sequence[Host], states: Mapping[str, HostSt
     return results
 
 
-@click.command(cls=argparse4j.Tool, examples="kcli hosts restart --rolling\nkcli hosts restart h2")
+@click.command(
+    cls=argparse4j.Tool,
+    examples="kcli hosts restart --rolling\nkcli hosts restart h2",
+    spellings=options.Spellings(later={"--dry-run": 1}),
+)
 @hosts_argument
 @click.option("--rolling", is_flag=True, help="Restart one host at a time, without downtime.")
 @options.dry_run

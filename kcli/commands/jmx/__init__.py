@@ -19,7 +19,7 @@ from kcli.commands.jmx import render
 from kcli.errors import SUCCESS, BrokerError, Failure, Unreachable, UsageError
 from kcli.perf.java_dates import format_local_time
 from kcli.polling import Polling
-from kcli.printing import print_message, print_result
+from kcli.printing import print_message, print_stream
 
 EXAMPLES = """
     kcli jmx --object-name kafka.server:type=ReplicaManager,name=LeaderCount --one-time
@@ -114,12 +114,12 @@ def command(
     if not keys:
         return SUCCESS
     if report_format not in render.FORMATS[1:]:
-        print_result(render.header(keys), nl=False)
+        print_stream(render.header(keys), nl=False)
     once = one_time == "true" or reporting_interval < 0
     while True:
         now_ms = wall_clock_ms()
         time_text = str(now_ms) if date_format is None else format_local_time(now_ms, date_format)
-        print_result(render.row(time_text, {key: values.get(key, "") for key in keys}, report_format), nl=False)
+        print_stream(render.row(time_text, {key: values.get(key, "") for key in keys}, report_format), nl=False)
         if once:
             return SUCCESS
         time.sleep(reporting_interval / 1000)

@@ -30,6 +30,15 @@ SELECTORS = ("topic", "all-topic-partitions", "path-to-json-file")
 MISSING_TYPE = "Begin with the type, preferred or unclean: kcli leader-election preferred [TOPIC]"
 TIMEOUTS = {"default.api.timeout.ms": "30000", "request.timeout.ms": "15000"}
 PAUSE_MS = 1000
+SPELLINGS = options.Spellings(
+    hints={
+        **dict.fromkeys(
+            ("--preferred", "--unclean"),
+            "Run: kcli leader-election preferred [TOPIC], or kcli leader-election unclean TOPIC",
+        ),
+        **dict.fromkeys(("--all-topics", "--all-partitions"), "For all partitions: --all"),
+    }
+)
 
 
 def check_options(given: GivenOptions) -> None:
@@ -66,8 +75,14 @@ def check_options(given: GivenOptions) -> None:
     cls=options.Tool,
     check=check_options,
     examples=EXAMPLES,
-    purpose="This tool attempts to elect a new leader for a set of topic partitions. The type of elections supported "
-    "are preferred replicas and unclean replicas.",
+    positional=options.Positional("--topic", action_option="--election-type"),
+    spellings=SPELLINGS,
+    kafka=options.KafkaTool(
+        purpose="This tool attempts to elect a new leader for a set of topic partitions. The type of elections "
+        "supported "
+        "are preferred replicas and unclean replicas.",
+        wait_ms=30_000,
+    ),
 )
 @click.option(
     "--election-type",

@@ -14,6 +14,7 @@ from kcli.command_line import options
 from kcli.command_line.options import GivenOptions
 from kcli.commands.log_dirs import plan, render
 from kcli.errors import Failure, Unreachable
+from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
 
@@ -32,15 +33,13 @@ def check_options(given: GivenOptions) -> None:
         given.need("describe")
 
 
-class _Tool(options.Tool):
-    """The `kcli log-dirs` command, which accepts a leading `describe` argument as a synonym for --describe."""
-
-    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        return super().parse_args(ctx, ["--describe", *args[1:]] if args[:1] == ["describe"] else args)
-
-
-@click.command(cls=_Tool, check=check_options, examples=EXAMPLES)
-@click.option("--describe", is_flag=True, help="Describe every replica on one line of JSON, like Kafka's tool.")
+@click.command(
+    cls=options.Tool,
+    check=check_options,
+    examples=EXAMPLES,
+    actions={"describe": options.Action("Describe every replica on one line of JSON, like Kafka's tool.")},
+    kafka=options.KafkaTool(checks_action=True),
+)
 @click.option(
     "--topic-list",
     metavar="TOPIC,...",
@@ -50,11 +49,15 @@ class _Tool(options.Tool):
 @click.option("--broker-list", metavar="ID,...", help="With --describe: only these brokers. Default: all.")
 @options.connection(defaults=CLIENT_ID)
 @options.output
-def command(admin: Admin, describe: bool, topic_list: str | None, broker_list: str | None) -> Report:
+@options.presented
+def command(
+    admin: Admin, presentation: Presentation, action: str | None, topic_list: str | None, broker_list: str | None
+) -> Report:
     """Show the disk usage of the brokers' log directories.
 
-    Without --describe, prints tables of topics and log directories, sorted by size.
+    Without --describe, prints tables of topics and log directories, sorted by size. So does 'describe' on a terminal.
     """
+    describe = action is not None and not presentation.is_terminal_view
     registered = admin.describe_cluster(fenced=not describe and not broker_list).brokers
     brokers = plan.brokers(broker_list or "", [broker.id for broker in registered if not broker.fenced])
     if describe:

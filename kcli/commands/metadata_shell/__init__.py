@@ -7,7 +7,7 @@ import click
 
 from kcli.client.connection import target
 from kcli.command_line import argparse4j, options
-from kcli.command_line.jopt_simple import GivenOptions
+from kcli.command_line.options import GivenOptions
 from kcli.commands.metadata_shell.session import Session
 from kcli.errors import FAILED, ConfigurationError, UsageError
 from kcli.printing import print_message, print_result

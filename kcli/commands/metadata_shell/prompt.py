@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from kcli.commands.metadata_shell.session import Exit, Session
 from kcli.files import line_history
-from kcli.printing import print_result
+from kcli.printing import print_stream
 from kcli.server_files.metadata_node import MetadataDirectory
 
 if TYPE_CHECKING:
@@ -23,7 +23,7 @@ HISTORY = "metadata-shell-history"
 
 def run(root: MetadataDirectory) -> None:
     """Run the lines from a terminal or a pipe, up to the end of the input."""
-    print_result("Starting...\n[ Kafka Metadata Shell ]")
+    print_stream("Starting...\n[ Kafka Metadata Shell ]")
     if _is_terminal():
         session = Session(root, typed=True, width=lambda: shutil.get_terminal_size().columns)
         read_line: Callable[[], str] = _editor(session).prompt
@@ -34,7 +34,7 @@ def run(root: MetadataDirectory) -> None:
             sys.stdin.reconfigure(errors="surrogateescape")
     while True:
         try:
-            print_result(session.line(read_line()).text, nl=False)
+            print_stream(session.line(read_line()).text, nl=False)
         except KeyboardInterrupt:
             if read_line == _next_line:
                 raise
@@ -48,7 +48,7 @@ def _is_terminal() -> bool:
 
 
 def _next_line() -> str:
-    print_result(PROMPT, nl=False)
+    print_stream(PROMPT, nl=False)
     line = sys.stdin.readline()
     if not line:
         raise EOFError

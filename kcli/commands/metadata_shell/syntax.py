@@ -4,7 +4,7 @@ import shlex
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from kcli.command_line.jopt_simple import INT
+from kcli.command_line.options import INT
 
 ANY_NUMBER = -1
 HELP = ("-h", "--help")

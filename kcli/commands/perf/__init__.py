@@ -16,9 +16,12 @@ EXAMPLES = """
     kcli perf sweep --num-records 200000 --batch-sizes 16384,131072 --acks 1,all --compressions none,lz4
     kcli perf mixed --num-records 100000 --throughput 20000
 """
+SPELLINGS = options.Spellings(
+    hints=dict.fromkeys(("latency", "e2e"), "For the end-to-end latency: kcli perf mixed, or kcli e2e-latency")
+)
 
 
-@click.group(cls=options.ToolGroup, examples=EXAMPLES)
+@click.group(cls=options.ToolGroup, examples=EXAMPLES, spellings=SPELLINGS)
 def command() -> None:
     """Benchmark producers and consumers, find the maximum throughput, and compare, merge or plot runs."""
 

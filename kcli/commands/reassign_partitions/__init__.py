@@ -14,6 +14,7 @@ from kcli.commands.reassign_partitions.execute import execute
 from kcli.commands.reassign_partitions.generate import generate
 from kcli.commands.reassign_partitions.listing import list_reassignments
 from kcli.commands.reassign_partitions.request import ReassignRequest
+from kcli.commands.reassign_partitions.spellings import SPELLINGS
 from kcli.commands.reassign_partitions.subcommands import SUBCOMMANDS
 from kcli.commands.reassign_partitions.verify import verify
 from kcli.errors import UsageError
@@ -32,13 +33,6 @@ EXAMPLES = """
     kcli reassign balance
     kcli reassign rollback
 """
-ACTIONS = {
-    "generate": "Propose a reassignment plan without executing it.",
-    "execute": "Start the reassignments in a plan.",
-    "verify": "Show the status of a plan, and clear the throttles once it is complete.",
-    "cancel": "Cancel a plan's reassignments that are still in progress.",
-    "list": "List the reassignments in progress.",
-}
 # The actions that require a plan, with the advice for a line that has none.
 MISSING_PLAN = {
     "execute": "Add the plan file. To make one: kcli reassign generate TOPIC --plan-file PLAN",
@@ -49,20 +43,44 @@ WAITING_ADVICE = "Wait with kcli reassign verify PLAN --wait, or do both with kc
 BROKERS = "bootstrap-server"
 CONTROLLERS = "bootstrap-controller"
 CHANGE = {"dry-run", "yes"}
-# An option that no action lists, such as --context, applies to all of them.
-OPTIONS_BY_ACTION = {
-    "generate": {
-        "topic", "topics-to-move-json-file", "partition", "replicas", "broker-list", "disable-rack-aware", "seed",
-        "plan-file",
-    },
-    "execute": {
-        "reassignment-json-file", "additional", "throttle", "replica-alter-log-dirs-throttle", "timeout",
-        "disallow-replication-factor-change", "force", *CHANGE,
-    },
-    "verify": {"reassignment-json-file", "preserve-throttles", "strict", "wait", "watch", "timeout", *CHANGE},
-    "cancel": {CONTROLLERS, "reassignment-json-file", "preserve-throttles", "timeout", *CHANGE},
-    "list": {CONTROLLERS, "watch"},
-}  # fmt: skip
+ACTIONS = {
+    "generate": options.Action(
+        "Propose a reassignment plan without executing it.",
+        {
+            "topic",
+            "topics-to-move-json-file",
+            "partition",
+            "replicas",
+            "broker-list",
+            "disable-rack-aware",
+            "seed",
+            "plan-file",
+        },
+        options.Positional("--topic", path_option="--topics-to-move-json-file"),
+    ),
+    "execute": options.Action(
+        "Start the reassignments in a plan.",
+        {
+            "reassignment-json-file",
+            "additional",
+            "throttle",
+            "replica-alter-log-dirs-throttle",
+            "timeout",
+            "disallow-replication-factor-change",
+            "force",
+            *CHANGE,
+        },
+    ),
+    "verify": options.Action(
+        "Show the status of a plan, and clear the throttles once it is complete.",
+        {"reassignment-json-file", "preserve-throttles", "strict", "wait", "watch", "timeout", *CHANGE},
+    ),
+    "cancel": options.Action(
+        "Cancel a plan's reassignments that are still in progress.",
+        {CONTROLLERS, "reassignment-json-file", "preserve-throttles", "timeout", *CHANGE},
+    ),
+    "list": options.Action("List the reassignments in progress.", {CONTROLLERS, "watch"}),
+}
 
 
 def check_options(given: GivenOptions) -> None:
@@ -80,7 +98,7 @@ def check_options(given: GivenOptions) -> None:
             )
         given.need("reassignment-json-file", advice=MISSING_PLAN[action])
     for name in given.names():
-        if name not in OPTIONS_BY_ACTION[action] and any(name in names for names in OPTIONS_BY_ACTION.values()):
+        if not command.takes_option(action, name):
             advice = WAITING_ADVICE if action == "execute" and name in ("wait", "watch") else None
             raise UsageError(f'Option "[{name}]" can\'t be used with action "[{action}]"', advice)
     given.forbid("topic", "topics-to-move-json-file")
@@ -94,14 +112,14 @@ def check_options(given: GivenOptions) -> None:
 
 
 @click.command(
-    cls=options.ToolWithSubcommands,
+    cls=options.Tool,
     actions=ACTIONS,
-    options_by_action=OPTIONS_BY_ACTION,
-    joint=", ",
     check=check_options,
     subcommands=SUBCOMMANDS,
     examples=EXAMPLES,
-    purpose="This tool helps to move topic partitions between replicas.",
+    positional=options.Positional("--reassignment-json-file", name="PLAN"),
+    spellings=SPELLINGS,
+    kafka=options.KafkaTool(purpose="This tool helps to move topic partitions between replicas.", joint=", "),
 )
 @click.option(
     "--reassignment-json-file", metavar="FILE", help="The plan, from 'generate' or written by hand; -: standard input."

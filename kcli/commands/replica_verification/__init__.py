@@ -61,7 +61,13 @@ def check_options(given_options: GivenOptions) -> None:
         raise UsageError("--output cannot be used with an endless run", "Add --once or --rounds N.")
 
 
-@click.command(cls=options.Tool, check=check_options, examples=EXAMPLES, purpose=PURPOSE)
+@click.command(
+    cls=options.Tool,
+    check=check_options,
+    examples=EXAMPLES,
+    spellings=options.Spellings(old={"--topic-white-list": "--topics-include"}),
+    kafka=options.KafkaTool(purpose=PURPOSE),
+)
 @click.option(
     "--broker-list", "--bootstrap-server", "bootstrap_server", metavar="HOST:PORT,...", help=options.BOOTSTRAP_HELP
 )

@@ -17,7 +17,9 @@ EXAMPLES = """
 SUBCOMMANDS = [read.list_, read.show, read.diff, read.check, change.register, change.compatibility, change.delete]
 
 
-@click.group(cls=options.ToolGroup, commands=SUBCOMMANDS, examples=EXAMPLES)
+@click.group(
+    cls=options.ToolGroup, commands=SUBCOMMANDS, examples=EXAMPLES, spellings=options.Spellings(lists_by_default=True)
+)
 def command() -> None:
     """List, show, compare, check, register and delete schemas in a schema registry.
 

@@ -30,25 +30,30 @@ EXAMPLES = """
     kcli share-groups undo
 """
 ACTIONS = {
-    "list": "List the groups.",
-    "describe": "Describe the offsets and lag of groups, or their --members or --state.",
-    "delete": "Delete groups that have no members.",
-    "reset-offsets": "Reset the start offsets of an inactive group; requires --dry-run or --execute.",
-    "delete-offsets": "Delete an inactive group's offsets for entire topics.",
+    "list": options.Action("List the groups.", shared.OPTIONS_BY_ACTION["list"]),
+    "describe": options.Action(
+        "Describe the offsets and lag of groups, or their --members or --state.", shared.OPTIONS_BY_ACTION["describe"]
+    ),
+    "delete": options.Action("Delete groups that have no members.", shared.OPTIONS_BY_ACTION["delete"]),
+    "reset-offsets": options.Action(
+        "Reset the start offsets of an inactive group; requires --dry-run or --execute.",
+        shared.OPTIONS_BY_ACTION["reset-offsets"],
+    ),
+    "delete-offsets": options.Action(
+        "Delete an inactive group's offsets for entire topics.", shared.OPTIONS_BY_ACTION["delete-offsets"]
+    ),
 }
 # In the order in which Kafka checks these options for conflicts.
 SCOPES = ("topic", "all-topics", "from-file")
 SCENARIOS = ("from-file", "to-current", "to-datetime", "to-earliest", "to-latest", "to-offset")
 
 
-class _Tool(options.ToolWithSubcommands):
-    """The share-groups command. Like Kafka, it validates each action's options before requiring exactly one action."""
-
-    def _check_options(self, given: GivenOptions) -> None:
-        check_options(given)
-        if sum(map(given.has, ACTIONS)) != 1:
-            actions = ", ".join(f"--{name}" for name in ACTIONS)
-            raise UsageError(f"Command must include exactly one action: {actions}.")
+def check_usage(given: GivenOptions) -> None:
+    """Like Kafka's tool, check some options before the number of actions."""
+    check_options(given)
+    if sum(map(given.has, ACTIONS)) != 1:
+        actions = ", ".join(f"--{name}" for name in ACTIONS)
+        raise UsageError(f"Command must include exactly one action: {actions}.")
 
 
 def check_options(given: GivenOptions) -> None:
@@ -94,13 +99,19 @@ def _require_one_of(given: GivenOptions, names: Sequence[str]) -> None:
 
 
 @click.command(
-    cls=_Tool,
+    cls=options.Tool,
     actions=ACTIONS,
-    options_by_action=shared.OPTIONS_BY_ACTION,
     subcommands=subcommands.SUBCOMMANDS,
-    envelope="\nError: Executing share group command failed due to ",
     examples=EXAMPLES,
-    purpose="This tool helps to list, describe, delete and manage the offsets of share groups.",
+    positional=options.Positional("--group"),
+    spellings=options.Spellings(lists_by_default=True),
+    check=check_usage,
+    kafka=options.KafkaTool(
+        purpose="This tool helps to list, describe, delete and manage the offsets of share groups.",
+        envelope="\nError: Executing share group command failed due to ",
+        checks_action=True,
+        wait_ms=30_000,
+    ),
 )
 @shared.group
 @click.option("--all-groups", is_flag=True, help="All share groups (describe, delete).")

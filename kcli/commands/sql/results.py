@@ -7,7 +7,7 @@ import duckdb
 
 from kcli.commands.sql import render
 from kcli.commands.sql.database import Database
-from kcli.printing import print_message, print_result
+from kcli.printing import print_message, print_stream
 from kcli.report import printable_json
 from kcli.text.units import count_of
 
@@ -27,11 +27,11 @@ def run_and_print(database: Database, statement: str, output: str) -> None:
     if kinds == {duckdb.StatementType.COPY}:
         print_message(f"Copied {count_of(result.fetchall()[0][0], 'row')}.")
     elif result.columns == ["explain_key", "explain_value"]:
-        print_result("\n".join(text for _, text in result.fetchall()))
+        print_stream("\n".join(text for _, text in result.fetchall()))
     elif output == "json":
         for page in _pages(result.set_alias("result row").project('to_json("result row")::VARCHAR')):
             text = render.json_page(page)
-            print_result(printable_json(text) if sys.stdout.isatty() else text, nl=False)
+            print_stream(printable_json(text) if sys.stdout.isatty() else text, nl=False)
     else:
         types = [column_type.id for column_type in result.types]
         columns = [
@@ -40,7 +40,7 @@ def run_and_print(database: Database, statement: str, output: str) -> None:
         cells = [f"to_json(#{n})" if kind in NESTED_TYPES else f"#{n}" for n, kind in enumerate(types, start=1)]
         write = render.csv_page if output == "csv" else render.table_page
         for number, page in enumerate(_pages(result.project(", ".join(f"{cell}::VARCHAR" for cell in cells)))):
-            print_result(write(columns, page, with_heading=number == 0), nl=False)
+            print_stream(write(columns, page, with_heading=number == 0), nl=False)
 
 
 def _pages(result: duckdb.DuckDBPyRelation) -> Iterator[list[tuple[str | None, ...]]]:

@@ -69,7 +69,14 @@ def check_options(given: GivenOptions) -> None:
     argparse4j.check_config(given, "config-file")
 
 
-@click.command(cls=options.Tool, check=check_options, examples=EXAMPLES)
+@click.command(
+    cls=options.Tool,
+    check=check_options,
+    examples=EXAMPLES,
+    positional=options.Positional("--application-id"),
+    spellings=options.Spellings(old={"--bootstrap-servers": "--bootstrap-server"}),
+    kafka=options.KafkaTool(wait_ms=10_000),
+)
 @click.option(
     "--application-id",
     metavar="ID",

@@ -27,11 +27,19 @@ EXAMPLES = """
     kcli streams-groups delete word-count
 """
 ACTIONS = {
-    "list": "List the groups.",
-    "describe": "Describe the offsets and lag of groups, or their --members, --state or --topology.",
-    "delete": "Delete groups that have no members.",
-    "reset-offsets": "Reset the offsets of inactive groups; requires --dry-run or --execute.",
-    "delete-offsets": "Delete the committed offsets of a group for its input topics.",
+    "list": options.Action("List the groups.", shared.OPTIONS_BY_ACTION["list"]),
+    "describe": options.Action(
+        "Describe the offsets and lag of groups, or their --members, --state or --topology.",
+        shared.OPTIONS_BY_ACTION["describe"],
+    ),
+    "delete": options.Action("Delete groups that have no members.", shared.OPTIONS_BY_ACTION["delete"]),
+    "reset-offsets": options.Action(
+        "Reset the offsets of inactive groups; requires --dry-run or --execute.",
+        shared.OPTIONS_BY_ACTION["reset-offsets"],
+    ),
+    "delete-offsets": options.Action(
+        "Delete the committed offsets of a group for its input topics.", shared.OPTIONS_BY_ACTION["delete-offsets"]
+    ),
 }
 # In the order of Kafka's message.
 SCENARIOS = (
@@ -41,17 +49,12 @@ ALL_INTERNAL = "delete-all-internal-topics"
 INTERNAL = "delete-internal-topic"
 
 
-class _Tool(options.Tool):
-    """The streams-groups command.
-
-    Like Kafka, it validates each action's options before requiring exactly one action.
-    """
-
-    def _check_options(self, given: GivenOptions) -> None:
-        check_options(given)
-        if sum(map(given.has, ACTIONS)) != 1:
-            *first, last = (f"--{name}" for name in ACTIONS)
-            raise UsageError(f"Command must include exactly one action: {', '.join(first)}, or {last}.")
+def check_usage(given: GivenOptions) -> None:
+    """Like Kafka's tool, check some options before the number of actions."""
+    check_options(given)
+    if sum(map(given.has, ACTIONS)) != 1:
+        *first, last = (f"--{name}" for name in ACTIONS)
+        raise UsageError(f"Command must include exactly one action: {', '.join(first)}, or {last}.")
 
 
 def check_options(given: GivenOptions) -> None:
@@ -114,12 +117,18 @@ def _check_internal(given: GivenOptions) -> None:
 
 
 @click.command(
-    cls=_Tool,
+    cls=options.Tool,
     actions=ACTIONS,
-    options_by_action=shared.OPTIONS_BY_ACTION,
-    envelope="\nError: Executing streams group command failed due to ",
     examples=EXAMPLES,
-    purpose="This tool helps to list, describe, delete and manage the offsets of streams groups.",
+    positional=options.Positional("--group"),
+    spellings=options.Spellings(lists_by_default=True),
+    check=check_usage,
+    kafka=options.KafkaTool(
+        purpose="This tool helps to list, describe, delete and manage the offsets of streams groups.",
+        envelope="\nError: Executing streams group command failed due to ",
+        checks_action=True,
+        wait_ms=30_000,
+    ),
 )
 @shared.group
 @click.option("--all-groups", is_flag=True, help="All streams groups (describe, delete, reset-offsets).")

@@ -20,6 +20,7 @@ from kcli.clock import wall_clock_ms
 from kcli.command_line import options
 from kcli.command_line.lazy_subcommands import LazySubcommands
 from kcli.command_line.options import GivenOptions
+from kcli.commands.topics.spellings import SPELLINGS
 from kcli.errors import BrokerError, Failure, UsageError
 from kcli.printing import print_message
 from kcli.report import Report
@@ -29,24 +30,32 @@ from kcli.topics.plan import selection as plan
 from kcli.topics.render import topics as render
 from kcli_protocol.errors import ErrorCode
 
-ACTIONS = {
-    "list": "List the topics.",
-    "describe": "Show the partitions, leaders, replicas and configs of topics.",
-    "create": "Create a topic.",
-    "alter": "Increase the partition count of topics.",
-    "delete": "Delete topics.",
-}
 _CHANGE = {"dry-run", "yes"}
 _VIEW = {"exclude-internal", "internal", "sizes"}
-OPTIONS_BY_ACTION = {
-    "list": _VIEW,
-    "describe": {
-        "topic-id", "if-exists", "topics-with-overrides", "partition-size-limit-per-response", *plan.CONDITIONS, *_VIEW,
-    },
-    "create": {"partitions", "replication-factor", "replica-assignment", "config", "if-not-exists", *_CHANGE},
-    "alter": {"partitions", "replica-assignment", "if-exists", "delete-config", *_CHANGE},
-    "delete": {"if-exists", *_CHANGE},
-}  # fmt: skip
+ACTIONS = {
+    "list": options.Action("List the topics.", _VIEW),
+    "describe": options.Action(
+        "Show the partitions, leaders, replicas and configs of topics.",
+        {
+            "topic-id",
+            "if-exists",
+            "topics-with-overrides",
+            "partition-size-limit-per-response",
+            *plan.CONDITIONS,
+            *_VIEW,
+        },
+    ),
+    "create": options.Action(
+        "Create a topic.",
+        {"partitions", "replication-factor", "replica-assignment", "config", "if-not-exists", *_CHANGE},
+        options.Positional("--topic", pair_option="--config"),
+    ),
+    "alter": options.Action(
+        "Increase the partition count of topics.",
+        {"partitions", "replica-assignment", "if-exists", "delete-config", *_CHANGE},
+    ),
+    "delete": options.Action("Delete topics.", {"if-exists", *_CHANGE}),
+}
 EXAMPLES = """
     kcli topics list --sizes
     kcli topics describe orders --sizes
@@ -150,18 +159,20 @@ def check_options(parsed: GivenOptions) -> None:
 def _check_action(parsed: GivenOptions, *names: str) -> None:
     """Raise UsageError if an option in `names` is combined with an action, such as --list, that does not accept it."""
     for name in names:
-        parsed.forbid(name, *(action for action in ACTIONS if name not in OPTIONS_BY_ACTION[action]))
+        parsed.forbid(name, *(action for action in ACTIONS if name not in ACTIONS[action].options))
 
 
 @click.command(
-    cls=options.ToolWithSubcommands,
+    cls=options.Tool,
     subcommands=LazySubcommands(dict.fromkeys(("history", "undo"), "kcli.commands.topics.journal")),
     actions=ACTIONS,
-    options_by_action=OPTIONS_BY_ACTION,
     check=check_options,
-    envelope="Error while executing topic command : ",
     examples=EXAMPLES,
-    purpose="Create, delete, describe, or change a topic.",
+    positional=options.Positional("--topic", default_action="describe", is_typed_once=True),
+    spellings=SPELLINGS,
+    kafka=options.KafkaTool(
+        purpose="Create, delete, describe, or change a topic.", envelope="Error while executing topic command : "
+    ),
 )
 @click.option(
     "--topic",

@@ -40,7 +40,7 @@ IDENTIFIED = (
 )
 
 
-@click.group(cls=argparse4j.ToolGroup, examples=EXAMPLES, version=VERSION)
+@click.group(cls=argparse4j.ToolGroup, examples=EXAMPLES, kafka=options.KafkaTool(version=VERSION))
 @argparse4j.connection_of_group
 def command() -> None:
     """List and describe transactions, and abort hanging ones.
@@ -73,7 +73,10 @@ def list_(admin: Admin, controllers: bool, duration_filter: int, transactional_i
     return Report(render.listing(transactions), render.listing_data(transactions, failed), unknown.error_lines(failed))
 
 
-@command.command(examples="kcli transactions describe --transactional-id payments-1")
+@command.command(
+    examples="kcli transactions describe --transactional-id payments-1",
+    positional=options.Positional("--transactional-id"),
+)
 @click.option("--transactional-id", metavar="ID", required=True, help="The transactional ID.")
 @argparse4j.connection
 @options.output
@@ -92,7 +95,11 @@ def describe(admin: Admin, controllers: bool, transactional_id: str) -> Report:
     return Report(render.description(transaction, now_ms), render.description_data(transaction, now_ms))
 
 
-@command.command("describe-producers", examples="kcli transactions describe-producers --topic orders --partition 0")
+@command.command(
+    "describe-producers",
+    examples="kcli transactions describe-producers --topic orders --partition 0",
+    positional=options.Positional("--topic"),
+)
 @click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, required=True, help="The topic.")
 @click.option("--partition", type=options.INT, metavar="N", required=True, help="The partition.")
 @click.option(
@@ -106,7 +113,10 @@ def describe_producers(admin: Admin, controllers: bool, topic: str, partition: i
     return Report(render.producers(producers), render.producers_data(producers))
 
 
-@command.command(examples="kcli transactions abort --topic orders --partition 0 --start-offset 1234")
+@command.command(
+    examples="kcli transactions abort --topic orders --partition 0 --start-offset 1234",
+    spellings=options.Spellings(later={"--dry-run": 1}),
+)
 @click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, required=True, help="The topic.")
 @click.option("--partition", type=options.INT, metavar="N", required=True, help="The partition.")
 @click.option("--start-offset", type=options.LONG, metavar="N", help="The offset at which the transaction starts.")
@@ -222,7 +232,9 @@ def _describe_transactions(
 
 
 @command.command(
-    "forceTerminateTransaction", examples="kcli transactions forceTerminateTransaction --transactionalId t1"
+    "forceTerminateTransaction",
+    examples="kcli transactions forceTerminateTransaction --transactionalId t1",
+    spellings=options.Spellings(later={"--dry-run": 1}),
 )
 @click.option("--transactionalId", "transactional_id", metavar="ID", required=True, help="The transactional ID.")
 @options.dry_run

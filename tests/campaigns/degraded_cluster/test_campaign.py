@@ -6,13 +6,12 @@ import sys
 import pytest
 
 from kcli import cli
-from kcli.command_line.conventions import CHANGES
 from tests.campaigns.degraded_cluster import lines
 from tests.campaigns.interrupted_changes.scenarios import WITHOUT_SCENARIO
 from tests.support import ROOT
 from tests.support.running.parsing import parse
 from tests.support.thorough import IS_THOROUGH
-from tools.reference import command_contexts
+from tools.reference import changing_commands, command_contexts
 
 WITHOUT_LINE = {
     # These work on files, processes and machines.
@@ -32,7 +31,7 @@ def commands_of(chosen):
 
 
 def test_every_command_that_changes_a_cluster_has_a_case_in_the_permission_tests():
-    assert CHANGES - WITHOUT_SCENARIO - commands_of(lines.CHANGES) == set()
+    assert changing_commands() - WITHOUT_SCENARIO - commands_of(lines.CHANGES) == set()
 
 
 def test_every_tool_that_reads_a_cluster_has_a_case_in_the_permission_tests():

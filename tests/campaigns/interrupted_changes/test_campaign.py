@@ -5,14 +5,14 @@ import sys
 
 import pytest
 
-from kcli.command_line.conventions import CHANGES
 from tests.campaigns.interrupted_changes.scenarios import SCENARIOS, WITHOUT_SCENARIO
 from tests.support import ROOT
 from tests.support.thorough import IS_THOROUGH, TEST_SEED
+from tools.reference import changing_commands
 
 
 def test_every_command_that_changes_a_cluster_has_a_scenario():
-    assert {scenario.command for scenario in SCENARIOS} == CHANGES - WITHOUT_SCENARIO
+    assert {scenario.command for scenario in SCENARIOS} == changing_commands() - WITHOUT_SCENARIO
 
 
 @pytest.mark.timeout(7200 if IS_THOROUGH else 600)

@@ -8,7 +8,7 @@ from pathlib import Path
 import click
 
 from kcli.cli import ALIASES, HIDDEN
-from kcli.command_line.conventions import JSON, NESTED_COMMANDS, SHORT_OPTIONS, SUBCOMMAND_ALIASES
+from kcli.command_line.conventions import JSON, NESTED_COMMANDS, SHORT_OPTIONS
 from tests.support import ROOT
 from tools.reference import command_contexts
 
@@ -97,10 +97,15 @@ def _options() -> dict[str, frozenset[str]]:
 def _first_words() -> dict[str, set[str]]:
     """The words that may follow each command that needs an action or a sub-command."""
     return {
-        name: {*getattr(context.command, "actions", ()), *SUBCOMMAND_ALIASES.get(name, ())}
+        name: {*getattr(context.command, "actions", ()), *context.command.spellings.aliases}
         for name, context in command_contexts()
         if isinstance(context.command, click.Group) or getattr(context.command, "actions", None)
     }
+
+
+@cache
+def _aliases() -> dict[str, dict[str, str]]:
+    return {name: context.command.spellings.aliases for name, context in command_contexts()}
 
 
 def is_missing_option(option: str) -> bool:
@@ -133,6 +138,6 @@ def _is_known(line: str) -> bool:
     elif words and words[0].islower() and words[0][0].isalpha() and words[0] not in _first_words().get(name, words):
         return False
     # Some tools of Kafka take their options before the sub-command.
-    names = [name, *(f"{name} {SUBCOMMAND_ALIASES.get(name, {}).get(word, word)}" for word in words)]
+    names = [name, *(f"{name} {_aliases()[name].get(word, word)}" for word in words)]
     known_options = {option for name in names for option in _options().get(name, ())}
     return all(known_options & {option, *LONG_FORMS.get(option, ())} for option in OPTION.findall(line))

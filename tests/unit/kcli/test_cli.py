@@ -65,7 +65,7 @@ def test_help_of_one_command_imports_no_other(tmp_path: Path) -> None:
     done = subprocess.run([sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True, check=True)
     loaded = done.stderr.split()
     commands = [name for name in loaded if name.startswith("kcli.commands.")]
-    assert commands == ["kcli.commands.topics", "kcli.commands.topics.journal"]
+    assert {module.split(".")[2] for module in commands} == {"topics"}
     assert not {"kafka", "orjson", "yaml", "jsonschema", "ssl", "asyncio", "crc32c", "kcli_server"} & set(loaded)
 
 

@@ -9,12 +9,12 @@ from kcli.client.connection import contexts
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import CLONE_STATE, LocalCluster
 from kcli.command_line import argparse4j, options
+from kcli.command_line.common_options import EXPLAIN_HELP
 from kcli.command_line.connecting import Body
-from kcli.command_line.jopt_simple import EXPLAIN_HELP
 from kcli.commands.cluster import cluster_directory
 from kcli.commands.cluster.clone import render
 from kcli.commands.cluster.clone.plan import READ_COMMITTED, READ_UNCOMMITTED, Origin, Outcome, Request
-from kcli.errors import ConfigurationError, Failure, UsageError
+from kcli.errors import ConfigurationError, Failure
 from kcli.files.user_directories import CLONE_SCHEMAS
 from kcli.records.ranges import options as range_options
 from kcli.report import Report
@@ -106,8 +106,6 @@ def _with_request(body: Body) -> Body:
         **others: object,
     ) -> object:
         origin = _origin(from_context, from_bootstrap_server, from_config)
-        if origin is None and click.get_current_context().info_name == "clone":
-            raise UsageError("kcli clone needs a source cluster", "Specify its context or address: kcli clone prod")
         request = Request(
             origin=origin,
             topics=_names("--topic", [name for names in topic for name in names.split(",")]),
@@ -194,7 +192,7 @@ def _fill_registry(cluster: LocalCluster) -> tuple[str, ...]:
     return ()
 
 
-@click.command(cls=argparse4j.Tool, examples=PULL_EXAMPLES)
+@click.command(cls=argparse4j.Tool, examples=PULL_EXAMPLES, spellings=options.Spellings(later={"--until-offset": 1}))
 @cluster_directory.dir_option
 @click.option(
     "--discard-local", is_flag=True, help="Delete the records that were produced locally to the cloned topics."

@@ -11,8 +11,7 @@ from kcli.client.admin import Admin
 from kcli.client.connection import Connection
 from kcli.client.pipeline.client_configs import FetchConfig, ProducerConfig
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
-from kcli.command_line import confirmation, options
-from kcli.command_line.jopt_simple import YES
+from kcli.command_line import confirmation, invocation, options
 from kcli.command_line.options import INT, GivenOptions
 from kcli.commands.perf.max_rate import render
 from kcli.commands.perf.max_rate.clients import Workload
@@ -236,7 +235,7 @@ def _confirm_loss(topic: SearchTopic) -> None:
         confirmation.require_confirmation(
             [f"Topic {topic.name} has retention.bytes, so new records can cause existing ones to be deleted."],
             "Produce to it anyway?",
-            yes=click.get_current_context().meta[YES],
+            yes=invocation.current().given.has("yes"),
         )
 
 

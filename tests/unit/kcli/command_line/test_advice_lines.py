@@ -4,10 +4,8 @@ import shlex
 
 import pytest
 
-from kcli.command_line import conventions, help_page, short_forms
 from kcli.command_line.advice_lines import advice_line
 from tests.support.running.parsing import parse
-from tools.reference import command_contexts
 
 
 @pytest.mark.parametrize(
@@ -37,13 +35,3 @@ def test_suggested_command_is_shortened_to_a_form_that_parses_identically(long, 
     assert advice_line(shlex.split(long)) == f"kcli {short}"
     assert parse(long).command is not None
     assert parse(short) == parse(long)
-
-
-def test_action_words_constant_lists_exactly_the_actions_that_commands_define():
-    actions = {
-        action
-        for name, context in command_contexts()
-        if name in conventions.MAIN_OPTIONS or name in conventions.ACTION_FLAGS
-        for action in (*help_page.actions(context), *short_forms.action_values(context))
-    }
-    assert actions == {*conventions.ACTION_WORDS}

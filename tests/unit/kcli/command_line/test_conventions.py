@@ -6,14 +6,14 @@ from pathlib import Path
 import click
 import pytest
 
+from kcli.changes.all_changes import JOURNALED
 from kcli.changes.change_history import HistoryCommand
 from kcli.cli import COMMANDS, cli
-from kcli.command_line import conventions, short_forms
-from kcli.command_line.jopt_simple import GivenOptions, long_name
-from kcli.command_line.options import is_short_form
+from kcli.command_line import conventions, invocation, short_forms
+from kcli.command_line.option_types import long_name
 from kcli.errors import UsageError
 from tests.support.running.parsing import parse
-from tools.reference import command_contexts
+from tools.reference import changing_commands, command_contexts
 
 CONTEXTS = dict(command_contexts())
 OPTIONS = {
@@ -33,26 +33,27 @@ NAMED_LIKE_A_QUANTITY = re.compile(
 
 def typed(name, *words):
     """Return the long option names and values that these words stand for in a command, or None if they are rejected."""
-    seen, context = GivenOptions(), CONTEXTS[name]
-    with context.scope(cleanup=False):
-        try:
-            context.command._normalize(context, words, seen)
-        except UsageError:
-            return None
-    return seen.typed
+    parser = CONTEXTS[name].command.parser_class(CONTEXTS[name], words)
+    try:
+        parser.normalize()
+    except UsageError:
+        return None
+    return parser.given.typed
 
 
 def commands_with(option):
     return [name for name, options in OPTIONS.items() if option in options]
 
 
-def test_convention_tables_list_only_existing_commands_and_options():
-    assert {*conventions.ALIASES.values(), *conventions.CHANGES, *conventions.NEWER_OPTIONS} - {"*"} <= {*CONTEXTS}
+def test_declarations_list_only_existing_commands_and_options():
+    assert {*conventions.ALIASES.values()} <= {*CONTEXTS}
     assert not conventions.ALIASES.keys() & COMMANDS.keys()
-    named = [(conventions.ALIASES.get(name, name), option) for name, option in conventions.MAIN_OPTIONS.items()]
-    named += [(name, f"--{flag}") for name, flags in conventions.ACTION_FLAGS.items() for flag in flags]
-    named += [(name, new) for name, old in conventions.OLD_SPELLINGS.items() for new in old.values() if new]
-    assert [(name, option) for name, option in named if typed(name, f"{option}=1") is None] == []
+    for name, context in CONTEXTS.items():
+        command = context.command
+        named = [*command.spellings.old.values(), *command.spellings.later]
+        for positional in filter(None, map(command.positional_of, [None, *command.actions])):
+            named += [positional.option, positional.path_option, positional.pair_option, positional.action_option]
+        assert [option for option in named if option and command.option(option) is None] == [], name
 
 
 def test_short_options_mean_the_same_in_every_command():
@@ -74,15 +75,19 @@ def test_json_is_a_flag_wherever_the_output_can_be_json():
 
 def test_action_and_main_option_of_every_command_can_be_given_positionally():
     for name, context in CONTEXTS.items():
-        actions = [*context.command.actions, *conventions.ACTION_FLAGS.get(name, ())]
-        for action in actions:
+        command = context.command
+        for action in command.action_words:
             assert typed(name, action) == [(action, "")]
-        if option := conventions.MAIN_OPTIONS.get(name):
-            actions = [action for action in actions if (name, action) not in conventions.MAIN_OPTIONS_OF_ACTIONS]
-            assert typed(name, *actions[:1], "word") == [
-                *((action, "") for action in actions[:1]),
-                (option[2:], "word"),
-            ]
+            if positional := command.positional_of(action):
+                assert typed(name, action, "word") == [(action, ""), (positional.option[2:], "word")]
+        if command.positional and not command.actions:
+            assert typed(name, "word") == [(command.positional.option[2:], "word")]
+
+
+def test_clone_is_cluster_up_with_the_source_as_a_plain_word():
+    short, long = parse("clone prod -t orders"), parse("cluster up --from prod --topic orders")
+    assert (short.command.callback, short.values) == (long.command.callback, long.values)
+    assert parse("cluster up prod").command is None
 
 
 @pytest.mark.parametrize(
@@ -104,14 +109,13 @@ def test_reassign_election_and_perf_commands_accept_positional_words(short, long
 
 
 def test_every_mutating_command_has_dry_run_and_yes_with_the_same_help():
-    assert {*commands_with("--dry-run")} == conventions.CHANGES
-    assert {*commands_with("--yes")} == conventions.CHANGES | PROMPT_WITHOUT_DRY_RUN
+    assert {*commands_with("--yes")} == changing_commands() | PROMPT_WITHOUT_DRY_RUN
     for flag, text in conventions.FLAG_HELP.items():
         assert {OPTIONS[name][flag].help for name in commands_with(flag)} == {text}
 
 
 def test_commands_without_a_dry_run_reject_the_option_with_a_message():
-    for name in CONTEXTS.keys() - conventions.CHANGES:
+    for name in CONTEXTS.keys() - changing_commands():
         parsed = parse(f"{name} --dry-run")
         assert (parsed.command, parsed.err.splitlines()[-1]) == (None, NO_DRY_RUN), name
 
@@ -123,8 +127,8 @@ def test_every_command_accepts_yes():
 
 def test_every_journaled_tool_has_history_and_undo():
     histories = {name: context.command for name, context in CONTEXTS.items() if name.endswith(" history")}
-    assert {name.removesuffix(" history") for name in histories} == {*conventions.JOURNALED}
-    for tool in conventions.JOURNALED:
+    assert {name.removesuffix(" history") for name in histories} == {*JOURNALED}
+    for tool in JOURNALED:
         history = histories[f"{tool} history"]
         assert isinstance(history, HistoryCommand)
         assert history.journal.tool == tool
@@ -159,7 +163,7 @@ def test_a_duration_becomes_a_number_in_the_unit_of_its_option():
 
 @pytest.mark.slow
 def test_released_abbreviations_keep_their_meaning():
-    """A new option that makes a released abbreviation ambiguous belongs in NEWER_OPTIONS."""
+    """A new option that makes a released abbreviation ambiguous belongs in `Spellings.later`."""
     changed = []
     for line in RELEASED.read_text().splitlines()[1:]:
         name, _, listed = line.partition(": ")
@@ -190,7 +194,6 @@ def test_released_abbreviations_keep_their_meaning():
         ),
         ("consume orders -p0 -o-5", "console-consumer --topic orders --partition 0 --offset -5"),
         ("lag billing audit --interval 500ms", "lag --group billing --group audit --interval 0.5"),
-        ("clone prod -t orders", "cluster up --from prod --topic orders"),
         ("consume orders --since 1h", "console-consumer --topic orders --since -1h"),
         ("reassign undo", "reassign-partitions rollback"),
         ("acls list -t orders", "acls --list --topic orders"),
@@ -225,7 +228,7 @@ def test_command_line_counts_as_short_form_unless_it_uses_the_kafka_tool_syntax(
     name, *words = line.split()
     program = click.Context(cli, info_name="kcli")
     with cli.get_command(program, name).make_context(name, words, program):
-        assert is_short_form() == is_short
+        assert invocation.current().given.presentation.is_short_form == is_short
 
 
 def test_deprecated_option_spelling_works_with_a_notice():

@@ -17,7 +17,7 @@ from kcli.manifests.initial_manifest import InitialManifest
 # What the decorators for a connection take from the command line, and what they pass to the body instead.
 CONNECTION_OPTIONS = {"bootstrap_server", "bootstrap_controller", "command_config", "command_property", "old_config"}
 LAZILY_IMPORTED = {"InitialManifest": InitialManifest}
-PASSED_BY_DECORATORS = {"admin", "connection", "controllers", "apply_options", "presentation", "is_short_form"}
+PASSED_BY_DECORATORS = {"admin", "connection", "controllers", "apply_options", "presentation", "given", "is_short_form"}
 
 
 class Range(NamedTuple):

@@ -9,7 +9,7 @@ import shlex
 import pytest
 
 from kcli import cli
-from kcli.command_line import conventions, guesses, help_page, hints
+from kcli.command_line import conventions, guesses, help_page
 from tests.support.running.parsing import parse
 from tests.support.running.terminal import TerminalText
 from tools.reference import command_contexts
@@ -157,11 +157,11 @@ def test_unknown_option_error_shows_an_example_if_there_is_no_specific_hint(gues
 
 
 def test_unofficial_spellings_map_to_real_commands_and_options_and_shadow_none():
-    for name, guessed in guesses.OPTIONS.items():
-        if name != "*":
-            options = help_page.options_by_spelling(CONTEXTS[name])
+    for name, context in CONTEXTS.items():
+        if guessed := context.command.spellings.guessed:
+            options = help_page.options_by_spelling(context)
             meant = {word.partition("=")[0] for words in guessed.values() for word in words.split()}
-            taken = {*guessed, *hints.OPTION_HINTS.get(name, ())} & options.keys()
+            taken = {*guessed, *context.command.spellings.hints} & options.keys()
             assert (meant - options.keys(), taken) == (set(), set()), name
     assert not guesses.COMMANDS.keys() & {*cli.COMMANDS, *conventions.ALIASES}
     lines = [*guesses.COMMANDS.values(), *(line for phrases in guesses.PHRASES.values() for line in phrases.values())]

@@ -18,7 +18,12 @@ def check_options(seen: GivenOptions) -> None:
     seen.forbid("flag", "number")
 
 
-@click.command(cls=options.Tool, actions={"go": "Go.", "stop-it": "Stop."}, check=check_options, envelope="It failed: ")
+@click.command(
+    cls=options.Tool,
+    actions={"go": options.Action("Go."), "stop-it": options.Action("Stop.")},
+    check=check_options,
+    kafka=options.KafkaTool(envelope="It failed: "),
+)
 @click.option("--text")
 @click.option("--number", type=options.INT)
 @click.option("--many", multiple=True)
@@ -222,7 +227,7 @@ def test_run_command_runs_the_subcommand_that_the_first_word_names() -> None:
     def drain(exit_code: int) -> int:
         return exit_code
 
-    @click.command(cls=options.ToolWithSubcommands, subcommands={"drain": drain})
+    @click.command(cls=options.Tool, subcommands={"drain": drain})
     def reassign() -> int:
         return 0
 

@@ -1,0 +1,184 @@
+"""What a command declares about itself. The parser, the help, completion and suggested commands all read it here.
+
+    @click.command(
+        cls=options.Tool,
+        actions={"list": Action("List the topics."), "delete": Action("Delete topics.", {"dry-run", "yes"})},
+        positional=Positional("--topic"),
+        spellings=Spellings(guessed={"--force": "--yes"}),
+        kafka=KafkaTool(purpose="Create, delete, describe, or change a topic."),
+    )
+
+A command declares that it changes a cluster by having --dry-run. The parser then adds --yes.
+"""
+
+from collections.abc import Callable, Collection, Mapping, Sequence
+from typing import Any, NamedTuple
+
+import click
+
+from kcli import KAFKA_VERSION
+from kcli.command_line.given_options import GivenOptions
+from kcli.errors import Failure
+
+
+class Positional(NamedTuple):
+    """The option whose value may be typed as a plain word: `topics describe orders`, `lag billing`.
+
+    name             the value's name in the usage line, if it is not that of the option
+    path_option      the option that takes the word instead if it is a path, or ends with .json
+    pair_option      the option that takes words like retention.ms=1h
+    action_option    the option whose choices are the command's actions: `leader-election preferred`
+    default_action   the action of a line that has only this word: `topics orders`
+    is_typed_once    Kafka's tool rejects a repeated option, so it takes several values only as plain words
+    may_be_action    after an action, another action's name is a value
+    explain_surplus  returns advice for several words, if the option takes only one
+    """
+
+    option: str
+    name: str | None = None
+    path_option: str | None = None
+    pair_option: str | None = None
+    action_option: str | None = None
+    default_action: str | None = None
+    is_typed_once: bool = False
+    may_be_action: bool = False
+    explain_surplus: Callable[[Sequence[str]], str | None] | None = None
+
+
+class Action(NamedTuple):
+    """A flag that says what the command does, and that may be typed as a plain word.
+
+    options     its options, without dashes. An option that no action lists applies to all of them
+    positional  its plain words, if they differ from those of the command
+    metavar     for an action that takes a value. It is never a plain word, and the body gets the value, too
+    """
+
+    help: str
+    options: Collection[str] = ()
+    positional: Positional | None = None
+    metavar: str | None = None
+
+
+class Spellings(NamedTuple):
+    """What a command accepts or explains beyond its own options. Help and completion offer none of it.
+
+    old               the options of earlier Kafka releases, each with today's option; None if it has no effect
+    guessed           the options of other programs, each with the words that take its place: see `guesses`
+    hints             advice for options and words that are rejected. Prefer a hint to a guess
+    later             options that were added after a release, each with a rank from 1: an abbreviation that fits
+                      several options means the one with the lowest rank, so that it keeps its meaning
+    aliases           other names of subcommands
+    lists_by_default  without an action the command lists, or describes if an option needs that
+    rewrite           rearranges the arguments before they are parsed
+    """
+
+    old: Mapping[str, str | None] = {}
+    guessed: Mapping[str, str] = {}
+    hints: Mapping[str, str] = {}
+    later: Mapping[str, int] = {}
+    aliases: Mapping[str, str] = {}
+    lists_by_default: bool = False
+    rewrite: Callable[[list[str]], list[str]] | None = None
+
+
+class KafkaTool(NamedTuple):
+    """The peculiarities of the Kafka tool that a command mirrors.
+
+    purpose        what it prints if it is called without arguments
+    envelope       the prefix of its failures, which it prints on standard output
+    joint          the separator before the last action, where it lists the actions
+    checks_action  its usage rules check the number of actions, in their own words and order
+    ignores_pairs  plain words like name=value are ignored with a warning: Kafka's system tests append such words
+    version        what --version prints
+    wait_ms        how long it waits for its first broker, as measured with Kafka 4.4.0
+    wait_config    the client config that overrides `wait_ms`
+    wait_option    the parameter that overrides both
+    reword_usage   changes the message of a command line that is rejected
+    reword         changes the message of a command that has failed
+    """
+
+    purpose: str | None = None
+    envelope: str | None = None
+    joint: str = " or "
+    checks_action: bool = False
+    ignores_pairs: bool = False
+    version: str = KAFKA_VERSION
+    wait_ms: float = 60_000
+    wait_config: str = "default.api.timeout.ms"
+    wait_option: str | None = None
+    reword_usage: Callable[[Failure, GivenOptions], None] | None = None
+    reword: Callable[[Failure, GivenOptions], None] | None = None
+
+
+class DeclaredCommand(click.Command):
+    """A click command with kcli's declarations. `tool` has the classes that commands use.
+
+    actions        exactly one must be given; the body gets its name as `action`
+    subcommands    kcli's additions to a Kafka tool: `reassign rollback`. The first word of the line selects one
+    check          checks the usage rules before values are converted; raises UsageError
+    examples       example command lines for the help
+    abbreviations  options may be abbreviated, as in the tools that use argparse4j
+    connects       whether --bootstrap-server specifies the command's cluster: then --context and others are added
+    """
+
+    def __init__(
+        self,
+        *args: Any,
+        actions: Mapping[str, Action] = {},
+        subcommands: Mapping[str, click.Command] = {},
+        positional: Positional | None = None,
+        spellings: Spellings | None = None,
+        kafka: KafkaTool | None = None,
+        check: Callable[[GivenOptions], None] | None = None,
+        examples: str = "",
+        abbreviations: bool = False,
+        connects: bool = True,
+        **rest: Any,
+    ) -> None:
+        super().__init__(*args, **rest)
+        self.actions = actions
+        self.subcommands = subcommands
+        self.positional = positional
+        self.spellings = spellings or Spellings()
+        self.kafka = kafka or KafkaTool()
+        self.check = check
+        self.examples = examples
+        self.abbreviations = abbreviations
+        self.connects = connects
+
+    @property
+    def action_words(self) -> list[str]:
+        """The actions that are flags, and may be typed as plain words."""
+        return [name for name, action in self.actions.items() if action.metavar is None]
+
+    @property
+    def action_option(self) -> click.Option | None:
+        return self.option(self.positional.action_option) if self.positional else None
+
+    @property
+    def action_values(self) -> list[str]:
+        """The actions that are choices of an option, and may be typed as plain words."""
+        option = self.action_option
+        choices = option.type.choices if option and isinstance(option.type, click.Choice) else ()
+        return [str(choice).lower() for choice in choices]
+
+    def option(self, spelled: str | None) -> click.Option | None:
+        return next((param for param in self.params if isinstance(param, click.Option) and spelled in param.opts), None)
+
+    def subcommand(self, word: str) -> click.Command | None:
+        """Return the subcommand with this name or alias, or None."""
+        subcommands = self.commands if isinstance(self, click.Group) else self.subcommands
+        return subcommands.get(self.spellings.aliases.get(word, word))
+
+    def positional_of(self, action: str | None) -> Positional | None:
+        return (self.actions[action].positional if action and action in self.actions else None) or self.positional
+
+    def takes_option(self, action: str, name: str) -> bool:
+        """Return whether an option, given without dashes, applies to an action."""
+        owners = [owner for owner, declared in self.actions.items() if name == owner or name in declared.options]
+        return not owners or action in owners
+
+
+def declared(ctx: click.Context) -> DeclaredCommand:
+    assert isinstance(ctx.command, DeclaredCommand)
+    return ctx.command

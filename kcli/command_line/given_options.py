@@ -1,0 +1,79 @@
+"""The options of a command line as they were typed, and the usage rules that all tools share."""
+
+from collections.abc import Iterable, Sequence
+
+from kcli.errors import UsageError
+from kcli.presentation import Presentation
+from kcli.printing import print_message, print_result
+
+
+class GivenOptions:
+    """The options of one command line as they were typed: usage rules check them before any value is converted."""
+
+    def __init__(self, command_word: str | None = None, arguments: Sequence[str] = ()) -> None:
+        # The name or alias that selected the command, and the words after it.
+        self.command_word = command_word
+        self.arguments = tuple(arguments)
+        self._values: dict[str, list[str]] = {}
+        # The names and values, in the order of the line.
+        self.typed: list[tuple[str, str]] = []
+        # The actions that were typed without dashes.
+        self.action_words: list[str] = []
+        # Whether an action or a name was typed as a plain word, or an option in a short spelling.
+        self.has_short_form = False
+        # The parser sets this before it checks the usage rules.
+        self.presentation = Presentation()
+
+    def add(self, name: str, value: str) -> None:
+        self._values.setdefault(name, []).append(value)
+        self.typed.append((name, value))
+
+    def add_action_word(self, action: str) -> None:
+        self.action_words.append(action)
+        self.has_short_form = True
+
+    def action(self, actions: Iterable[str]) -> str | None:
+        """Return the one of `actions` that was given; None if there is none, or several."""
+        given = [*filter(self.has, actions)]
+        return given[0] if len(given) == 1 else None
+
+    def has(self, name: str) -> bool:
+        """Whether --`name` was given."""
+        return name in self._values
+
+    def values(self, name: str) -> list[str]:
+        """The values of --`name`, in the order in which they were typed."""
+        return self._values.get(name, [])
+
+    def forget(self, name: str) -> None:
+        """Remove --`name` from the parsed options, as if it had not been given."""
+        self._values.pop(name, None)
+        self.typed = [option for option in self.typed if option[0] != name]
+
+    def names(self) -> tuple[str, ...]:
+        """The options that were given, in the order in which they were first typed."""
+        return tuple(self._values)
+
+    def print_deprecation(self, text: str) -> None:
+        """Print Kafka's deprecation notice: on standard output as Kafka does, unless --output is JSON or YAML."""
+        if self.presentation.is_text:
+            print_result(text)
+        else:
+            print_message(text)
+
+    def need(self, *names: str, advice: str | None = None) -> None:
+        """Raise UsageError for the first of `names` that was not given."""
+        for name in names:
+            if not self.has(name):
+                raise UsageError(f'Missing required argument "[{name}]"', advice)
+
+    def forbid(self, name: str, *others: str) -> None:
+        """Raise UsageError for the first of `others` that was given together with `name`."""
+        for conflicting in others:
+            if self.has(name) and self.has(conflicting):
+                raise UsageError(f'Option "[{name}]" can\'t be used with option "[{conflicting}]"')
+
+    def exclude(self, names: Sequence[str]) -> None:
+        """Raise UsageError if two of the mutually exclusive options `names` were given."""
+        for index, name in enumerate(names):
+            self.forbid(name, *names[index + 1 :])

@@ -1,0 +1,54 @@
+"""What is known about the command line that is running. This is the only module that looks up click's context.
+
+The commands that one command runs, such as a subcommand, share its Invocation.
+"""
+
+import click
+
+from kcli.command_line.given_options import GivenOptions
+
+_KEY = "kcli.invocation"
+
+
+class Invocation:
+    def __init__(self) -> None:
+        # The options of the command that was parsed last.
+        self.given = GivenOptions()
+        # The values of --context and --wait.
+        self.context_name: str | None = None
+        self.wait_s: float | None = None
+        self.is_dry_run = False
+        # Whether the user has agreed at a prompt. After that, the command may make only the changes that it showed.
+        self.is_confirmed = False
+        # The options that select the cluster, and the first of them if the environment or current context supplied it.
+        self.cluster_options: tuple[str, ...] | None = None
+        self.implied_options: tuple[str, ...] | None = None
+        # The name of the cluster in prompts.
+        self.cluster_name: str | None = None
+        # Whether the command has planned a change for the journal, and the id that `kcli undo` takes.
+        self.is_journaled = False
+        self.journal_entry: str | None = None
+
+
+def click_context() -> click.Context | None:
+    """Return click's context; None if kcli is used as a library, and in other threads than the command's."""
+    return click.get_current_context(silent=True)
+
+
+def of(ctx: click.Context) -> Invocation:
+    if _KEY not in ctx.meta:
+        ctx.meta[_KEY] = Invocation()
+    invocation: Invocation = ctx.meta[_KEY]
+    return invocation
+
+
+def current() -> Invocation:
+    """Return the running command line's Invocation, or an empty one if there is no command line."""
+    ctx = click_context()
+    return Invocation() if ctx is None else of(ctx)
+
+
+def running_context() -> click.Context:
+    ctx = click_context()
+    assert ctx is not None, "No command is running"
+    return ctx

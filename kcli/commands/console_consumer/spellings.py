@@ -1,0 +1,51 @@
+"""The options and words of other programs and earlier releases that `kcli console-consumer` accepts or explains."""
+
+from kcli.command_line.declaration import Spellings
+from kcli.command_line.guesses import KEY_SEPARATORS
+
+# In the other tools, a record count starts at the beginning of the topic, unless the line specifies another start.
+_COUNT = "--command-property=auto.offset.reset=earliest --max-messages={}"
+_PRINT = "--formatter-property=print.{}=true"
+
+SPELLINGS = Spellings(
+    old={"--broker-list": "--bootstrap-server", "--whitelist": "--include", "--new-consumer": None},
+    guessed={
+        **dict.fromkeys(("-e", "--exit", "--exit-on-eof", "--to-end", "--until-end"), "--until=latest"),
+        **dict.fromkeys(("-n", "-c", "--num", "--count", "--limit", "--max-records"), _COUNT),
+        **dict.fromkeys(("--first", "--head"), "--until=latest --max-messages={}"),
+        **dict.fromkeys(("--beginning", "--earliest", "--from-start", "--from-earliest"), "--from-beginning"),
+        **dict.fromkeys(("--from", "--start", "--from-time", "--from-timestamp", "--after"), "--since={}"),
+        **dict.fromkeys(("--to", "--end", "--to-time", "--to-timestamp", "--before"), "--until={}"),
+        **dict.fromkeys(("--search", "--filter", "--contains", "--match"), "--grep={}"),
+        **{
+            f"--{verb}{part}{plural}": _PRINT.format(part)
+            for verb in ("print-", "show-", "with-")
+            for part in ("key", "timestamp", "partition", "offset")
+            for plural in ("", "s")
+        },
+        **dict.fromkeys(("--print-headers", "--show-headers", "--with-headers", "--headers"), _PRINT.format("headers")),
+        **dict.fromkeys(KEY_SEPARATORS, _PRINT.format("key") + " --formatter-property=key.separator={:separator}"),
+        **dict.fromkeys(
+            ("-v", "--verbose", "--meta", "--metadata"),
+            " ".join(map(_PRINT.format, ("timestamp", "partition", "offset", "headers", "key"))),
+        ),
+        **dict.fromkeys(("--all", "--once", "--no-follow"), "--until=latest"),
+        **dict.fromkeys(("-C", "-q", "-u", "--quiet"), ""),
+        "--keys-only": _PRINT.format("key") + " --formatter-property=print.value=false",
+        "--keys": _PRINT.format("key"),
+        "--tail": "--last={}",
+        "--to-offset": "--until-offset={}",
+        "--partitions": "--partition={}",
+        "--timeout": "--timeout-ms={}",
+        "--read-committed": "--isolation-level=read_committed",
+        **dict.fromkeys(("-G", "--group-id"), "--group={}"),
+        "-i": "--ignore-case",
+    },
+    hints={
+        **dict.fromkeys(("--latest", "--newest-first", "--reverse"), "For the latest records: --newest N"),
+        **dict.fromkeys(("-r", "--regex"), "For topics: --include REGEX. For keys: --key-regex REGEX."),
+        **dict.fromkeys(("--pretty", "--pretty-print"), "To indent JSON values, pipe them into jq."),
+        "--raw": "Values are printed as they are. To skip decoding by a schema: --value-format bytes",
+        "--value": "To search values: --grep TEXT",
+    },
+)
