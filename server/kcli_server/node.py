@@ -11,6 +11,7 @@ replicas, and is unfenced. A port in use is detected before this node contacts a
 
 import asyncio
 import logging
+from collections import deque
 from collections.abc import Callable, Coroutine
 from contextlib import ExitStack
 from typing import TYPE_CHECKING
@@ -92,6 +93,8 @@ class Node:
         self._clock = clock
         self.fatal: asyncio.Future[str] = asyncio.get_running_loop().create_future()
         self._timers: list[asyncio.TimerHandle] = []
+        self._metadata_delay_s = config.number("metadata.delay.ms") / 1000 if config.is_broker else 0.0
+        self._delayed_metadata: deque[tuple[Delta, Image, asyncio.TimerHandle]] = deque()
         self._event_loop_delay = EventLoopDelay(clock.now_ms())
         self._ready = self._stopping = False
         self._activation: asyncio.Task[None] | None = None
@@ -291,11 +294,23 @@ class Node:
     def publish(self, delta: Delta, image: Image) -> None:
         if reason := unsupported_level({METADATA_VERSION: image.metadata_version}):
             self._set_fatal(f"This node is too old for its cluster, whose {reason}")
-        self.broker.publish(delta, image)
+        if self._metadata_delay_s and (self._ready or self._stopping):
+            timer = asyncio.get_running_loop().call_later(self._metadata_delay_s, self._publish_oldest_delayed)
+            self._delayed_metadata.append((delta, image, timer))
+        else:
+            self._publish_to_broker(delta, image)
         self.heartbeat_manager.published(delta, image)
         self.unclean_recovery.published(delta, image)
         self._leaderless_partitions.published(delta, image)
         self._election_counts.published(delta, image)
+
+    def _publish_oldest_delayed(self) -> None:
+        """Apply the oldest delayed change. The queue keeps the order, which timers with equal deadlines do not."""
+        delta, image, _ = self._delayed_metadata.popleft()
+        self._publish_to_broker(delta, image)
+
+    def _publish_to_broker(self, delta: Delta, image: Image) -> None:
+        self.broker.publish(delta, image)
         if any(resource.type == ResourceType.BROKER for resource in delta.configs_changed):
             self._listeners.follow(self.broker.configs)
 
@@ -405,6 +420,8 @@ class Node:
         logger.info("node %d has stopped", self.config.node_id)
 
     def _close_all(self) -> None:
+        for _, _, timer in self._delayed_metadata:
+            timer.cancel()
         if self.metrics is not None:
             self.metrics.close()
         if self.schema_registry is not None:

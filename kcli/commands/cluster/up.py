@@ -24,6 +24,7 @@ EXAMPLES = """
     kcli cluster up --brokers 4
     kcli cluster up --port 19092 --dir /tmp/other
     kcli cluster up --manifest kafka.yaml
+    kcli cluster up --config metadata.delay.ms=500
     kcli cluster up --api-versions 2.8
     kcli cluster up --from prod --topic orders --since -2h --group billing
     kcli clone prod -t orders --last 1000 --dir /tmp/clone

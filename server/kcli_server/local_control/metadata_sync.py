@@ -6,7 +6,7 @@ from kcli_server.node import Node
 
 async def metadata_offset(node: Node) -> int:
     """The last offset of the metadata log that this node knows to be committed."""
-    return node.broker.image.offset
+    return node.quorum.image.offset
 
 
 async def catch_up(node: Node, offset: int, timeout_s: float) -> None:

@@ -43,6 +43,22 @@ async def leaders(world: OneNode, name: str) -> list[tuple[int, int]]:
     return [(partition.leader_id, partition.leader_epoch) for partition in response.topics[0].partitions]
 
 
+async def test_metadata_delay_hides_each_change_for_that_long() -> None:
+    world = OneNode(properties="metadata.delay.ms=1000\n")
+    await world.start()
+    assert await create(world, "first") == [0]
+    await asyncio.sleep(0.6)
+    assert await create(world, "first", "second") == [ErrorCode.TOPIC_ALREADY_EXISTS, 0]
+    assert await leaders(world, "first") == []
+    await asyncio.sleep(0.6)
+    assert await leaders(world, "first") == [(0, 0), (0, 0)]
+    assert await leaders(world, "second") == []
+    await world.node.stop()
+    await world.start()
+    assert [leader for leader, _ in await leaders(world, "second")] == [0, 0]
+    await world.node.stop()
+
+
 async def test_created_topics_survive_a_power_cut() -> None:
     world = OneNode()
     await world.start()
