@@ -30,15 +30,15 @@ def printed(cluster, topic: str) -> list[dict]:
 def test_record_search_shows_how_many_records_it_searched_and_can_be_continued(editor, cluster, topic: str) -> None:
     produce(cluster.bootstrap, topic, [b"order %d%s" % (n, b" Lost" * (n % 100 == 0)) for n in range(7_000)])
     editor.go("records", name=topic, text="lost")
-    editor.shows("Searched 5,000 of 7,000 records, back to", "50 match so far")
+    editor.shows("Searched 5,000 of 7,000 records, back to", "50 matches so far")
     editor.press("Continue")
-    editor.shows("Searched all 7,000 records: 70 match.")
+    editor.shows("Searched all 7,000 records: 70 matches.")
     expect(values(editor)).to_have_text([f"order {n} Lost" for n in range(6_900, -1, -100)])
     editor.fill({"Match case": True})
     editor.press("Search")
-    editor.shows("Searched all 7,000 records: none matches.")
+    editor.shows("Searched all 7,000 records: no matches.")
     editor.page.go_back()
-    editor.shows("50 match so far")
+    editor.shows("50 matches so far")
 
 
 def test_search_by_time_key_and_header_matches_the_displayed_command(editor, cluster, topic: str) -> None:

@@ -140,7 +140,7 @@ def test_record_can_be_found_in_the_browser_and_copied_to_the_clipboard_as_json(
     editor.go("records", name="orders")
     editor.fill({"Text": "ONERROR", "Partition": "1"})
     editor.press("Search")
-    editor.shows("Searched all 1 record: 1 matches.")
+    editor.shows("Searched 1 record: 1 match.")
     editor.main.locator(".records summary").click()
     editor.shows(f"{SHOWN}: {SHOWN}")
     editor.press("Copy as JSON")

@@ -100,7 +100,7 @@ MACHINES: dict[str, dict[str, list[str]]] = {
         ],
     },
     "one broker": {
-        "docs/guides/dead-letters.md": [r"^2 from invoices: TimeoutException$", r"^Left out 2 letters replayed before"],
+        "docs/guides/dead-letters.md": [r"^2 from invoices: TimeoutException$", r"^Left out 2 records replayed before"],
         "docs/guides/a-group-is-stuck.md": [
             r"^Group 'tracking' has no members, and has stopped at offset 2 of shipments-1, .* is not JSON, ",
             r"^<parcel>4</parcel>$",

@@ -122,7 +122,7 @@ def summary_text(
         heading = f"{topic} has {records} without the headers of dead letters. Is it a dead letter topic?\n"
     blocks = [_group_text(*pair) for pair in zip(groups[:MAX_SHOWN_GROUPS], examples, strict=False)]
     if hidden := groups[MAX_SHOWN_GROUPS:]:
-        records_text = count_of(sum(group.count for group in hidden), "letter")
+        records_text = count_of(sum(group.count for group in hidden), "record")
         blocks.append(f"{records_text} in {len(hidden)} more groups: --output json shows all.\n")
     return "\n".join([heading, *blocks])
 
@@ -192,22 +192,22 @@ def replay_lines(result: ReplayResult) -> list[str]:
     lines = [f"{verb} {count_of(count, 'record')} to {origin}." for origin, count in sorted(result.sent.items())]
     lines = lines or [f"{verb} no records."]
     if result.unmatched:
-        records_text = count_of(result.unmatched, "letter")
+        records_text = count_of(result.unmatched, "record")
         lines.append(
             f"None of the {records_text} matches the options; without replay, kcli shows their origins and reasons."
         )
     if result.unconfirmed:
         lines.append(f"Up to {result.unconfirmed} more may have arrived.")
     if result.replayed_before:
-        lines.append(f"Left out {count_of(result.replayed_before, 'letter')} replayed before; --again sends them, too.")
+        lines.append(f"Left out {count_of(result.replayed_before, 'record')} replayed before; --again sends them, too.")
     lines += [_left_line(result, reason) for reason in result.left if not reason.is_failure]
-    return [*lines, "--max has ended the replay; more letters are waiting."] if result.has_more else lines
+    return [*lines, "--max has ended the replay; more records are waiting."] if result.has_more else lines
 
 
 def _left_line(result: ReplayResult, reason: Reason) -> str:
     positions = [f"{partition}/{offset}" for partition, offset in result.left_positions[reason][:10]]
     more = ", ..." if result.left[reason] > len(positions) else ""
-    count = count_of(result.left[reason], "letter")
+    count = count_of(result.left[reason], "record")
     return f"Left {count} (partition/offset {', '.join(positions)}{more}): {reason.text}."
 
 

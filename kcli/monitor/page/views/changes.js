@@ -13,7 +13,7 @@ const buttons = ({ id, command, hasOutput, undo }) => [
 
 const COLUMNS = [
   { title: "Command", field: "command", cell: (row) => [el("code", {}, row.command), el("small", { class: "narrow" }, `${row.user}, ${formatTime(row.time)}`)] },
-  { title: "User", field: "user", cell: (row) => el("span", { title: row.address }, row.user), wide: true },
+  { title: "User", field: "user", cell: (row) => el("span", { class: "user", title: row.address }, row.user), wide: true },
   { title: "Time", field: "time", format: formatTime, number: true, wide: true },
   { title: "Result", field: "event", cell: (row) => badge(...(STATES[row.event] ?? STATES.started)) },
   actionColumn(buttons),

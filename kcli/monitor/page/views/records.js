@@ -145,9 +145,9 @@ class Search {
     if (!total) return `There are no records in ${where}.`;
     const isBackwards = !this.selection.order && !this.selection.offset;
     const time = reached === null || reached < 0 ? "" : `, ${isBackwards ? "back" : "up"} to ${formatTime(reached)}`;
-    const scope = cursor ? `${formatCount(searched)} of ${countOf(total, "record")}${time}` : `all ${countOf(total, "record")}${this.isPartial ? ` of ${where}` : ""}`;
+    const scope = cursor ? `${formatCount(searched)} of ${countOf(total, "record")}${time}` : `${total > 1 ? "all " : ""}${countOf(total, "record")}${this.isPartial ? ` of ${where}` : ""}`;
     if (!this.isFiltered) return cursor ? `Read ${scope}.` : `${countOf(this.found, "record")}; there are no more in ${where}.`;
-    const matches = `${this.found ? formatCount(this.found) : "none"} ${this.found > 1 ? "match" : "matches"}`;
+    const matches = `${this.found ? formatCount(this.found) : "no"} ${this.found === 1 ? "match" : "matches"}`;
     return `${isRunning ? "Searching" : "Searched"} ${scope}: ${matches}${cursor ? " so far" : ""}.`;
   }
 
