@@ -94,3 +94,13 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
     if test_report.failed:
         for report in _reports_of(item):
             test_report.sections.append((f"kcli cluster in {report.cluster.path}", report.text()))
+
+
+def pytest_terminal_summary(terminalreporter: Any) -> None:
+    """Repeat the warnings about ignored broker configs, because pytest hides the output of tests that pass.
+
+    A Python warning would fail test suites that turn warnings into errors.
+    """
+    lines = (line for report in terminalreporter.getreports("passed") for line in report.capstderr.splitlines())
+    for warning in dict.fromkeys(line for line in lines if line.startswith("--config ")):
+        terminalreporter.write_line(f"kcli cluster: {warning.removeprefix('--config ')}", yellow=True)

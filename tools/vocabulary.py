@@ -47,8 +47,8 @@ ALPHABET = (
     "tests/unit/kcli/perf/",
 )
 RULES = (
-    Rule("settings?", "config"),
-    Rule("folders?", "directory", exempt=("kcli/testing.py",)),  # a released parameter
+    Rule("settings?", "config", exempt=("kcli/cluster/local_cluster.py",)),  # a released alias
+    Rule("folders?", "directory", exempt=("kcli/testing.py", "kcli/cluster/local_cluster.py")),  # released names
     # A released alias, and a command of the golden files.
     Rule("refus(e[ds]?|als?|ing)", "reject", exempt=("kcli/errors.py", "tests/support/fake_admin/world.py")),
     Rule("damage[ds]?", "corrupt"),

@@ -241,12 +241,18 @@ def _is_change(nodes: Sequence[LocalNode], addresses: NodeAddresses) -> bool:
     return any(requested not in (None, 0, value) for requested, value in zip(addresses, current, strict=True))
 
 
-def warn_unknown_configs(configs: Mapping[str, str]) -> None:
-    """Warn about unknown configs, which the nodes ignore."""
-    from kcli.server_files import unknown_node_configs
+def check_configs(configs_by_file: Mapping[str, Mapping[str, str]], given: Mapping[str, str]) -> None:
+    """Validate the nodes' configs, overridden by those that the user has `given`. Raises Failure.
 
-    for line in unknown_node_configs(configs):
+    It warns once about each given config that is unknown, or that has no effect on kcli's server.
+    """
+    from kcli.server_files import storage, unknown_node_configs
+
+    for line in unknown_node_configs(given):
         print_message(line)
+    nodes = [storage.parse_node(format_properties(configs), path, given) for path, configs in configs_by_file.items()]
+    for notice in dict.fromkeys(notice for node in nodes for notice in node.notices):
+        print_message(notice)
 
 
 def _create_nodes(
@@ -264,11 +270,9 @@ def _create_nodes(
     """
     from kcli.server_files import features, new_id, storage
 
-    warn_unknown_configs(config)
     local.check_ports(nodes, cluster)
     directories = [cluster.directory(node.id) for node in nodes]
-    for directory, own_configs in zip(directories, configs, strict=True):
-        storage.parse_node(format_properties(own_configs), directory.configs, config)
+    check_configs(dict(zip((directory.configs for directory in directories), configs, strict=True)), config)
     levels = features.new_cluster_levels(None, {}, unstable=False, dynamic_quorum=False)
     first_metadata = storage.FirstMetadata(levels, credentials)
     secret = bool(nodes[0].credentials)

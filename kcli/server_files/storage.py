@@ -53,6 +53,7 @@ class FormattedNode(NamedTuple):
     controllers  the node's controller listeners with their advertised addresses; empty if it is not a controller
     static       whether the quorum is static, that is, controller.quorum.voters is set
     unstable     whether unstable feature versions are allowed
+    notices      a message for each config of --config that has no effect on kcli's server
     """
 
     id: int
@@ -63,6 +64,7 @@ class FormattedNode(NamedTuple):
     controller_listener: str
     controllers: tuple[Endpoint, ...]
     unstable: bool
+    notices: tuple[str, ...]
 
 
 def read_node(path: str) -> FormattedNode:
@@ -96,6 +98,7 @@ def parse_node(text: str | bytes, path: str, extra: Mapping[str, str] | None = N
             Endpoint(listener.name, listener.host or "localhost", listener.port) for listener in controllers
         ),
         unstable=parsed_text(text).get(UNSTABLE, "").strip().lower() == "true",
+        notices=tuple(notice for notice in config.notices if notice.startswith("--config ")),
     )
 
 

@@ -57,7 +57,6 @@ def _fetched() -> Path:
         options = ["--no-binary", "kafka-python", "--no-deps", f"kafka-python=={release}", "-d", str(home)]
         _pip("download", *options)
         extract(Path(f"{directory}.tar.gz"), home)
-        _pip("install", "--target", str(home / "codecs"), "lz4", "python-snappy", "zstandard")
         (directory / "test" / "__init__.py").touch()  # otherwise Python's own `test` package is imported
         (directory / "test" / "service.py").write_text(SERVICE)
     return directory
@@ -77,7 +76,6 @@ def _run(directory: Path, node: Node, release: str) -> dict[str, str]:
         "KAFKA_URI": address,
         "ZOOKEEPER_URI": address,
         "KAFKA_ROOT": str(directory),
-        "PYTHONPATH": str(directory.parent / "codecs"),
     }
     report = node.directory / f"kafka-python-{release}.xml"
     options = [f"--junitxml={report}", "test/integration", *(f"--ignore=test/integration/{name}" for name in SECURE)]

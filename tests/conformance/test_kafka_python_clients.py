@@ -192,3 +192,9 @@ def test_an_option_that_kafka_python_lacks_is_rejected_by_name(tmp_path, line, n
     result = in_process.kcli(words, b"", tmp_path)
     assert (result.returncode, result.stdout) == (1, b"")
     assert f"does not support {name}" in result.stderr.decode()
+
+
+@pytest.mark.parametrize("codec", ["gzip", "snappy", "lz4", "zstd"])
+def test_clients_of_a_test_cluster_produce_and_consume_with_each_codec(cluster, codec):
+    cluster.producer(compression_type=codec).send("orders", b"book " * 200).get(timeout=30)
+    assert next(cluster.consumer("orders")).value == b"book " * 200

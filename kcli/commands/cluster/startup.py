@@ -16,7 +16,6 @@ from kcli.commands.cluster import clone, cluster_directory
 from kcli.commands.cluster.clone.plan import Outcome
 from kcli.errors import Failure
 from kcli.manifests.option import manifest_option
-from kcli_protocol.properties import format_properties
 
 if TYPE_CHECKING:
     from kcli.manifests.initial_manifest import InitialManifest
@@ -204,11 +203,12 @@ def _change(
 
 def _change_configs(cluster: LocalCluster, configs: dict[str, str]) -> None:
     """Change configs of all nodes. Raises Failure: a value is invalid, or a node runs with other configs."""
-    from kcli.server_files import storage
-
-    membership.warn_unknown_configs(configs)
+    if not configs:
+        return
+    current_by_file = {directory.configs: directory.load_configs() for directory in cluster.directories()}
+    membership.check_configs(current_by_file, configs)
     for directory in cluster.directories():
-        current = directory.load_configs()
+        current = current_by_file[directory.configs]
         changes = node_configs.config_of_node(configs, directory.node)
         if current | changes == current:
             continue
@@ -217,7 +217,6 @@ def _change_configs(cluster: LocalCluster, configs: dict[str, str]) -> None:
                 f"--config: node {directory.node} is {directory.state().status}, and configs are only read at startup.",
                 f"First: kcli cluster down{local.dir_option(cluster)}",
             )
-        storage.parse_node(format_properties(current | changes), directory.configs, changes)
         directory.change_configs(changes)
 
 

@@ -9,7 +9,6 @@ from importlib.util import find_spec
 from typing import Any
 
 import kafka
-from kafka import codec
 
 from kcli.client.connection import Connection, sasl
 from kcli.client.pipeline import known_configs
@@ -32,7 +31,6 @@ TEXT_CONFIGS = frozenset(
 )  # fmt: skip
 # Its values are Java classes, which kafka-python cannot load.
 ASSIGNORS = "partition.assignment.strategy"
-CODEC_PACKAGES = {"snappy": "python-snappy", "lz4": "lz4", "zstd": "zstandard"}
 
 
 def producer_arguments(connection: Connection) -> Arguments:
@@ -40,14 +38,7 @@ def producer_arguments(connection: Connection) -> Arguments:
 
     Raises ConfigurationError for a config that the installed kafka-python lacks.
     """
-    arguments = _arguments(connection, known_configs.PRODUCERS, kafka.KafkaProducer.DEFAULT_CONFIG)
-    compression = arguments.get("compression_type")
-    if compression in CODEC_PACKAGES and not getattr(codec, f"has_{compression}")():
-        raise ConfigurationError(
-            f"kafka-python needs the package {CODEC_PACKAGES[compression]} for compression.type={compression}",
-            "Install it in kcli's environment.",
-        )
-    return arguments
+    return _arguments(connection, known_configs.PRODUCERS, kafka.KafkaProducer.DEFAULT_CONFIG)
 
 
 def consumer_arguments(connection: Connection, group: str | None) -> Arguments:

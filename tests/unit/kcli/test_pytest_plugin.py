@@ -87,6 +87,13 @@ def test_failed_test_shows_node_warnings_and_stops_the_nodes(tmp_path: Path, ins
     assert not responds("127.0.0.1", int((tmp_path / "port").read_text()))
 
 
+def test_config_without_effect_is_reported_once_even_if_the_test_passes(tmp_path: Path, installed: Path) -> None:
+    config = "producer.id.expiration.check.interval.ms"
+    result = run(tmp_path, installed, f"def test_it(kcli_cluster):\n    kcli_cluster(config={{'{config}': '200'}})\n")
+    assert result.returncode == 0
+    assert result.stdout.count(f"kcli cluster: {config}=200: {config} has no effect here.") == 1
+
+
 CANCELLED = """
 import os, signal
 

@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 from confluent_kafka import Consumer, KafkaException, Producer, ShareConsumer, TopicPartition
 
+from kcli import testing
 from kcli.client import model
 from kcli.client.model import ConfigResource, NewTopic
 from kcli.client.model.groups import CommittedOffset
@@ -343,3 +344,17 @@ def test_manifest_rejected_by_a_read_only_context_is_not_in_the_history(calls, c
     result = kcli("cluster", "up", "--dir", str(cluster.dir), "--manifest", "kafka.yaml")
     assert (b"is read-only" in result.stderr, result.returncode) == (True, 1)
     assert kcli("history").stdout == b"Nothing was changed from here.\n"
+
+
+def test_manifest_and_reset_wait_for_a_broker_with_delayed_metadata(tmp_path, manifest):
+    with Cluster(tmp_path, config=CONFIG | {"metadata.delay.ms": "300"}, manifest=manifest) as cluster:
+        with connect_to_running(LocalCluster(str(tmp_path))) as admin:
+            admin.create_topics([NewTopic("refunds", 1, 1)])
+        cluster.reset()
+        assert sorted(cluster.admin().list_topics()) == ["events", "orders", "users"]
+
+
+def test_public_names_and_those_of_version_0_5_can_be_imported():
+    assert {*testing.__all__, "CERTIFICATE", "NodeFolder", "LocalCluster"} <= vars(testing).keys()
+    methods = {"folder", "folders", "create_control_folders", "delete_folders", "missing_settings_file"}
+    assert methods <= vars(testing.LocalCluster).keys()
