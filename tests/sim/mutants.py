@@ -1,13 +1,12 @@
 """Planted bugs: one-line mutations of the production code, each of which the simulator must catch.
 
-    python -m tests.sim.mutants                  # all: the table says which seed catches which, and with which anomaly
-    python -m tests.sim.mutants NAME ...         # these
-    python -m tests.sim.mutants --seeds 50       # at most so many seeds each
+    python -m tests.sim.mutants                  # check that the recorded seed of each mutant catches it
+    python -m tests.sim.mutants NAME ...         # only these mutants
+    python -m tests.sim.mutants --record         # replace each stale seed with the first seed that catches its mutant
 
 A mutant is `old` replaced by `new` in `file`, for one process only: the file on disk stays as it is. An `old` that does
 not occur exactly once is an error, so that the list keeps up with the code. A mutant that no seed of its world notices
-is a hole in that world, or in the checker. A seed that the code as it is does not pass either catches nobody. Exit 1 if
-one survived. A seed with a star is not the recorded one, which no longer catches the bug: record it.
+is a hole in that world, or in the checker. The exit code is 1 if a mutant survived. A star marks a new seed.
 """
 
 import argparse
@@ -16,6 +15,7 @@ import importlib.machinery
 import importlib.util
 import json
 import logging
+import os
 import subprocess
 import sys
 from collections.abc import Iterator, Sequence
@@ -27,13 +27,12 @@ from types import CodeType, ModuleType
 from typing import NamedTuple
 
 import tests.support.frozen_values  # noqa: F401
-from tests.sim.planted import MUTANTS, Mutant
+from tests.sim.planted import MUTANTS, SEEDS_FILE, Mutant
 from tests.support import ROOT
 from tests.support.project.planting import Unplantable, mutated
 
-SEEDS = 400
-PROCESSES = 2
-SECONDS = 400
+SEEDS = 10_000
+SECONDS = 1200
 
 
 class Verdict(NamedTuple):
@@ -85,7 +84,7 @@ def hunt(mutant: Mutant, seeds: int) -> Verdict:
             play(seed, mutant.world)
         except Exception as error:
             return Verdict(mutant.name, seed, _line(error), count, perf_counter() - started)
-    return Verdict(mutant.name, None, "", seeds, perf_counter() - started)
+    return Verdict(mutant.name, None, "", count, perf_counter() - started)
 
 
 def _line(error: Exception) -> str:
@@ -102,18 +101,21 @@ def hunt_in_subprocess(mutant: Mutant, seeds: int = SEEDS) -> Verdict:
     try:
         result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=SECONDS, check=False)
     except subprocess.TimeoutExpired:
-        return Verdict(mutant.name, None, f"nobody within {SECONDS} s", seeds, perf_counter() - started)
+        return Verdict(mutant.name, None, f"timed out after {SECONDS} s", seeds, perf_counter() - started)
     if result.returncode:
         raise Unplantable(f"{mutant.name}: {result.stderr[-2000:]}")
     return Verdict(*json.loads(result.stdout.splitlines()[-1]))
 
 
 def _verified(mutant: Mutant, verdict: Verdict) -> Verdict:
-    """Return the verdict, changed to a survival if the unmutated code also fails with that seed."""
+    """Return the verdict, changed to a survival if the unmutated code also fails with a new seed.
+
+    `test_seeds.py` runs the recorded seeds on the unmutated code.
+    """
     from tests.sim.worlds import play
 
     logging.disable(logging.WARNING)
-    if verdict.seed is None:
+    if verdict.seed in (None, mutant.seed):
         return verdict
     try:
         play(verdict.seed, mutant.world)
@@ -132,17 +134,25 @@ def rows(verdicts: Sequence[Verdict]) -> Iterator[str]:
         yield f"{verdict.name:<35} {mutant.world:<11} {seed:>5}  {what[:110]}"
 
 
+def _record(verdicts: Sequence[Verdict]) -> None:
+    seeds = {mutant.name: mutant.seed for mutant in MUTANTS}
+    seeds |= {verdict.name: verdict.seed for verdict in verdicts if verdict.seed is not None}
+    SEEDS_FILE.write_text(json.dumps(seeds, indent=2) + "\n")
+
+
 @dataclass(frozen=True)
 class _Arguments:
     names: list[str]
     seeds: int
+    record: bool
     apart: str | None
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m tests.sim.mutants", description=__doc__)
     parser.add_argument("names", nargs="*", help="these only")
-    parser.add_argument("--seeds", type=int, default=SEEDS, help="at most so many for each")
+    parser.add_argument("--seeds", type=int, default=SEEDS, help="--record tries at most so many for each mutant")
+    parser.add_argument("--record", action="store_true", help="search for new seeds, and record them")
     parser.add_argument("--apart", help=argparse.SUPPRESS)
     arguments = _Arguments(**vars(parser.parse_args()))
     mutants = {mutant.name: mutant for mutant in MUTANTS}
@@ -156,14 +166,18 @@ def main() -> int:
     for mutant in chosen:
         mutated(mutant)
     started = perf_counter()
-    with ThreadPoolExecutor(PROCESSES) as pool:
-        verdicts = list(pool.map(partial(hunt_in_subprocess, seeds=arguments.seeds), chosen))
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        verdicts = list(pool.map(partial(hunt_in_subprocess, seeds=arguments.seeds if arguments.record else 0), chosen))
     verdicts = [_verified(mutants[verdict.name], verdict) for verdict in verdicts]
     survivors = [verdict.name for verdict in verdicts if verdict.seed is None]
     for row in rows(verdicts):
         sys.stdout.write(row + "\n")
     caught = len(verdicts) - len(survivors)
     sys.stdout.write(f"{caught} of {len(verdicts)} caught in {perf_counter() - started:.0f} s\n")
+    if arguments.record:
+        _record(verdicts)
+    elif survivors:
+        sys.stdout.write(f"These seeds are stale. Record new ones: make sim-seeds MUTANT='{' '.join(survivors)}'\n")
     return 1 if survivors else 0
 
 

@@ -1,9 +1,14 @@
 """The bugs for tests/sim/mutants.py: the changed text, the kind of simulation that must fail, and the consequence."""
 
+import json
+from pathlib import Path
 from typing import NamedTuple
 
 from tests.sim.planted_groups import GROUP_BUGS
 from tests.sim.planted_readers import READER_BUGS
+
+SEEDS_FILE = Path(__file__).with_name("recorded_seeds.json")
+RECORDED_SEEDS: dict[str, int] = json.loads(SEEDS_FILE.read_text())
 
 
 class Mutant(NamedTuple):
@@ -13,7 +18,11 @@ class Mutant(NamedTuple):
     old: str
     new: str
     why: str  # how the bug loses data
-    seed: int = 0  # the seed that last caught it: the campaign tries it first, and `make test` runs it without the bug
+
+    @property
+    def seed(self) -> int:
+        """The seed that catches the bug, as `make sim-seeds` has recorded it; 0 for a new bug."""
+        return RECORDED_SEEDS.get(self.name, 0)
 
 
 PRODUCE = "server/kcli_server/broker/partitions/delayed_produce.py"
@@ -60,7 +69,6 @@ MUTANTS = (
         "if self._segment.truncation_count != self._truncation_count:",
         "if False:",
         "a reader gets the end of an old batch, and the midst of a new one behind it",
-        seed=2,
     ),
     Mutant(
         "sent-pages-cut-in-place",
@@ -101,7 +109,6 @@ MUTANTS = (
         "return ErrorCode.NOT_LEADER_OR_FOLLOWER",
         "return ErrorCode.NONE",
         "a deposed leader answers for records that its successor may not have",
-        seed=14,
     ),
     Mutant(
         "hw-ignores-isr-in-flight",
@@ -110,7 +117,6 @@ MUTANTS = (
         "self._followers.items() if replica in self.maximal_isr]",
         "self._followers.items() if replica in self.isr]",
         "the controller has counted in a replica that the high watermark did not wait for",
-        seed=6,
     ),
     Mutant(
         "isr-shrinks-before-commit",
@@ -119,7 +125,6 @@ MUTANTS = (
         "self.maximal_isr = self.isr if self._proposed is None else self.isr | self._proposed",
         "self.maximal_isr = self._proposed or self.isr",
         "the controller still elects a replica that the high watermark waits for no more",
-        seed=15,
     ),
     Mutant(
         "truncate-to-hw",
@@ -136,7 +141,6 @@ MUTANTS = (
         "if epoch < requested.last_fetched_epoch or end < requested.fetch_offset:",
         "if False:",
         "a follower keeps what the leader never had",
-        seed=12,
     ),
     Mutant(
         "serve-above-hw",
@@ -145,7 +149,6 @@ MUTANTS = (
         "partition.leo if self.follows else partition.lso if self.committed else partition.hw",
         "partition.leo if self.follows else partition.lso if self.committed else partition.leo",
         "a consumer reads what a failover takes away",
-        seed=1,
     ),
     Mutant(
         "list-offsets-above-hw",
@@ -162,7 +165,6 @@ MUTANTS = (
         "if leader.epoch_start > end and not leader.caught_up:",
         "if False:",
         "a new leader tells an older high watermark than the last one (KIP-207)",
-        seed=3,
     ),
     Mutant(
         "sequence-not-checked",
@@ -180,7 +182,6 @@ MUTANTS = (
         "        yield NOTHING_TO_SYNC\n",
         "",
         "a batch that came twice is not known again after a failover",
-        seed=1735,
     ),
     Mutant(
         "follower-writes-no-epochs",
@@ -205,7 +206,6 @@ MUTANTS = (
         "if replica in candidates and rules.can_lead(replica)",
         "if rules.can_lead(replica)",
         "a replica that lags leads, and the others follow it down",
-        seed=1,
     ),
     Mutant(
         "unclean-stop-stays-eligible",
@@ -214,7 +214,6 @@ MUTANTS = (
         "candidates = {*partition.elr, *partition.isr} - {*isr} - rules.unclean_replicas",
         "candidates = {*partition.elr, *partition.isr} - {*isr}",
         "a broker that lost its page cache is elected as if it had all",
-        seed=1,
     ),
     Mutant(
         "hw-ignores-min-isr",
@@ -223,7 +222,6 @@ MUTANTS = (
         "if hw <= self.hw or self.below_min_isr:",
         "if hw <= self.hw:",
         "what one replica alone has is read, and an eligible one is elected without it",
-        seed=20,
     ),
     Mutant(
         "isr-grows-early",
@@ -232,7 +230,6 @@ MUTANTS = (
         "offset >= max(self.hw, self.epoch_start)",
         "offset >= self.hw",
         "a new leader's high watermark is old: who has that much may lack what is committed",
-        seed=23,
     ),
     Mutant(
         "fetch-of-a-former-life-counts",
@@ -241,7 +238,6 @@ MUTANTS = (
         "(broker_epoch == -1 or broker_epoch >= follower.broker_epoch)",
         "True",
         "the high watermark rests on records that a power cut has taken since",
-        seed=4,
     ),
     Mutant(
         "isr-takes-a-former-life",
@@ -250,7 +246,6 @@ MUTANTS = (
         "broker.active and epoch in (ANY_EPOCH, broker.epoch)",
         "broker.active",
         "a replica is counted in for what it had before it lost power",
-        seed=35,
     ),
     Mutant(
         "isr-of-an-old-state-accepted",
@@ -259,7 +254,6 @@ MUTANTS = (
         "if proposal.partition_epoch < partition.partition_epoch:",
         "if False:",
         "a proposal that comes twice takes in who has been dropped, and lags, since",
-        seed=10,
     ),
     Mutant(
         "refused-isr-may-come-late",
@@ -268,7 +262,6 @@ MUTANTS = (
         "                    records.append(_outdate_proposals(topic, proposal.partition_index))\n",
         "",
         "a copy that was overtaken takes in a replica that the high watermark waits for no more",
-        seed=14,
     ),
     Mutant(
         "leader-epoch-not-compared",
@@ -277,7 +270,6 @@ MUTANTS = (
         "if current_leader_epoch != ANY_EPOCH and current_leader_epoch != self.leader_epoch:",
         "if False:",
         "a fetch of an older epoch counts, though its sender has cut its log off since",
-        seed=1,
     ),
     Mutant(
         "producers-outlive-truncation",
@@ -286,7 +278,6 @@ MUTANTS = (
         "    log.producers = producers\n",
         "",
         "a batch that was cut off is taken for written when it comes again",
-        seed=6,
     ),
     Mutant(
         "vote-not-persisted",
@@ -303,7 +294,6 @@ MUTANTS = (
         "        return up_to_date\n",
         "        return True\n",
         "the leader lacks what is committed",
-        seed=1,
     ),
     Mutant(
         "vote-by-a-damaged-log",
@@ -312,7 +302,6 @@ MUTANTS = (
         "        return self.last if self.is_whole else self.promised\n",
         "        return self.last\n",
         "a voter that lost what was committed with it elects one that never had it",
-        seed=46,
     ),
     Mutant(
         "stand-with-a-damaged-log",
@@ -321,7 +310,6 @@ MUTANTS = (
         "(self.log.is_whole or len(self.voters) == 1)",
         "True",
         "with its own vote it leads without what it lost",
-        seed=46,
     ),
     Mutant(
         "promise-after-the-fetch",
@@ -330,7 +318,6 @@ MUTANTS = (
         "                    replica.promise(replica.log.last)\n",
         "                    pass\n",
         "damage to what was acknowledged does not show",
-        seed=50,
     ),
     Mutant(
         "leader-promises-nothing",
@@ -339,7 +326,6 @@ MUTANTS = (
         "            replica.promise(OffsetAndEpoch(promised_offset, replica.epoch))\n",
         "            pass\n",
         "damage to what a leader counted itself for does not show",
-        seed=61,
     ),
     Mutant(
         "commit-by-counting-old-epochs",
@@ -348,7 +334,6 @@ MUTANTS = (
         "return offset if offset > self.start_offset else -1",
         "return offset",
         "another leader may still replace entries of older epochs",
-        seed=1,
     ),
     Mutant(
         "apply-uncommitted-metadata",
@@ -357,7 +342,6 @@ MUTANTS = (
         "        hw = min(response.high_watermark, log.end_offset)\n",
         "        hw = log.end_offset\n",
         "a follower shows metadata that is then replaced",
-        seed=7,
     ),
     Mutant(
         "controller-answers-before-commit",
@@ -366,7 +350,6 @@ MUTANTS = (
         "        await self._wait_for_commit()\n        return decision.response",
         "        return decision.response",
         "a topic that was promised goes with the controller that promised it",
-        seed=3,
     ),
     Mutant(
         "raft-leader-counts-unsynced",
@@ -375,7 +358,6 @@ MUTANTS = (
         "            paths = [self.log.segments.active.log_path]\n",
         "            paths = []\n",
         "a power cut takes what a majority had only in memory",
-        seed=6,
     ),
     Mutant(
         "raft-follower-counts-unsynced",
@@ -392,7 +374,6 @@ MUTANTS = (
         "producer=Producer(txn.producer_id, epoch + 1),\n            previous_epoch=NO_EPOCH,",
         "producer=Producer(txn.producer_id, epoch),\n            previous_epoch=NO_EPOCH,",
         "two producers write as one, and each commits what the other has copied",
-        seed=1,
     ),
     Mutant(
         "who-is-shut-out-joins",
@@ -401,7 +382,6 @@ MUTANTS = (
         "    if txn.producer_epoch != producer.epoch:",
         "    if False:",
         "a zombie adds partitions to a transaction that is not its own",
-        seed=1,
     ),
     Mutant(
         "markers-forgotten-at-failover",
@@ -418,7 +398,6 @@ MUTANTS = (
         "                self._retry_later(ending, partitions)\n            return\n",
         "                pass\n            return\n",
         "a transaction hangs where a leader did not answer when its marker came",
-        seed=2,
     ),
     Mutant(
         "overdue-transactions-stay-open",
@@ -427,7 +406,6 @@ MUTANTS = (
         "return is_misplaced or txn.is_timed_out(timestamp_ms)",
         "return is_misplaced",
         "what a copier left open holds up readers for ever",
-        seed=0,
     ),
     Mutant(
         "aborted-transactions-not-told",

@@ -8,7 +8,6 @@ GROUP_BUGS = (
         "return self._result() if self.shard.all_committed() else self._wait_for_result()",
         "return self._result()",
         "the coordinator dies with the only copy of a commit, and the next member reads records again",
-        25,
     ),
     (
         "generations-do-not-wait-for-their-members",
@@ -17,7 +16,6 @@ GROUP_BUGS = (
         "        elif group.all_joined:",
         "        elif True:",
         "one who joins is given what another one is still reading",
-        3,
     ),
     (
         "partitions-given-before-they-are-given-up",
@@ -26,7 +24,6 @@ GROUP_BUGS = (
         "return owner is not None and owner != member.member_id and owner in self.members",
         "return False",
         "two members read a partition, and the slower one commits last",
-        1,
     ),
     (
         "an-upgrade-forgets-who-reads-what",
@@ -35,7 +32,6 @@ GROUP_BUGS = (
         "assigned=dict.fromkeys(existing_partitions(assignment.assigned_partitions, topics), group.generation),",
         "assigned={},",
         "the first member of the new protocol reads what classic members are still reading",
-        7,
     ),
     (
         "silent-members-stay",
@@ -44,7 +40,6 @@ GROUP_BUGS = (
         "if kind != REBALANCE or member.state is MemberState.UNREVOKED:",
         "if kind == REBALANCE and member.state is MemberState.UNREVOKED:",
         "nobody reads the partitions of a member that has died",
-        1,
     ),
     (
         "groups-are-left-where-version-0-1-put-them",
@@ -61,6 +56,5 @@ GROUP_BUGS = (
         "if self.state is not ShardState.REPLAYED:",
         "if True:",
         "two partitions wait for one another, and their groups have no coordinator",
-        7,
     ),
 )

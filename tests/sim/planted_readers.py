@@ -37,7 +37,6 @@ READER_BUGS = (
         """    def stop(self, partitions: Collection[TopicPartition]) -> None:
         pass""",
         "two members print the same records",
-        8,
     ),
     (
         "the-rest-of-a-chunk-is-printed",
@@ -46,7 +45,6 @@ READER_BUGS = (
         "if batch.topic_partition not in self._given_up:",
         "if True:",
         "a member prints records of a partition that it gave up while its output was blocked",
-        45,
     ),
     (
         "who-leaves-does-not-wait-for-a-rebalance",
@@ -55,7 +53,6 @@ READER_BUGS = (
         "if not self.assigned or self.phase not in REBALANCING:",
         "if True:",
         "its last commit is refused, and the next member prints the same records",
-        57,
     ),
     (
         "a-coordinator-that-was-down-stays-unknown",
@@ -64,6 +61,5 @@ READER_BUGS = (
         "if node not in self._network.topology.nodes:",
         "if False:",
         "the member cannot commit and is expelled, and the same records come again",
-        45,
     ),
 )
