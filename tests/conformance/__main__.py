@@ -93,10 +93,10 @@ TABLE: list[tuple[str, Callable[[Bench], str]]] = [
     ("update: from 4.3.1 through ours to 4.4.0 and back to ours", updates.through_both_releases),
     ("update: folders that the other side has only formatted", updates.only_formatted),
     ("update: from kcli 0.1, all nodes at once", updates.from_release(updates.VERSION_0_1, node_by_node=False)),
-    ("update: from kcli 0.2, node by node", updates.from_release(updates.VERSION_0_2, node_by_node=True)),
-    ("update: from kcli 0.3, node by node", updates.from_release(updates.VERSION_0_3, node_by_node=True)),
-    ("update: from kcli 0.4, node by node", updates.from_release(updates.VERSION_0_4, node_by_node=True)),
-    ("update: from kcli 0.5, node by node", updates.from_release(updates.VERSION_0_5, node_by_node=True)),
+    *(
+        (f"update: from kcli 0.{number}, node by node", updates.from_release(commit, node_by_node=True))
+        for number, commit in enumerate(updates.RELEASES[1:], start=2)
+    ),
     *(
         (f"update: the journal of kcli 0.{number}", updates.journal_of_release(commit))
         for number, commit in enumerate(updates.RELEASES, start=1)
