@@ -97,7 +97,6 @@ class Journal(Generic[EntryType]):
     missing      the message if an entry does not exist: "The journal has no offset change"
     noun         what an entry is called
     elsewhere    the advice for an entry of another cluster. Default: see the tool's history
-    quick_check  a fast check that avoids the schema validation of large documents (see documents.parse)
     indent       the indentation of the JSON files; None for tools with large entries
     """
 
@@ -111,7 +110,6 @@ class Journal(Generic[EntryType]):
         command: str | None = None,
         noun: str = "change",
         elsewhere: str | None = None,
-        quick_check: Callable[[Any], bool] | None = None,
         indent: int | None = 1,
     ) -> None:
         self.tool = tool
@@ -122,7 +120,6 @@ class Journal(Generic[EntryType]):
         self._missing = missing
         self._noun = noun
         self._elsewhere = elsewhere or self._advice
-        self._quick_check = quick_check
         self._indent = indent
 
     @property
@@ -276,7 +273,7 @@ class Journal(Generic[EntryType]):
     def _document(self, entry: str) -> Document:
         path = self._path(entry)
         try:
-            document: Document = documents.load(path, self._schema, quick_check=self._quick_check)
+            document: Document = documents.load(path, self._schema)
         except ConfigurationError as error:
             raise Failure(error.message, error.advice or f"Remove {path} if it is not needed.") from error
         return document

@@ -9,6 +9,7 @@ import re
 import shlex
 import sys
 from collections.abc import Callable, Iterator, Mapping
+from functools import cache
 from importlib import resources
 from itertools import islice
 from typing import Any, BinaryIO
@@ -32,14 +33,13 @@ def load(
     *,
     empty: str | None = None,
     lacking: Mapping[str, str] = {},
-    quick_check: Callable[[Any], bool] | None = None,
-    quick_item_check: Callable[[Any], bool] | None = None,
+    is_exempt: Callable[[Any], bool] = lambda _: False,
     allows_stdin: bool = False,
 ) -> Any:
     """Read a JSON file that must match schemas/`schema`.schema.json. Raises ConfigurationError.
 
-    empty, lacking, quick_check  as for `parse`
-    allows_stdin                 whether the path "-" stands for standard input
+    empty, lacking, is_exempt  as for `parse`
+    allows_stdin               whether the path "-" stands for standard input
     """
     advice = "Even a plan for a million partitions is smaller."
     if allows_stdin and path == "-":
@@ -49,9 +49,7 @@ def load(
     else:
         name = path
         text = read_bytes(path, MAX_BYTES, advice)
-    return parse(
-        text, schema, name, empty=empty, lacking=lacking, quick_check=quick_check, quick_item_check=quick_item_check
-    )
+    return parse(text, schema, name, empty=empty, lacking=lacking, is_exempt=is_exempt)
 
 
 def parse(
@@ -61,16 +59,14 @@ def parse(
     *,
     empty: str | None = None,
     lacking: Mapping[str, str] = {},
-    quick_check: Callable[[Any], bool] | None = None,
-    quick_item_check: Callable[[Any], bool] | None = None,
+    is_exempt: Callable[[Any], bool] = lambda _: False,
 ) -> Any:
     """Read JSON text that must match a schema. Raises ConfigurationError.
 
     named        the name of the document in error messages
     empty        Kafka's message for text that is not JSON
     lacking      Kafka's messages for missing fields of the outermost object
-    quick_check  whether a value matches the schema. It may return False for a valid one, which is then validated in
-                 full; for a large document, that takes seconds
+    is_exempt    whether a value need not match the schema, for example because a newer kcli has written it
     """
     try:
         value = _value(text)
@@ -85,8 +81,8 @@ def parse(
     for field, words in lacking.items():
         if isinstance(value, dict) and field not in value:
             raise ConfigurationError(words, f'{named} must be an object with the field "{field}".')
-    if quick_check is None or not quick_check(value):
-        check(value, schema, named, quick_item_check)
+    if not is_exempt(value):
+        check(value, schema, named)
     return value
 
 
@@ -141,26 +137,44 @@ def _not_text(data: bytes, error: UnicodeDecodeError) -> ValueError:
     return ValueError(f"line {line} is not in {error.encoding.upper()}")
 
 
-def check(value: Any, schema: str, named: str, quick_item_check: Callable[[Any], bool] | None = None) -> None:
+def check(value: Any, schema: str, named: str) -> None:
     """Check that a value matches schemas/`schema`.schema.json. Raises ConfigurationError."""
-    import jsonschema  # takes 60 ms
-
-    validator_type = jsonschema.Draft202012Validator
-    if quick_item_check is not None:
-
-        def check_items(validator: Any, items: Any, array: Any, schema: Any) -> Iterator[Any]:
-            for index, item in enumerate(array if isinstance(array, list) else ()):
-                if not quick_item_check(item):
-                    yield from validator.descend(item, items, path=index)
-
-        validator_type = jsonschema.validators.extend(validator_type, {"items": check_items})  # type: ignore[no-untyped-call]
-    validator = validator_type(_schema(schema))
-    errors = [_schema_error(error) for error in islice(validator.iter_errors(value), MAX_ERRORS)]
-    if errors:
+    root = _schema(schema)
+    if _is_valid(value, json.dumps(root)):
+        return
+    if errors := [_schema_error(error) for error in islice(_errors(value, root), MAX_ERRORS)]:
         shown_errors = errors[:MAX_SHOWN_ERRORS]
         further = len(errors) - len(shown_errors)
         note = [f"and {further} more{', at least' if len(errors) == MAX_ERRORS else ''}"] if further else []
         raise ConfigurationError("\n".join([f"{named} is invalid", *shown_errors, *note]))
+
+
+def _is_valid(value: Any, schema_text: str) -> bool:
+    try:
+        return _compiled(schema_text)(value)
+    except ValueError:  # YAML has values that JSON lacks
+        return False
+
+
+@cache
+def _compiled(schema_text: str) -> Callable[[Any], bool]:
+    import jsonschema_rs
+
+    return jsonschema_rs.Draft202012Validator(json.loads(schema_text)).is_valid
+
+
+def _errors(value: Any, root: Mapping[str, Any]) -> Iterator[Any]:
+    """Yield the errors of an invalid value. jsonschema needs a second for 10,000 rows, so it skips the valid ones."""
+    import jsonschema  # takes 60 ms
+
+    def check_items(validator: Any, items: Any, array: Any, schema: Any) -> Iterator[Any]:
+        item_schema = json.dumps({"allOf": [items], "$defs": root.get("$defs", {})})
+        for index in range(len(schema.get("prefixItems", ())), len(array) if isinstance(array, list) else 0):
+            if not _is_valid(array[index], item_schema):
+                yield from validator.descend(array[index], items, path=index)
+
+    validator_type = jsonschema.validators.extend(jsonschema.Draft202012Validator, {"items": check_items})  # type: ignore[no-untyped-call]
+    yield from validator_type(root).iter_errors(value)
 
 
 def mistyped_fields(value: Any, schema: str, named: str) -> list[str]:

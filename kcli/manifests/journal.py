@@ -10,15 +10,14 @@ import json
 import os
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from kcli import server_files
 from kcli.changes.contradictions import contradiction
 from kcli.changes.journal import Document, Journal
 from kcli.client.connection.properties import HIDDEN
 from kcli.errors import Failure
-from kcli.files import documents
-from kcli.manifests.kinds import KINDS, title
+from kcli.manifests.kinds import title
 from kcli.manifests.model import BROKERS, Change, Manifest, Resource, State
 from kcli.manifests.notation import values
 from kcli.manifests.plan import undo
@@ -85,25 +84,7 @@ def _read(entry: str, document: Document) -> Run:
     return Run(id=entry, record=record, **{name: document[name] for name in Run._fields if name in document})
 
 
-def _is_valid(document: Any) -> bool:
-    """Validate a journal entry quickly: check its many changes directly, and only the rest against the schema."""
-    rows = document.get("changes") if isinstance(document, dict) else None
-    if not isinstance(rows, list) or not all(map(_is_valid_row, rows)):
-        return False
-    documents.check({**document, "changes": []}, SCHEMA, "An entry of the journal")
-    return True
-
-
-def _is_valid_row(row: object) -> bool:
-    match row:
-        case [str(section), str(), str(), str() | None, str() | None]:
-            return section in KINDS
-    return False
-
-
-JOURNAL = Journal(
-    "manifest", SCHEMA, _read, missing="The journal of kcli manifest has no change", quick_check=_is_valid, indent=None
-)
+JOURNAL = Journal("manifest", SCHEMA, _read, missing="The journal of kcli manifest has no change", indent=None)
 
 
 def unfinished_run(cluster_id: str | None, task: Task) -> Run | None:

@@ -17,7 +17,7 @@ from kcli.commands.reassign_partitions.request import ReassignRequest
 from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.reassignments import queries, render
-from kcli.reassignments.plans.documents import is_valid_topics_document, parse_topics
+from kcli.reassignments.plans.documents import parse_topics
 from kcli.reassignments.plans.partition_status import current_targets, replicas_by_partition
 from kcli.reassignments.runs import previews
 from kcli.reassignments.runs.plan.observation import Observation
@@ -71,7 +71,7 @@ def generate(admin: Admin, request: ReassignRequest, presentation: Presentation)
 
 def _parse_selection(request: ReassignRequest) -> Selection:
     path = request.topics_to_move_json_file
-    document = None if path is None else read_document(path, "topics-to-move", NOT_JSON, is_valid_topics_document)
+    document = None if path is None else read_document(path, "topics-to-move", NOT_JSON)
     broker_list = request.broker_list if request.replicas is None else request.replicas
     brokers = None if broker_list is None else assignment.parse_broker_list(broker_list)
     topics = tuple(name for names in request.topic for name in names.split(",")) or None

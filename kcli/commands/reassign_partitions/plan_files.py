@@ -1,7 +1,7 @@
 """Read and write plan files."""
 
 import shlex
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 from kcli.client.model.moves import ReassignmentPlan
@@ -9,14 +9,14 @@ from kcli.errors import ConfigurationError, Failure
 from kcli.files import documents
 from kcli.printing import print_message
 from kcli.reassignments import render
-from kcli.reassignments.plans.documents import is_valid_partition, is_valid_plan, parse_plan
+from kcli.reassignments.plans.documents import parse_plan
 
 PLAN_FIELDS = ("proposed", "plan")  # the fields that hold a plan in the --output json of --generate, drain, balance ...
 
 
 def read_plan(path: str) -> ReassignmentPlan:
     """Read a reassignment file. Raises Failure."""
-    document = read_document(path, "reassignment", is_valid=is_valid_plan, is_valid_row=is_valid_partition)
+    document = read_document(path, "reassignment")
     for field in PLAN_FIELDS:
         if field in document and "partitions" not in document:
             command = f"jq .{field} {shlex.quote(path)} > plan.json"
@@ -26,22 +26,13 @@ def read_plan(path: str) -> ReassignmentPlan:
     return parse_plan(document)
 
 
-def read_document(
-    path: str,
-    schema: str,
-    not_json: str | None = None,
-    is_valid: Callable[[Any], bool] | None = None,
-    is_valid_row: Callable[[Any], bool] | None = None,
-) -> Mapping[str, Any]:
+def read_document(path: str, schema: str, not_json: str | None = None) -> Mapping[str, Any]:
     """Read a JSON file, or standard input for "-". Raises Failure, which is printed like those of Kafka's tool.
 
-    not_json                Kafka's message for a file that is not JSON
-    is_valid, is_valid_row  quick checks of the document and of its list items, see `kcli.files.documents`
+    not_json  Kafka's message for a file that is not JSON
     """
     try:
-        document: Mapping[str, Any] = documents.load(
-            path, schema, empty=not_json, quick_check=is_valid, quick_item_check=is_valid_row, allows_stdin=True
-        )
+        document: Mapping[str, Any] = documents.load(path, schema, empty=not_json, allows_stdin=True)
     except ConfigurationError as error:
         raise Failure(error.message, error.advice) from error
     return document

@@ -269,9 +269,7 @@ def _list_moves(admin: Admin) -> dict[TopicPartition, Reassignment]:
 
 
 def read_snapshot(path: str) -> PlanInput:
-    # The quick check needs the parsed document, so the schema is checked afterwards.
-    document = documents.load(path, "snapshot", quick_check=lambda _: True)
-    documents.check(document, "snapshot", path, snapshots.quick_check(document))
+    document = documents.load(path, "snapshot")
     for warning in (*documents.mistyped_fields(document, "snapshot", path), *snapshots.capacity_warnings(document)):
         print_message(warning)
     cluster = snapshots.parse_snapshot(document, path)

@@ -21,7 +21,7 @@ from kcli.client.model.moves import (
 )
 from kcli.errors import Failure
 from kcli.reassignments import render
-from kcli.reassignments.plans.documents import cordons_document, is_valid_journal_entry, parse_cordons, parse_targets
+from kcli.reassignments.plans.documents import cordons_document, parse_cordons, parse_targets
 from kcli.reassignments.runs.plan.entries import resumed_entry
 from kcli.reassignments.throttles.throttle_claims import Claims
 
@@ -190,6 +190,5 @@ JOURNAL = Journal(
     missing="The journal has no entry",
     noun="entry",
     elsewhere="Check --bootstrap-server.",
-    quick_check=is_valid_journal_entry,
     indent=None,
 )

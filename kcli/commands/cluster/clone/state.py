@@ -22,7 +22,7 @@ def load(cluster: LocalCluster) -> Clone | None:
     path = os.path.join(cluster.path, CLONE_STATE)
     if not os.path.exists(path):
         return None
-    data = documents.load(path, "clone", quick_check=_is_newer)
+    data = documents.load(path, "clone", is_exempt=_is_newer)
     if _is_newer(data):
         raise Failure(
             f"{path} has version {data['version']}: it was written by a newer kcli.", "Use that version of kcli."

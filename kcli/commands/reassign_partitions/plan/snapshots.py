@@ -2,7 +2,7 @@
 
 import json
 from collections import Counter, defaultdict
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import partial
 from statistics import median_low
 from typing import Any
@@ -14,11 +14,9 @@ from kcli.reassignments.model import BrokerProblem, ClusterLayout, Disk, Policy,
 from kcli.reassignments.plans.broker_health import unhealthy_brokers
 from kcli.reassignments.plans.directories import broker_disks, cordoned_brokers
 from kcli.reassignments.plans.disk_order import is_disk
-from kcli.reassignments.plans.documents import MAX_INT
 from kcli_protocol.errors import ErrorCode
 
 VERSION = 1
-MAX_LONG = (1 << 63) - 1
 Row = dict[str, Any]
 
 
@@ -105,44 +103,6 @@ def snapshot_text(document: Mapping[str, Any]) -> str:
         return f'"{name}":{encode(value)}'
 
     return "{\n" + ",\n".join(field(name, value) for name, value in document.items()) + "\n}\n"
-
-
-def quick_check(document: Any) -> Callable[[Any], bool]:
-    """Return a fast predicate for this document's valid partition entries.
-
-    Schema validation of these entries would take seconds.
-    """
-    entries = document.get("partitions") if isinstance(document, dict) else None
-    identities = {id(entry) for entry in entries if _is_valid_partition(entry)} if isinstance(entries, list) else set()
-    return lambda item: id(item) in identities
-
-
-def _is_valid_partition(entry: Any) -> bool:
-    return (
-        type(entry) is dict
-        and type(entry.get("topic")) is str
-        and entry["topic"] != ""
-        and _is_count(entry.get("partition"), MAX_INT)
-        and _are_broker_ids(entry.get("replicas"))
-        and entry["replicas"] != []
-        and (entry.get("bytes") is None or _is_count(entry["bytes"], MAX_LONG))
-        and (
-            (rate := entry.get("writeBytesPerSecond")) is None or (type(rate) in (int, float) and 0 <= rate <= MAX_LONG)
-        )
-        and ("isr" not in entry or _are_broker_ids(entry["isr"]))
-        and type(entry.get("offline", False)) is bool
-        and type(entry.get("sampled", False)) is bool
-        and type(paths := entry.get("directories", [])) is list
-        and all(path is None or type(path) is str for path in paths)
-    )
-
-
-def _is_count(value: Any, maximum: int) -> bool:
-    return type(value) is int and 0 <= value <= maximum
-
-
-def _are_broker_ids(value: Any) -> bool:
-    return type(value) is list and all(_is_count(broker, MAX_INT) for broker in value) and len({*value}) == len(value)
 
 
 def parse_snapshot(document: Mapping[str, Any], name: str) -> ClusterLayout:

@@ -1,6 +1,7 @@
 """Reassignment documents, and whether a plan still fits the cluster."""
 
 import json
+from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
 
@@ -11,7 +12,9 @@ from hypothesis import strategies as st
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import LogDirectory, ReassignmentPlan, ReplicaKey, StoredReplica, TargetReplicas
-from kcli.reassignments.plans import checks, documents
+from kcli.errors import ConfigurationError
+from kcli.files import documents
+from kcli.reassignments.plans import checks
 from kcli.reassignments.plans.partition_status import log_dir_statuses
 
 SCHEMA = json.loads((Path(__file__).parents[5] / "schemas/reassignment.schema.json").read_text())
@@ -49,41 +52,16 @@ DOCUMENT = ROWS.flatmap(
 
 
 @given(st.one_of(DOCUMENT, ODD))
-def test_fast_plan_check_accepts_only_schema_valid_documents(document: Any) -> None:
-    assert not documents.is_valid_plan(document) or VALIDATOR.is_valid(document)
+def test_a_plan_is_accepted_exactly_if_it_matches_its_schema(document: Any) -> None:
+    with nullcontext() if VALIDATOR.is_valid(document) else pytest.raises(ConfigurationError):
+        documents.check(document, "reassignment", "plan.json")
 
 
-TOPICS = jsonschema.Draft202012Validator(
-    json.loads((Path(__file__).parents[5] / "schemas/topics-to-move.schema.json").read_text())
-)
-TOPIC_ROWS = st.lists(odd(("topic",), {"topic": "a"}) | ODD, max_size=2)
-
-
-@given(TOPIC_ROWS.flatmap(lambda topics: odd(("version", "topics"), {"version": 1, "topics": topics})) | ODD)
-def test_fast_topics_check_accepts_only_schema_valid_documents(document: Any) -> None:
-    assert not documents.is_valid_topics_document(document) or TOPICS.is_valid(document)
-
-
-def test_fast_topics_check_accepts_a_typical_document() -> None:
-    assert documents.is_valid_topics_document({"version": 1, "topics": [{"topic": "orders"}]})
-
-
-@pytest.mark.parametrize(
-    "text",
-    [
-        "{}",
-        '{"partitions": [{"topic": "a", "partition": 0, "replicas": [1]}]}',
-        '{"version": 1, "partitions": [{"topic": "a", "partition": 0, "replicas": [1], "log_dirs": ["any"]}],'
-        ' "cluster_id": "c", "former": {"version": 1, "partitions": []}, "other": 5}',
-    ],
-)
-def test_fast_plan_check_accepts_typical_plans(text: str) -> None:
-    assert documents.is_valid_plan(json.loads(text))
-
-
-@pytest.mark.parametrize("partition", [-1, 1 << 31, True, 1.0, "0"])
-def test_fast_plan_check_rejects_invalid_partition_numbers(partition: object) -> None:
-    assert not documents.is_valid_plan({"partitions": [{"topic": "a", "partition": partition, "replicas": [1]}]})
+@pytest.mark.parametrize("partition", [-1, 1 << 31, 1 << 70, True, 1.5, "0"])
+def test_an_invalid_partition_number_is_reported_with_its_place(partition: object) -> None:
+    rows = [{"topic": "a", "partition": number, "replicas": [1]} for number in (0, partition)]
+    with pytest.raises(ConfigurationError, match=r"partitions\[1\].partition"):
+        documents.check({"partitions": rows}, "reassignment", "plan.json")
 
 
 @pytest.mark.parametrize(("now", "changes"), [((1, 2), 0), ((2, 1), 0), ((3, 4), 0), ((1, 3), 1)])
