@@ -7,6 +7,8 @@ failed     makes the exit code 1, too, where Kafka's text reports the failure it
 exit_code  the exit code in any case, if it is not 0: for results that are neither success nor failure, and signals
 advice     printed on standard error after the result; it changes no exit code
 alarms     words in the text that say what is wrong, such as "no leader": a terminal shows them in red
+text_warnings
+           warnings that the text has and the data lacks: with JSON or YAML, they are printed on standard error
 """
 
 from typing import NamedTuple
@@ -20,6 +22,7 @@ class Report(NamedTuple):
     exit_code: int = 0
     advice: str | None = None
     alarms: tuple[str, ...] = ()
+    text_warnings: tuple[str, ...] = ()
 
 
 def printable(text: str) -> str:

@@ -99,7 +99,6 @@ LINES = {
         for action in ("describe", "alter")
         for entity in _ENTITIES
     },
-    "configs describe _ _": "configs describe {0} --only={1}",
     "configs alter _ _ _": "configs alter {0} --add-config={1}={2:list}",
     "configs alter _ _ -1": "configs alter {0} --add-config={1}=-1",
     "configs unset _ _": "configs alter {0} --delete-config={1}",
@@ -237,7 +236,16 @@ def _rewritten(words: Sequence[str], line: str) -> list[str] | None:
     if not all(_has_name([word]) if expected == "_" else word == expected for expected, word in pairs):
         return None
     names = [word for expected, word in pairs if expected == "_"]
+    if line == "configs alter _ _ _" and _are_three_topics(names, rest):
+        return None
     return [*filled(LINES[line], *names), *rest]
+
+
+def _are_three_topics(names: Sequence[str], rest: Sequence[str]) -> bool:
+    """Return whether the rest of `configs alter A B C` has the change, so that B and C are topics, too."""
+    has_pair = bool(rest) and not rest[0].startswith("-")
+    changes = ("--add-config",) if "." in names[1] else ("--add-config", "--delete-config")
+    return has_pair or any(word.startswith(changes) for word in rest)
 
 
 def _has_name(words: Sequence[str]) -> bool:

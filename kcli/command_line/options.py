@@ -120,8 +120,8 @@ def output(body: Callable[..., Report]) -> Body:
                 data = {**data, "journal": call.journal_entry}
             text = _serialize(data, output)
             print_result(printable_json(text) if output == "json" and sys.stdout.isatty() else text, nl=False)
-        for failure in report.failures:
-            print_message(failure)
+        for line in (*(() if output == "text" else report.text_warnings), *report.failures):
+            print_message(line)
         if report.advice:
             print_message(report.advice)
         return report.exit_code or (FAILED if report.failures or report.failed else SUCCESS)

@@ -11,6 +11,7 @@ from typing import NamedTuple
 import click
 
 from kcli.changes.effects import usage
+from kcli.changes.effects.render import COUNT_NOTE
 from kcli.changes.execution import Change, NoEntry, NoPrompt, execute_change
 from kcli.changes.resources import ClusterResources, Errors, topic_ids
 from kcli.client.admin import Admin
@@ -46,10 +47,10 @@ WITHOUT_FILE = ("topic", "before", "before-offset", "partition")
 
 
 class OffsetOptions(NamedTuple):
-    """The options that specify the first records to keep: a file, or a topic with a time or an offset."""
+    """The options that specify the first records to keep: a file, or topics with a time or an offset."""
 
     offset_json_file: str | None
-    topic: str | None
+    topic: tuple[str, ...]
     before: str | None
     before_offset: int | None
     partition: int | None
@@ -101,7 +102,7 @@ def check_options(given_options: GivenOptions) -> None:
     cls=options.Tool,
     check=check_options,
     examples=EXAMPLES,
-    positional=options.Positional("--topic"),
+    positional=options.Positional("--topic", is_typed_once=True),
     spellings=options.Spellings(hints={"--all": "For all records: --before latest"}),
     kafka=options.KafkaTool(
         purpose="This tool helps to delete records of the given partitions down to the specified offset."
@@ -113,7 +114,13 @@ def check_options(given_options: GivenOptions) -> None:
     help='A JSON file: {"partitions": [{"topic": "orders", "partition": 0, "offset": 100}]}. '
     "Records before the offset are deleted; -1 deletes all records.",
 )
-@click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="The topic, instead of a JSON file.")
+@click.option(
+    "--topic",
+    metavar="TOPIC",
+    multiple=True,
+    shell_complete=options.topic_names,
+    help="The topic, instead of a JSON file.",
+)
 @click.option(
     "--before",
     metavar="TIME",
@@ -131,8 +138,8 @@ def check_options(given_options: GivenOptions) -> None:
 def command(admin: Admin, typed: OffsetOptions, dry_run: bool, yes: bool) -> Report:
     """Delete the records before an offset or a timestamp."""
     if typed.offset_json_file is None:
-        ids = None if dry_run else topic_ids(admin, [str(typed.topic)])
-        offsets = _offsets_in_topic(admin, typed)
+        ids = None if dry_run else topic_ids(admin, typed.topic)
+        offsets = _offsets_in_topics(admin, typed)
     else:
         offsets = _offsets_in_file(typed.offset_json_file)
         ids = None if dry_run else topic_ids(admin, {name for name, _ in offsets})
@@ -146,7 +153,7 @@ def command(admin: Admin, typed: OffsetOptions, dry_run: bool, yes: bool) -> Rep
             data,
             _advice(admin, failed),
             bool(failed),
-            advice="\n".join([*(_consumers(admin, deletions) if sys.stderr.isatty() else ()), *losses]),
+            advice="\n".join([*(_preview_notes(admin, deletions) if sys.stderr.isatty() else ()), *losses]),
         )
     question = "Delete the records?" if losses else "Delete these records?"
     prompt = Prompt(losses, question, yes, is_required=True) if losses else NoPrompt.UNATTENDED
@@ -158,7 +165,7 @@ def command(admin: Admin, typed: OffsetOptions, dry_run: bool, yes: bool) -> Rep
         prompt = NoPrompt.NO_LOSS
         if losses or is_unknown or any(deletion.until > deletion.start for deletion in deletions):
             *partitions, total = render.deletion_preview(deletions, failed)
-            lines = [*(() if losses else partitions), *losses, *_consumers(admin, deletions), total]
+            lines = [*(() if losses else partitions), *losses, *_preview_notes(admin, deletions), total]
             prompt = Prompt(lines, question, yes)
     starts = _LogStarts(admin)
     errors = execute_change(Change(starts, {}, offsets, NoEntry.IRREVERSIBLE, ids), prompt)
@@ -168,9 +175,9 @@ def command(admin: Admin, typed: OffsetOptions, dry_run: bool, yes: bool) -> Rep
     return Report(render.deleted(results), data, _advice(admin, rejected), bool(rejected))
 
 
-def _consumers(admin: Admin, deletions: Sequence[RecordDeletion]) -> list[str]:
+def _preview_notes(admin: Admin, deletions: Sequence[RecordDeletion]) -> list[str]:
     topics = {deletion.partition.topic for deletion in deletions if deletion.until > deletion.start}
-    return usage.consumer_lines(admin, topics)
+    return [*usage.consumer_lines(admin, topics), COUNT_NOTE] if topics else []
 
 
 def _offsets_in_file(path: str) -> dict[TopicPartition, int]:
@@ -179,39 +186,35 @@ def _offsets_in_file(path: str) -> dict[TopicPartition, int]:
     return plan.offsets_in_document(document)
 
 
-def _offsets_in_topic(admin: Admin, typed: OffsetOptions) -> dict[TopicPartition, int]:
-    """Return the offset that the options specify for each selected partition of the topic. Raises Failure."""
+def _offsets_in_topics(admin: Admin, typed: OffsetOptions) -> dict[TopicPartition, int]:
+    """Return the offset that the options specify for each selected partition of the topics. Raises Failure."""
     from kcli.records.ranges.options import parse_time
 
-    name = typed.topic
     before = typed.before
     before_offset = typed.before_offset
     partition = typed.partition
-    assert name is not None
     if before_offset is not None and before_offset < 0:
         raise ConfigurationError(
             f"--before-offset {before_offset} is not an offset", "To delete all records: --before latest"
         )
     if before_offset is not None:
-        return dict.fromkeys(_partitions(admin, name, partition), before_offset)
+        return dict.fromkeys(_partitions(admin, typed.topic, partition), before_offset)
     assert before is not None
     is_latest = before.lower() == "latest"
     time_ms = LATEST if is_latest else parse_time(before, changes=True, offset_option="--before-offset")
-    return _offsets_at(admin, _partitions(admin, name, partition), time_ms)
+    return _offsets_at(admin, _partitions(admin, typed.topic, partition), time_ms)
 
 
-def _partitions(admin: Admin, name: str, only: int | None) -> list[TopicPartition]:
-    """Return all partitions of a topic, or just partition `only`. Raises Failure if either does not exist."""
-    partitions = [
-        TopicPartition(name, partition.id) for topic in admin.describe_topics([name]) for partition in topic.partitions
-    ]
-    if not partitions:
-        raise Failure(
-            f"Topic '{name}' does not exist", did_you_mean(name, (topic.name for topic in admin.list_topics()))
-        )
-    if only is not None and (name, only) not in partitions:
-        raise Failure(f"Topic '{name}' has no partition {only}", f"Its last partition is {len(partitions) - 1}.")
-    return partitions if only is None else [TopicPartition(name, only)]
+def _partitions(admin: Admin, names: Sequence[str], only: int | None) -> list[TopicPartition]:
+    """Return all partitions of the topics, or just partition `only` of each. Raises Failure if any does not exist."""
+    counts = {topic.name: len(topic.partitions) for topic in admin.describe_topics(names)}
+    for name in names:
+        if not counts.get(name):
+            existing = (topic.name for topic in admin.list_topics())
+            raise Failure(f"Topic '{name}' does not exist", did_you_mean(name, existing))
+        if only is not None and only not in range(counts[name]):
+            raise Failure(f"Topic '{name}' has no partition {only}", f"Its last partition is {counts[name] - 1}.")
+    return [TopicPartition(name, index) for name in counts for index in range(counts[name]) if only in (None, index)]
 
 
 def _offsets_at(admin: Admin, partitions: Sequence[TopicPartition], time_ms: int) -> dict[TopicPartition, int]:

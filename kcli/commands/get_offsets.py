@@ -38,7 +38,7 @@ SPELLINGS = options.Spellings(
 class OffsetsRequest(NamedTuple):
     """The options of `kcli get-offsets`."""
 
-    topic: str | None
+    topic: tuple[str, ...]
     partitions: str | None
     topic_partitions: str | None
     time: str
@@ -60,13 +60,14 @@ def check_options(given_options: GivenOptions) -> None:
     cls=options.Tool,
     check=check_options,
     examples=EXAMPLES,
-    positional=options.Positional("--topic"),
+    positional=options.Positional("--topic", is_typed_once=True),
     spellings=SPELLINGS,
     kafka=options.KafkaTool(purpose=PURPOSE, reword_usage=_add_prefix),
 )
 @click.option(
     "--topic",
     metavar="REGEX",
+    multiple=True,
     shell_complete=options.topic_names,
     help="The topics, as a regular expression. Default: all.",
 )
@@ -101,11 +102,12 @@ def command(admin: Admin, request: OffsetsRequest) -> Report:
 
 def _get_offsets(admin: Admin, request: OffsetsRequest) -> Report:
     position = plan.parse_time(request.time, wall_clock_ms())
+    expression = ",".join(request.topic) if request.topic else None
     if request.topic_partitions is not None:
         is_requested = plan.rule_filter(request.topic_partitions, exclude_internal=request.exclude_internal_topics)
     else:
         is_requested = plan.partition_filter(
-            request.topic, request.partitions, exclude_internal=request.exclude_internal_topics
+            expression, request.partitions, exclude_internal=request.exclude_internal_topics
         )
     options.check_timestamp(request.time, position)
     topics = admin.describe_topics()
@@ -114,7 +116,7 @@ def _get_offsets(admin: Admin, request: OffsetsRequest) -> Report:
     ]
     partitions = [tp for tp in partitions if is_requested(*tp)]
     if not partitions:
-        suggestion = did_you_mean(request.topic, [described.name for described in topics]) if request.topic else None
+        suggestion = did_you_mean(expression, [described.name for described in topics]) if expression else None
         raise ConfigurationError(
             "Could not match any topic-partitions with the specified filters",
             suggestion or "See which topics exist:",

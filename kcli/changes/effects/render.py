@@ -7,6 +7,8 @@ from kcli.errors import few_of
 from kcli.text.units import count_of, format_duration
 
 MAX_NAMED = 10  # topics in one line
+# Counts are differences of offsets.
+COUNT_NOTE = "Counts include transaction markers."
 UNSEEN_TOPICS = "Topics that this user cannot see, or whose configs could not be read, may lose records."
 MOVED_KEYS = (
     "Adding partitions maps most keys to a different partition, so consumers may receive a key's records out of "
@@ -48,7 +50,7 @@ def _present_records(counts: Iterable[int | None]) -> str:
 def lost_records(counts: Mapping[str, int | None]) -> list[str]:
     """Return the preview lines for deleting topics with these record counts."""
     known = sum(count for count in counts.values() if count is not None)
-    lines = [f"This permanently deletes {count_of(known, 'record')}."] if known else []
+    lines = [f"This permanently deletes {count_of(known, 'record')}. {COUNT_NOTE}"] if known else []
     if uncounted := [name for name, count in counts.items() if count is None]:
         lines.append(f"The number of records in {few_of(uncounted, most=MAX_NAMED)} is unknown.")
     return lines

@@ -17,6 +17,7 @@ from kcli.commands.configs import alter, describe, plan
 from kcli.commands.configs.entities import ConfigEntities
 from kcli.commands.configs.subcommands import SUBCOMMANDS
 from kcli.errors import ConfigurationError, Failure, UnreadableFile, UsageError
+from kcli.presentation import Presentation
 from kcli.report import Report
 from kcli.text.quantities import explain_config_units
 
@@ -77,7 +78,12 @@ def check_options(parsed: GivenOptions) -> None:
         plan.check_describe(entities, default=parsed.has("entity-default"))
     else:
         add, file, delete = map(parsed.has, ("add-config", "add-config-file", "delete-config"))
-        plan.check_alter(entities, add=add, file=file, delete=delete)
+        plan.check_alter(
+            entities._replace(names=entities.names[:1]) if parsed.has("topic") else entities,
+            add=add,
+            file=file,
+            delete=delete,
+        )
 
 
 @click.command(
@@ -86,7 +92,7 @@ def check_options(parsed: GivenOptions) -> None:
     subcommands=SUBCOMMANDS,
     check=check_options,
     examples=EXAMPLES,
-    positional=options.Positional("--topic", default_action="describe"),
+    positional=options.Positional("--topic", default_action="describe", is_typed_once=True),
     spellings=SPELLINGS,
     kafka=options.KafkaTool(
         purpose="This tool helps to manipulate and describe entity config for a topic, client, user, broker, ip, "
@@ -110,7 +116,7 @@ def check_options(parsed: GivenOptions) -> None:
     help="The entity name. By default, --describe shows all entities.",
 )
 @click.option("--entity-default", is_flag=True, help="The default configs for the entity type.")
-@click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="A topic.")
+@click.option("--topic", metavar="TOPIC", multiple=True, shell_complete=options.topic_names, help="A topic.")
 @click.option("--broker", metavar="ID", help="A broker.")
 @click.option("--broker-defaults", is_flag=True, help="The cluster-wide broker defaults.")
 @click.option("--broker-logger", metavar="ID", help="The log levels of a broker.")
@@ -149,7 +155,9 @@ def check_options(parsed: GivenOptions) -> None:
 @options.connection(controllers=True)
 @options.output
 @options.as_typed
+@options.presented
 def command(
+    presentation: Presentation,
     given: GivenOptions,
     admin: Admin,
     controllers: bool,
@@ -168,12 +176,15 @@ def command(
     entities = plan.parse_entities(given.typed)
     _check_addresses(entities)
     if action == "describe":
-        return describe.describe(admin, entities, every=every, only=only, controllers=controllers)
+        if given.has("topic"):
+            entities, only = describe.split_config_name(admin, entities, only)
+        return describe.describe(admin, entities, presentation, every=every, only=only, controllers=controllers)
     new = server_files.without_units(alter.new_values(add_config, add_config_file))
     plan.check_names(new)
     deleted = plan.parse_names(",".join(delete_config))
     try:
-        return alter.alter(admin, entities, new, deleted, dry_run=dry_run, yes=yes)
+        alter_entities = alter.alter_topics if given.values("topic")[1:] else alter.alter
+        return alter_entities(admin, entities, new, deleted, dry_run=dry_run, yes=yes)
     except Failure as failure:
         failure.advice = failure.advice or explain_config_units(new)
         raise

@@ -14,7 +14,7 @@ from kcli.client.admin import Admin, new_configs
 from kcli.client.connection import properties
 from kcli.client.model import ConfigResource, TopicListing
 from kcli.client.model.quotas import NewScram
-from kcli.command_line import confirmation, options, prompts
+from kcli.command_line import confirmation, prompts, suggestions
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.configs import plan, render
 from kcli.commands.configs.entities import ConfigEntities
@@ -29,7 +29,7 @@ from kcli.commands.configs.resources import (
     Quotas,
     entities_of,
 )
-from kcli.errors import BrokerError
+from kcli.errors import BrokerError, Failure
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text.spelling import did_you_mean
@@ -65,6 +65,32 @@ def alter(
         previous = resources.read([*new, *deleted])
         change = ConfigChange(resources, previous, plan.quotas(new, deleted, resources.current), ALTER)
     return change_configs(resources, change, dry_run=dry_run, yes=yes)
+
+
+def alter_topics(
+    admin: Admin, topics: ConfigEntities, new: Mapping[str, str], deleted: Sequence[str], *, dry_run: bool, yes: bool
+) -> Report:
+    """Change the configs of several topics, if the brokers accept that for all. Each has its own journal entry."""
+    entities = [topics._replace(names=(name,)) for name in dict.fromkeys(topics.names)]
+    for entity in entities:
+        Configs(admin, entity).validate({**new, **dict.fromkeys(deleted)})
+    reports = []
+    failures: tuple[str, ...] = ()
+    for entity in entities:
+        try:
+            reports.append(alter(admin, entity, new, deleted, dry_run=dry_run, yes=yes))
+        except Failure as failure:
+            if not reports:
+                raise
+            failures = (f"Stopped at topic {entity.names[0]}: {suggestions.failure_text(failure)}",)
+            break
+    notes = [report.advice for report in reports if report.advice]
+    notes += ["kcli undo reverts one topic at a time: see kcli history."] if reports[1:] and not dry_run else []
+    warnings = tuple(line for report in reports for line in report.text_warnings)
+    text = "".join(report.text for report in reports)
+    return Report(
+        text, {"topics": [report.data for report in reports]}, failures, advice="\n".join(notes), text_warnings=warnings
+    )
 
 
 def undo(admin: Admin, entry: ChangeEntry, *, dry_run: bool, yes: bool) -> Report:
@@ -131,9 +157,13 @@ def change_configs(
     data = render.edit_data(edit, changed=not dry_run)
     if dry_run:
         resources.validate(change.new)
-        advice = [] if options.output_format() == "text" else [*preview.lines]
-        advice += preview.consumer_lines() if sys.stderr.isatty() else []
-        return Report(f"This would change:\n{text}Nothing was changed.\n", data, advice="\n".join(advice))
+        advice = preview.consumer_lines() if sys.stderr.isatty() else []
+        return Report(
+            f"This would change:\n{text}Nothing was changed.\n",
+            data,
+            advice="\n".join(advice),
+            text_warnings=tuple(preview.lines),
+        )
     change = change._replace(precondition=preview.require_same_losses)
     lines += preview.consumer_lines() if confirmation.is_interactive() and (undo or preview.needs_prompt) else []
     prompt = Prompt(
@@ -142,6 +172,8 @@ def change_configs(
     if undo:
         raise_first_error(carry_out_undo(undo._replace(change=change), prompt))
     elif preview.needs_prompt:
+        if confirmation.is_interactive() and not yes:
+            resources.validate(change.new)  # nobody should confirm what the brokers will reject
         raise_first_error(execute_change(change, prompt))
     else:
         raise_first_error(execute_change(change, NoPrompt.NO_LOSS if prompts.is_typed() else NoPrompt.UNATTENDED))

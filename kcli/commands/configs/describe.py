@@ -6,10 +6,11 @@ from kcli.access.hidden import is_any_topic_hidden
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigEntry, ConfigResource
 from kcli.client.model.quotas import USER
-from kcli.command_line import options, unknown
+from kcli.command_line import unknown
 from kcli.commands.configs import plan, render, views
 from kcli.commands.configs.entities import QUOTA_TYPES, ConfigEntities
 from kcli.errors import BrokerError, ConfigurationError, UsageError, exception_class, few_of
+from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text.spelling import did_you_mean, similar_names
@@ -18,24 +19,47 @@ KINDS = {kind: option for kind, option in plan.TYPES.items() if kind not in QUOT
 SUGGESTED = ("topics", "groups", "client-metrics")  # entities whose names may be mistyped
 
 
-def describe(admin: Admin, entities: ConfigEntities, *, every: bool, only: Sequence[str], controllers: bool) -> Report:
+def describe(
+    admin: Admin,
+    entities: ConfigEntities,
+    presentation: Presentation,
+    *,
+    every: bool,
+    only: Sequence[str],
+    controllers: bool,
+) -> Report:
     """Describe quotas or configs. `controllers` says whether the command is connected to controllers."""
     if entities.has_quotas:
         if only:
             raise UsageError("--only does not apply to quotas", "Omit --only.")
-        return _describe_quotas(admin, entities)
-    return _describe_configs(admin, entities, every=every, only=only, controllers=controllers)
+        return _describe_quotas(admin, entities, presentation)
+    return _describe_configs(admin, entities, presentation, every=every, only=only, controllers=controllers)
+
+
+def split_config_name(
+    admin: Admin, topics: ConfigEntities, only: tuple[str, ...]
+) -> tuple[ConfigEntities, tuple[str, ...]]:
+    """Return the topics and the configs to show. The second of two words is a config, unless a topic has that name."""
+    if len(topics.names) != 2 or _exists(admin, "topics", topics.names[1], controllers=False):
+        return topics, only
+    return topics._replace(names=topics.names[:1]), (topics.names[1], *only)
 
 
 def _describe_configs(
-    admin: Admin, entities: ConfigEntities, *, every: bool, only: Sequence[str], controllers: bool
+    admin: Admin,
+    entities: ConfigEntities,
+    presentation: Presentation,
+    *,
+    every: bool,
+    only: Sequence[str],
+    controllers: bool,
 ) -> Report:
     kind = entities.types[0]
     if entities.names and not every and not _exists(admin, kind, entities.names[0], controllers=controllers):
         existing = _all_names(admin, kind, controllers=controllers) if kind in SUGGESTED else ()
         suggestion = did_you_mean(entities.names[0], existing)
         failures = (suggestion,) if suggestion else ()
-        if kind == "topics" and options.shows_terminal_view() and is_any_topic_hidden(admin, entities.names[:1]):
+        if kind == "topics" and presentation.is_terminal_view and is_any_topic_hidden(admin, entities.names[:1]):
             failures = ("It may exist: this user is not authorized to describe a topic with that name.", *failures)
         return Report(render.entity_not_found(kind, entities.names[0]), {"configs": []}, failures, failed=True)
     names = entities.names or _all_names(admin, kind, controllers=controllers)
@@ -48,7 +72,7 @@ def _describe_configs(
     for name in names:
         result = results[ConfigResource(KINDS[kind], name)]
         text += render.heading(kind, name, every=every)
-        if isinstance(result, BrokerError) and options.shows_terminal_view():
+        if isinstance(result, BrokerError) and presentation.is_terminal_view:
             errors[name] = result
             continue
         if isinstance(result, BrokerError):
@@ -58,7 +82,7 @@ def _describe_configs(
         configs = list(_select(kind, name, result, every=every))
         text += "".join(map(render.config, configs))
         data.append(render.configs_data(kind, name, configs))
-    if options.shows_terminal_view():
+    if presentation.is_terminal_view:
         text = views.configs(kind, configs_by_name, every=every, is_named=bool(entities.names))
         text = text or ("" if errors else "No config overrides are visible to this user.\n")
     return Report(text, {"configs": data}, unknown.unread_configs(errors))
@@ -117,7 +141,7 @@ def _groups_with_configs(admin: Admin) -> tuple[str, ...] | None:
         return None
 
 
-def _describe_quotas(admin: Admin, entities: ConfigEntities) -> Report:
+def _describe_quotas(admin: Admin, entities: ConfigEntities, presentation: Presentation) -> Report:
     quota_filter = plan.quota_filter(entities)
     quotas = admin.describe_client_quotas(quota_filter)
     sorted_quotas = sorted(
@@ -140,4 +164,4 @@ def _describe_quotas(admin: Admin, entities: ConfigEntities) -> Report:
             for user, result in results.items()
             if isinstance(result, BrokerError)
         )
-    return Report(views.quotas(sorted_quotas, credentials) if options.shows_terminal_view() else text, data, failures)
+    return Report(views.quotas(sorted_quotas, credentials) if presentation.is_terminal_view else text, data, failures)

@@ -86,7 +86,9 @@ def parse_entities(typed: Sequence[tuple[str, str]]) -> ConfigEntities:
         raise ConfigurationError(
             "--entity-{type,name,default} should not be used in conjunction with specific entity flags"
         )
-    return ConfigEntities(tuple(types), (*names, *(value for _, value in short)))
+    return ConfigEntities(
+        tuple(types), (*names, *(value for _, value in short), *values_by_option.get("topic", ())[1:])
+    )
 
 
 def check_describe(entities: ConfigEntities, *, default: bool) -> None:

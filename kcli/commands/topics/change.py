@@ -1,24 +1,22 @@
-"""kcli topics --create, --alter and --delete: what they cost, their prompts, and the changes themselves."""
+"""What `kcli topics alter` and `delete` share: choosing the topics, and the prompt."""
 
-import sys
 from collections.abc import Mapping, Sequence
-from functools import partial
 from typing import NamedTuple
 
-from kcli.changes.effects import render as render_effects
-from kcli.changes.effects import usage
-from kcli.changes.effects.deletion import DeletionPreview, preview_deletion
-from kcli.changes.execution import NoPrompt, execute_change
-from kcli.changes.resources import Errors
+from kcli.changes.execution import NoPrompt
 from kcli.client.admin import Admin
-from kcli.client.model import CreatedTopic, NewTopic, Topic
+from kcli.client.model import (
+    Topic,
+)
 from kcli.command_line import prompts
 from kcli.command_line.confirmation import Prompt
-from kcli.command_line.kafka_scripts import is_script_call
-from kcli.errors import BrokerError
+from kcli.commands.topics.missing import MissingTopic
+from kcli.commands.topics.request import TopicsRequest
+from kcli.errors import BrokerError, Failure
 from kcli.printing import print_message
-from kcli.topics.changes import TopicCreation, TopicDeletion, TopicGrowth
+from kcli.text.java import set_order
 from kcli.topics.plan import internal_topics
+from kcli.topics.plan import selection as plan
 from kcli.topics.render import topics as render
 
 
@@ -40,38 +38,42 @@ class ChosenTopics(NamedTuple):
         return [internal_topics.warning(topic.name) for topic in internal]
 
 
-def create(admin: Admin, topic: NewTopic) -> CreatedTopic | BrokerError:
-    creation = TopicCreation(admin, [topic])
-    return execute_change(creation.plan("create"), NoPrompt.NO_LOSS)[topic.name] or creation.created[topic.name]
+def choose_topics(admin: Admin, request: TopicsRequest) -> ChosenTopics:
+    """Return the topics to change, and warn about matching topics that are skipped.
+
+    Without --if-exists, raises Failure if any typed word selects no topic.
+    """
+    names = [plan.single_name(word) for word in request.topic]
+    listed = () if all(names) else admin.list_topics()
+    choices = {
+        word: plan.TopicChoice((name,)) if name else plan.choose_topics(word, listed)
+        for word, name in zip(request.topic, names, strict=True)
+    }
+    chosen_names = dict.fromkeys(name for choice in choices.values() for name in choice.names)
+    for word, choice in choices.items():
+        if internal := [name for name in choice.internal if name not in chosen_names]:
+            print_message(render.internal_topics_note(internal))
+        if spared := [name for name in choice.spared if name not in chosen_names]:
+            print_message(render.spared_note(word, spared))
+    topics = admin.describe_topics([*chosen_names])
+    if request.topic_id is not None:
+        requested_id = plan.parse_topic_id(request.topic_id)
+        topics = tuple(topic for topic in topics if topic.id == requested_id)
+    if not request.if_exists:
+        _require_topics(choices, {topic.name for topic in topics})
+    by_expression = any(choice.matched for choice in choices.values())
+    return ChosenTopics(topics, by_expression, dry_run=request.dry_run, yes=request.yes)
 
 
-def grow(
-    admin: Admin, chosen: ChosenTopics, partitions: int, assignments: Mapping[str, Sequence[Sequence[int]]] | None
-) -> Errors[str]:
-    growing = [topic for topic in chosen.topics if len(topic.partitions) < partitions]
-    effects = [] if is_script_call() else render_effects.moved_keys(usage.effects_on_keys(admin, growing))
-    if chosen.dry_run:
-        _warn([*effects, *chosen.internal_warnings])
-        counts = dict.fromkeys(chosen.names, partitions)
-        return admin.create_partitions(counts, assignments, validate_only=True) if counts else {}
-    prompt = _prompt(chosen, effects, "Add partitions to", "Nothing was changed.")
-    if isinstance(prompt, NoPrompt) or chosen.yes:
-        _warn(effects)
-    return execute_change(TopicGrowth(admin, chosen.topics, assignments).plan("alter", partitions), prompt)
+def _require_topics(choices: Mapping[str, plan.TopicChoice], existing: set[str]) -> None:
+    for word, choice in choices.items():
+        if word and existing.isdisjoint(choice.names):
+            if choice.internal:
+                raise Failure(f"'{word}' matches only internal topics", "Specify the topic by its exact name.")
+            raise MissingTopic(word)
 
 
-def delete(admin: Admin, chosen: ChosenTopics) -> Errors[str]:
-    is_shown = sys.stderr.isatty() if chosen.dry_run else _is_attended(chosen) and not chosen.yes
-    preview = preview_deletion(admin, chosen.names) if is_shown else DeletionPreview()
-    if chosen.dry_run:
-        _warn([*preview.lines, *chosen.internal_warnings])
-        return {}
-    change = TopicDeletion(admin, chosen.topics).plan("delete")
-    change = change._replace(precondition=partial(preview.require_still_empty, admin))
-    return execute_change(change, _prompt(chosen, preview.lines, "Delete", "Nothing was deleted."))
-
-
-def _is_attended(chosen: ChosenTopics) -> bool:
+def is_attended(chosen: ChosenTopics) -> bool:
     """Return whether a user can be prompted to confirm the topic change.
 
     A script on a terminal is prompted only if it selects topics by regular expression or changes internal topics.
@@ -79,7 +81,7 @@ def _is_attended(chosen: ChosenTopics) -> bool:
     return prompts.can_prompt() if chosen.by_expression or chosen.internal_warnings else prompts.is_typed()
 
 
-def _prompt(chosen: ChosenTopics, effects: Sequence[str], action: str, declined: str) -> Prompt | NoPrompt:
+def prompt_for(chosen: ChosenTopics, effects: Sequence[str], action: str, declined: str) -> Prompt | NoPrompt:
     """Return the prompt for a topic change, or the reason why it needs none.
 
     Changing internal topics needs confirmation even in a script. On a terminal, selecting topics by regular expression
@@ -91,7 +93,7 @@ def _prompt(chosen: ChosenTopics, effects: Sequence[str], action: str, declined:
             render.listed_names(chosen.names) if len(warnings) < len(chosen.topics) and prompts.can_prompt() else []
         )
         return Prompt([*listing, *effects, *warnings], question, chosen.yes, is_required=True)
-    if not _is_attended(chosen):
+    if not is_attended(chosen):
         return NoPrompt.UNATTENDED
     if not (effects or chosen.by_expression):
         return NoPrompt.NO_LOSS
@@ -99,6 +101,15 @@ def _prompt(chosen: ChosenTopics, effects: Sequence[str], action: str, declined:
     return Prompt(lines, render.question(action, chosen.names), chosen.yes, is_required=True, declined=declined)
 
 
-def _warn(lines: Sequence[str]) -> None:
+def warn(lines: Sequence[str]) -> None:
     for line in lines:
         print_message(line)
+
+
+def raise_first_rejection(errors: Mapping[str, BrokerError | None]) -> None:
+    rejections = {name: error for name in set_order(errors) if (error := errors[name])}
+    if rejections:
+        first, *others = rejections
+        if others:
+            rejections[first].advice = f"These topics also failed: {render.few_names(others)}."
+        raise rejections[first]

@@ -7,8 +7,10 @@ from kcli.client.model import ConfigResource, Topic, TopicDescription, TopicList
 from kcli.clock import wall_clock_ms
 from kcli.commands.topics import size_cells, views
 from kcli.commands.topics.reassignments import query_reassignments
+from kcli.commands.topics.request import TopicsRequest
 from kcli.commands.topics.sizes import query_sizes
 from kcli.errors import BrokerError
+from kcli.presentation import Presentation
 from kcli.report import Report
 from kcli.text.tables import is_on_terminal
 from kcli.topics.plan.internal_topics import POLICY
@@ -17,13 +19,17 @@ from kcli.topics.render.topics import listing_data
 
 
 def topic_list(
-    admin: Admin, listed: Sequence[TopicListing], expression: str | None, *, with_sizes: bool, hides_internal: bool
+    admin: Admin, listed: Sequence[TopicListing], request: TopicsRequest, presentation: Presentation
 ) -> Report:
-    """Return the report with a row for each topic. With `hides_internal`, one line summarizes the internal topics."""
+    """Return the report with a row for each topic. The terminal view summarizes the internal topics in one line."""
+    with_sizes = request.sizes
+    hides_internal = presentation.is_terminal_view and not request.requests_internal()
     described = {
         topic.name: topic for topic in (admin.describe_topics([listing.name for listing in listed]) if listed else ())
     }
     topics = [described[listing.name] for listing in listed if listing.name in described]
+    if is_on_terminal():
+        topics.sort(key=views.is_internal_topic)
     hidden = [topic for topic in topics if hides_internal and views.is_internal_topic(topic)]
     shown = [topic for topic in topics if topic not in hidden]
     leaders = {
@@ -31,7 +37,7 @@ def topic_list(
     }
     sizes, failures = query_sizes(admin, leaders) if with_sizes else (None, ())
     if not shown and is_on_terminal():
-        lines = views.no_topic(expression, (listing.name for listing in admin.list_topics()))
+        lines = views.no_topic(request.expression, (listing.name for listing in admin.list_topics()))
     else:
         has_marks = with_sizes and is_on_terminal()
         uncompacted = _uncompacted_topics(admin, shown) if has_marks else ()
@@ -39,7 +45,11 @@ def topic_list(
         lines += [views.RECORDS_NOTE] if has_marks else []
     lines += views.internal_summary([topic.partitions for topic in hidden])
     data = [_listing_data(topic, sizes or {}) for topic in shown] if with_sizes else listing_data(listed)
-    return Report(_text(lines), {"topics": data}, failures, alarms=views.ALARMS)
+    # In a pipe, the note stays out of the table.
+    has_note = not is_on_terminal() and presentation.is_text and any(size.records for size in (sizes or {}).values())
+    return Report(
+        _text(lines), {"topics": data}, failures, advice=views.RECORDS_NOTE if has_note else None, alarms=views.ALARMS
+    )
 
 
 def description_text(
@@ -55,7 +65,9 @@ def description_text(
 
     `conditions` are the partition filters, and `has_topics` is whether any topic existed before filtering.
     """
-    selected = sorted(selected, key=lambda selection: selection[0].topic.name)
+    selected = sorted(
+        selected, key=lambda selection: (views.is_internal_topic(selection[0].topic), selection[0].topic.name)
+    )
     hidden = [selection for selection in selected if hides_internal and views.is_internal_topic(selection[0].topic)]
     shown = [selection for selection in selected if selection not in hidden]
     now_ms = wall_clock_ms()

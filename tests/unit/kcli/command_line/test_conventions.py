@@ -240,11 +240,7 @@ def test_deprecated_option_spelling_works_with_a_notice():
 @pytest.mark.parametrize(
     ("line", "advice"),
     [
-        (
-            "topics delete orders pays",
-            "'orders' is the value of --topic, which takes only one. For several: --topic orders,pays",
-        ),
-        ("topics create orders pays", "'orders' is the value of --topic, which takes only one."),
+        ("topics create orders 3", "Did you mean --partitions 3?"),
         ("--json topics list", "Options come after the command. Write --json after 'topics'."),
         ("topics describe list", "If 'list' is a name, write --topic list."),
         ("groups", "Try 'kcli groups list', or 'kcli groups --help'."),

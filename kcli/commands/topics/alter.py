@@ -1,0 +1,63 @@
+"""kcli topics alter: add partitions to topics."""
+
+from collections.abc import Mapping, Sequence
+
+from kcli.changes.effects import render as render_effects
+from kcli.changes.effects import usage
+from kcli.changes.execution import NoPrompt, execute_change
+from kcli.changes.resources import Errors
+from kcli.client.admin import Admin
+from kcli.client.model import (
+    Topic,
+)
+from kcli.commands.topics import change
+from kcli.commands.topics.request import TopicsRequest
+from kcli.presentation import Presentation
+from kcli.printing import print_message
+from kcli.report import Report
+from kcli.topics.changes import TopicGrowth
+from kcli.topics.plan import selection as plan
+from kcli.topics.render import topics as render
+
+Assignments = Mapping[str, Sequence[Sequence[int]]]
+
+
+def alter(admin: Admin, request: TopicsRequest, presentation: Presentation) -> Report:
+    partitions = request.partitions
+    assert partitions is not None
+    replicas = plan.parse_assignment(request.replica_assignment) if request.replica_assignment else ()
+    chosen = change.choose_topics(admin, request)
+    assignments = _assignments(chosen.topics, replicas) if replicas else None
+    # Kafka's script reads no records, and warns of nothing.
+    effects = [] if presentation.is_script else _effects(admin, chosen.topics, partitions)
+    change.raise_first_rejection(_grow(admin, chosen, partitions, assignments, effects))
+    grown = [(topic.name, len(topic.partitions), partitions) for topic in chosen.topics]
+    is_reported = request.dry_run or presentation.is_terminal_view  # Kafka's tool prints nothing
+    text = render.grown_topics(grown, dry_run=request.dry_run) if is_reported else ""
+    return Report(text, {"altered": render.grown_data(grown), "dryRun": request.dry_run})
+
+
+def _assignments(topics: Sequence[Topic], replicas: Sequence[Sequence[int]]) -> Assignments:
+    """Return the replicas of the added partitions, which is what brokers expect. The option lists all partitions."""
+    for topic in topics:
+        if ignored := plan.ignored_assignments(topic, replicas):
+            print_message(render.ignored_assignments_note(topic.name, ignored))
+    return {topic.name: replicas[len(topic.partitions) :] for topic in topics}
+
+
+def _effects(admin: Admin, topics: Sequence[Topic], partitions: int) -> list[str]:
+    growing = [topic for topic in topics if len(topic.partitions) < partitions]
+    return render_effects.moved_keys(usage.effects_on_keys(admin, growing))
+
+
+def _grow(
+    admin: Admin, chosen: change.ChosenTopics, partitions: int, assignments: Assignments | None, effects: Sequence[str]
+) -> Errors[str]:
+    if chosen.dry_run:
+        change.warn([*effects, *chosen.internal_warnings])
+        counts = dict.fromkeys(chosen.names, partitions)
+        return admin.create_partitions(counts, assignments, validate_only=True) if counts else {}
+    prompt = change.prompt_for(chosen, effects, "Add partitions to", "Nothing was changed.")
+    if isinstance(prompt, NoPrompt) or chosen.yes:
+        change.warn(effects)
+    return execute_change(TopicGrowth(admin, chosen.topics, assignments).plan("alter", partitions), prompt)

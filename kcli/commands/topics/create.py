@@ -1,0 +1,90 @@
+"""kcli topics create: create topics with the same partitions, replicas and configs."""
+
+from collections.abc import Mapping, Sequence
+
+from kcli.changes.execution import NoPrompt, execute_change
+from kcli.client.admin import Admin
+from kcli.client.model import (
+    CreatedTopic,
+    NewTopic,
+)
+from kcli.commands.topics.request import TopicsRequest
+from kcli.errors import BrokerError, Failure
+from kcli.presentation import Presentation
+from kcli.printing import print_message
+from kcli.report import Report
+from kcli.topics.changes import TopicCreation
+from kcli.topics.plan import selection as plan
+from kcli.topics.render import topics as render
+from kcli_protocol.errors import ErrorCode
+
+COLLISION = (
+    "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. "
+    "To avoid issues it is best to use either, but not both."
+)
+Results = Mapping[str, CreatedTopic | BrokerError]
+
+
+def create(admin: Admin, request: TopicsRequest, presentation: Presentation) -> Report:
+    topics = _new_topics(request)
+    if presentation.has_kafka_notices and any("." in name or "_" in name for name in request.topic):
+        print_message(COLLISION, on_stdout=True)
+    _check_counts(request)
+    results = _validate(admin, topics) if request.dry_run else _create(admin, topics)
+    return _report(results, topics[0].configs, request, presentation)
+
+
+def _new_topics(request: TopicsRequest) -> list[NewTopic]:
+    assignment = plan.parse_assignment(request.replica_assignment) if request.replica_assignment else ()
+    pairs = plan.split_config_lists(request.config) if request.is_short_form else request.config
+    configs = _check_configs(plan.parse_configs(pairs))
+    if "" in request.topic:
+        raise Failure("The given topic name '' cannot be represented in a request.")
+    names = dict.fromkeys(request.topic)
+    return [NewTopic(name, request.partitions, request.replication_factor, assignment, configs) for name in names]
+
+
+def _check_configs(configs: Mapping[str, str]) -> Mapping[str, str]:
+    """Validate a new topic's configs, and return them with units converted. Raises Failure with Kafka's message."""
+    if configs:
+        # The table of configs is needed only here.
+        from kcli import server_files
+
+        configs = server_files.without_units(configs)
+        server_files.check_topic_configs(configs)
+    return configs
+
+
+def _check_counts(request: TopicsRequest) -> None:
+    if request.replication_factor is not None and not 1 <= request.replication_factor <= plan.MAX_REPLICATION_FACTOR:
+        raise Failure(f"The replication factor must be between 1 and {plan.MAX_REPLICATION_FACTOR} inclusive")
+    if request.partitions is not None and request.partitions < 1:
+        raise Failure("The partitions must be greater than 0")
+
+
+def _validate(admin: Admin, topics: Sequence[NewTopic]) -> Results:
+    return dict(zip((topic.name for topic in topics), admin.create_topics(topics, validate_only=True), strict=True))
+
+
+def _create(admin: Admin, topics: Sequence[NewTopic]) -> Results:
+    creation = TopicCreation(admin, topics)
+    errors = execute_change(creation.plan("create"), NoPrompt.NO_LOSS)
+    return {topic.name: errors[topic.name] or creation.created[topic.name] for topic in topics}
+
+
+def _report(results: Results, configs: Mapping[str, str], request: TopicsRequest, presentation: Presentation) -> Report:
+    """Report each topic. The error of a single topic is raised, as in Kafka's tool."""
+    text = ""
+    created = []
+    failures = []
+    for name, result in results.items():
+        if isinstance(result, CreatedTopic):
+            text += render.created(result, configs, dry_run=request.dry_run)
+            created.append(render.created_data(result))
+        elif request.if_not_exists and result.code == ErrorCode.TOPIC_ALREADY_EXISTS:
+            text += f"Topic {name} exists already.\n" if presentation.is_terminal_view else ""
+        elif len(results) == 1:
+            raise result
+        else:
+            failures.append(" ".join(filter(None, (f"{name}:", result.message, result.advice))))
+    return Report(text, {"created": created, "dryRun": request.dry_run}, tuple(failures))

@@ -1,0 +1,190 @@
+"""kcli topics describe: the partitions, replicas and configs of topics.
+
+Sizes and the terminal view are imported late, since scripts need neither.
+"""
+
+from collections.abc import Collection, Mapping, Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from kcli.client.admin import Admin
+from kcli.client.model import (
+    ZERO_ID,
+    ConfigEntry,
+    ConfigResource,
+    Topic,
+    TopicDescription,
+    TopicPartition,
+)
+from kcli.clock import wall_clock_ms
+from kcli.commands.topics.missing import MissingTopic
+from kcli.commands.topics.reassignments import query_reassignments
+from kcli.commands.topics.request import TopicsRequest
+from kcli.errors import BrokerError, Failure
+from kcli.presentation import Presentation
+from kcli.printing import print_message
+from kcli.report import Report
+from kcli.text.java import hash_order
+from kcli.topics.plan import selection as plan
+from kcli.topics.render import topics as render
+from kcli_protocol.errors import ErrorCode
+
+if TYPE_CHECKING:
+    from kcli.commands.topics.views import Selected, Sizes
+
+ID_WINS = "Only topic id will be used when both --topic and --topic-id are specified and topicId is not Uuid.ZERO_UUID"
+SILENCE_MS = 1000
+
+
+class Description(NamedTuple):
+    """What the cluster has reported about the requested topics.
+
+    selected          the topics and partitions that pass the filters
+    controller_notes  warnings that no controller responds, so that the reassignments are unknown
+    """
+
+    topics: Sequence[TopicDescription]
+    selected: "Sequence[Selected]"
+    config_errors: Mapping[str, BrokerError]
+    controller_notes: Sequence[str]
+    sizes: "Sizes | None" = None
+    size_errors: Sequence[str] = ()
+
+
+def describe(admin: Admin, request: TopicsRequest, presentation: Presentation) -> Report:
+    if request.if_exists and request.topic and request.topic_id is not None:
+        print_message(ID_WINS, on_stdout=True)
+    description = _read(admin, request)
+    if request.sizes and description.selected:
+        description = _with_sizes(admin, description)
+    return _terminal_view(description, request) if presentation.is_terminal_view else _kafka_text(description, request)
+
+
+def _read(admin: Admin, request: TopicsRequest) -> Description:
+    metadata = _topics_to_describe(admin, request)
+    configs, config_errors = _topic_configs(admin, metadata)
+    if config_errors and request.selects_by_configs():
+        raise next(iter(config_errors.values()))
+    reassignments, unknown_reason = query_reassignments(admin) if metadata else ((), None)
+    topics = plan.combine_descriptions(metadata, lambda name: configs.get(name, ()), reassignments)
+    silent = () if unknown_reason is None else _silent_brokers(admin)
+    brokers = admin.describe_cluster().brokers if request.conditions() else ()
+    alive = frozenset(broker.id for broker in brokers if not broker.fenced and broker.id not in silent)
+    notes = [] if unknown_reason is None else render.uncontrolled(unknown_reason, silent)
+    return Description(topics, _select(topics, request, alive, silent), config_errors, notes)
+
+
+def _select(
+    topics: Sequence[TopicDescription], request: TopicsRequest, alive: frozenset[int], silent: Collection[int]
+) -> "list[Selected]":
+    if conditions := request.conditions():
+        unhealthy = ((topic, plan.unhealthy_partitions(topic, conditions, alive, silent)) for topic in topics)
+        return [(topic, partitions) for topic, partitions in unhealthy if partitions]
+    return [(topic, topic.topic.partitions) for topic in topics if topic.configs or not request.topics_with_overrides]
+
+
+def _topics_to_describe(admin: Admin, request: TopicsRequest) -> tuple[Topic, ...]:
+    """Return the topics that the options specify. Without --if-exists, raises Failure if there are none."""
+    topic = request.expression
+    topic_id = ZERO_ID if request.topic_id is None else plan.parse_topic_id(request.topic_id)
+    if topic_id != ZERO_ID:
+        topics = admin.describe_topics_by_id([topic_id])
+        if not topics and not request.if_exists:
+            raise Failure(f"TopicId '{topic_id}' does not exist as expected")
+        return topics
+    matches = plan.topic_matcher(topic, exclude_internal=request.exclude_internal)
+    name = plan.single_name(topic)
+    if topic is None:
+        names = None
+    else:
+        names = [name] if name else [listed.name for listed in admin.list_topics() if matches(listed.name)]
+    topics = admin.describe_topics(names, page=request.partition_size_limit_per_response)
+    topics = tuple(described for described in topics if matches(described.name))
+    if topic and not topics and not request.if_exists:
+        raise MissingTopic(topic)
+    return topics
+
+
+def _silent_brokers(admin: Admin) -> tuple[int, ...]:
+    """Return the brokers that do not respond. Without a controller, the other brokers still consider them alive."""
+    brokers = [ConfigResource("broker", str(broker.id)) for broker in admin.describe_cluster().brokers]
+    with admin.within(SILENCE_MS):
+        results = admin.describe_configs(brokers, ["broker.id"])
+    codes = {broker: result.code for broker, result in results.items() if isinstance(result, BrokerError)}
+    return tuple(int(broker.name) for broker in brokers if codes.get(broker) == ErrorCode.NETWORK_EXCEPTION)
+
+
+def _topic_configs(
+    admin: Admin, topics: Sequence[Topic]
+) -> tuple[dict[str, Sequence[ConfigEntry]], dict[str, BrokerError]]:
+    """The configs of the topics, and the error for each topic whose configs could not be read."""
+    resources = [ConfigResource("topic", topic.name) for topic in topics]
+    try:
+        responses = admin.describe_configs(resources, defaults=[plan.MIN_ISR]) if resources else {}
+    except BrokerError as error:
+        return {}, {topic.name: error for topic in topics}
+    configs: dict[str, Sequence[ConfigEntry]] = {}
+    errors: dict[str, BrokerError] = {}
+    for resource, response in responses.items():
+        if isinstance(response, BrokerError):
+            errors[resource.name] = response
+        else:
+            configs[resource.name] = response
+    return configs, errors
+
+
+def _with_sizes(admin: Admin, description: Description) -> Description:
+    from kcli.commands.topics.sizes import query_sizes
+
+    leaders = {
+        TopicPartition(topic.topic.name, partition.id): partition.leader
+        for topic, partitions in description.selected
+        for partition in partitions
+    }
+    sizes, size_errors = query_sizes(admin, leaders)
+    return description._replace(sizes=sizes, size_errors=size_errors)
+
+
+def _kafka_text(description: Description, request: TopicsRequest) -> Report:
+    # Kafka's tool fails without the configs.
+    if description.config_errors:
+        raise next(iter(description.config_errors.values()))
+    # Java's order depends on all topics, including those that print nothing.
+    lines: dict[str, list[str]] = {topic.topic.name: [] for topic in description.topics}
+    for topic, partitions in description.selected:
+        if not request.conditions():
+            lines[topic.topic.name].append(render.header(topic))
+        if not request.topics_with_overrides:
+            lines[topic.topic.name] += [render.partition(topic, partition) for partition in partitions]
+    text = "".join(line for name in hash_order(lines) for line in lines[name])
+    if description.sizes is not None:
+        from kcli.commands.topics import size_cells
+
+        text += f"\n{size_cells.size_table(description.sizes, wall_clock_ms())}"
+    return Report(text, _data(description), (*description.controller_notes, *description.size_errors))
+
+
+def _terminal_view(description: Description, request: TopicsRequest) -> Report:
+    from kcli.command_line import unknown
+    from kcli.commands.topics import overview, views
+
+    text = overview.description_text(
+        description.selected,
+        description.sizes,
+        request.conditions(),
+        has_topics=bool(description.topics),
+        only_configs=request.topics_with_overrides,
+        hides_internal=not request.requests_internal(),
+    )
+    unread_configs = unknown.unread_configs(description.config_errors)
+    failures = (*description.controller_notes, *description.size_errors, *unread_configs)
+    return Report(text, _data(description), failures, alarms=views.ALARMS)
+
+
+def _data(description: Description) -> dict[str, object]:
+    sizes = {}
+    if description.sizes:
+        from kcli.commands.topics import size_cells
+
+        sizes = {partition: size_cells.partition_data(size) for partition, size in description.sizes.items()}
+    topics = [render.data(topic, partitions, sizes) for topic, partitions in description.selected]
+    return {"topics": topics, "reassignmentsKnown": False} if description.controller_notes else {"topics": topics}
