@@ -1,14 +1,15 @@
 """Reads the records at which groups are stuck, and their neighbors, to find the cause."""
 
 from collections.abc import Collection, Mapping
+from itertools import product
 
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.offsets import Place
+from kcli.client.model.results import successes
 from kcli.client.pipeline.decoding import FetchedBatch, split_batches
 from kcli.client.transport import request_trace
 from kcli.errors import BrokerError, Failure
-from kcli.groups import lookup
 from kcli.groups.plan import stuck as plan
 from kcli.groups.plan.stuck import RecordOutline, Standstill, StuckPartition
 from kcli.records.serialization import KEY, VALUE, Headers, framing
@@ -19,6 +20,7 @@ MAX_PLACES = 50  # the maximum number of stuck positions to examine; each reques
 # Large records arrive one per response. These limit the request rounds for records before a position, and in total.
 ROUNDS_BEFORE = 3
 ROUNDS = 8
+EAGER_LOOKUPS = 500  # up to this number, timestamps are looked up together, even if some turn out to be unnecessary
 
 
 def stuck_partitions(
@@ -36,8 +38,7 @@ def stuck_partitions(
         return {}
     # This only supplements the lag, and is left out if the user lacks the permission.
     with request_trace.optional_requests():
-        starts = lookup.list_offsets(admin, sorted(oldest), EARLIEST, {})
-        old_ends = _old_ends(admin, {partition: oldest[partition] for partition in starts}, ends, now_ms)
+        starts, old_ends = _starts_and_old_ends(admin, oldest, ends, now_ms)
         places = [
             place
             for group in groups
@@ -56,21 +57,35 @@ def stuck_partitions(
     }
 
 
-def _old_ends(
+def _starts_and_old_ends(
     admin: Admin, offsets: Mapping[TopicPartition, int], ends: Mapping[TopicPartition, int], now_ms: int
-) -> dict[TopicPartition, list[int]]:
-    """For each partition and each age in AGES_MS, look up the first offset whose record is younger than that age.
+) -> tuple[dict[TopicPartition, int], dict[TopicPartition, list[int]]]:
+    """Look up each partition's start and, for each age in AGES_MS, the first offset whose record is younger than that.
 
-    A partition's lookups stop once the result is not above its offset in `offsets`.
+    A partition's list ends with the first result that is not above its offset in `offsets`.
     """
     old_ends: dict[TopicPartition, list[int]] = {}
+    starts: dict[TopicPartition, int] = {}
     partitions = sorted(offsets)
-    for age_ms in plan.AGES_MS:
-        first_younger = lookup.list_offsets(admin, partitions, now_ms - age_ms, {})
-        for partition, offset in first_younger.items():
-            old_ends.setdefault(partition, []).append(ends[partition] if offset < 0 else offset)
-        partitions = [partition for partition in first_younger if old_ends[partition][-1] > offsets[partition]]
-    return old_ends
+    times = [EARLIEST, *(now_ms - age_ms for age_ms in plan.AGES_MS)]
+    while partitions and times:
+        count = max(1, EAGER_LOOKUPS // len(partitions))
+        positions = successes(admin.look_up_offsets([*product(partitions, times[:count])]))
+        for time in times[:count]:
+            results = {
+                partition: positions[partition, time].offset
+                for partition in partitions
+                if (partition, time) in positions
+            }
+            if time == EARLIEST:
+                starts = results
+                partitions = [*starts]
+                continue
+            for partition, offset in results.items():
+                old_ends.setdefault(partition, []).append(ends[partition] if offset < 0 else offset)
+            partitions = [partition for partition in results if old_ends[partition][-1] > offsets[partition]]
+        del times[:count]
+    return starts, old_ends
 
 
 def _surroundings(

@@ -77,7 +77,7 @@ def topic_storage(admin: Admin, names: Sequence[str]) -> list[TopicStorage]:
         storage += [
             TopicStorage.of(created.partitions, created.replication_factor, created.configs)
             for created in admin.create_topics([NewTopic(name) for name in missing], validate_only=True)
-            if not isinstance(created, BrokerError) and created.partitions > 0
+            if not isinstance(created, BrokerError) and min(created.partitions, created.replication_factor) > 0
         ]
     return storage
 

@@ -7,7 +7,8 @@ from random import Random
 from typing import Any
 
 from kcli.client.connection import Address, Connection
-from kcli.client.pipeline.broker_connection import BrokerConnection, read_versions, versions_request
+from kcli.client.pipeline.broker_connection import BrokerConnection
+from kcli.client.pipeline.handshake import read_versions, versions_request
 from kcli.client.pipeline.network import SEED, Network
 from kcli.errors import Unreachable
 from kcli_protocol.buffers import Buffer

@@ -32,7 +32,7 @@ if TYPE_CHECKING:  # importing these classes takes longer than most commands
     from kcli.client.model.features import Features
     from kcli.client.model.groups import CommittedOffset, FailedItem, Group, GroupListing, ShareStart
     from kcli.client.model.moves import LogDirectory
-    from kcli.client.model.offsets import LogPosition, Place
+    from kcli.client.model.offsets import LogPosition, Lookup, Place
     from kcli.client.model.quotas import Entity, NewScram, Scram
     from kcli.client.model.replicas import ReplicaData
     from kcli.client.model.results import ByBroker
@@ -45,24 +45,7 @@ if TYPE_CHECKING:  # importing these classes takes longer than most commands
 PAGE = 2000  # partitions in one response; brokers limit it by max.request.partition.size.limit
 
 
-class Admin(Protocol):
-    """A connection to one cluster. Nothing is sent before the first call."""
-
-    def __enter__(self) -> Self: ...
-
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None: ...
-
-    def within(self, timeout_ms: int) -> AbstractContextManager[None]:
-        """Limit the time of all calls in this block, whatever the user's timeouts are."""
-
-    def pause(self, seconds: float) -> None:
-        """Wait between two calls, by the clock of this client."""
-
-    def fail_over_quota(self) -> None:
-        """Make later requests fail instead of waiting when they exceed the controller_mutation_rate quota."""
-
+class TopicCalls(Protocol):
     def list_topics(self) -> tuple[TopicListing, ...]:
         """List all topics that this user may see, sorted by name."""
 
@@ -92,6 +75,8 @@ class Admin(Protocol):
     ) -> Mapping[str, BrokerError | None]:
         """Add partitions up to `counts`. `assignments` has the replicas of the new partitions."""
 
+
+class ConfigCalls(Protocol):
     def describe_configs(
         self,
         resources: Sequence[ConfigResource],
@@ -111,6 +96,11 @@ class Admin(Protocol):
     ) -> Mapping[ConfigResource, BrokerError | None]:
         """Change configs."""
 
+    def list_config_resources(self, kind: str) -> tuple[str, ...]:
+        """List the resources of a kind that have config overrides. Raises BrokerError if the cluster is too old."""
+
+
+class ClusterCalls(Protocol):
     def cluster_id(self) -> str | None:
         """Return the pinned cluster id, requesting it only if it is not known yet; None if the cluster reports none.
 
@@ -136,8 +126,43 @@ class Admin(Protocol):
         Raises BrokerError: it is unknown or active, or the cluster is too old.
         """
 
+    def describe_quorum(self) -> Quorum:
+        """The quorum of the controllers."""
+
+    def add_raft_voter(self, node: int, directory_id: str, endpoints: Sequence[tuple[str, str, int]]) -> None:
+        """Make a controller a voter, and return when that is committed.
+
+        Each endpoint is a listener name, a host and a port.
+        """
+
+    def remove_raft_voter(self, node: int, directory_id: str) -> None:
+        """Make a voter an observer; returns when that is committed."""
+
+
+class FeatureCalls(Protocol):
+    def describe_features(self) -> Features:
+        """Return the features that any node reports."""
+
+    def describe_node_features(self, nodes: Collection[int]) -> ByBroker[Features]:
+        """Return the features that each of these nodes reports."""
+
+    def update_features(
+        self, levels: Mapping[str, int], way: str, *, validate_only: bool = False
+    ) -> Mapping[str, BrokerError | None]:
+        """Set feature levels. `way` is upgrade, downgrade, or unsafe, which may lose metadata."""
+
+    def api_versions(self, nodes: Collection[int]) -> ByBroker[Mapping[int, tuple[int, int]]]:
+        """The oldest and newest version of each request that the nodes support, by API key."""
+
+
+class MoveCalls(Protocol):
     def list_partition_reassignments(self) -> tuple[Reassignment, ...]:
         """The reassignments in progress, by topic and partition."""
+
+    def alter_partition_reassignments(
+        self, targets: Mapping[TopicPartition, Sequence[int] | None], *, allow_factor_change: bool = True
+    ) -> Mapping[TopicPartition, BrokerError | None]:
+        """Reassign each partition to its list of replicas. None instead of a list cancels the ongoing reassignment."""
 
     def elect_leaders(
         self, kind: str, partitions: Collection[TopicPartition] | None
@@ -146,11 +171,6 @@ class Admin(Protocol):
 
         With None, partitions that need no election are not in the result.
         """
-
-    def alter_partition_reassignments(
-        self, targets: Mapping[TopicPartition, Sequence[int] | None], *, allow_factor_change: bool = True
-    ) -> Mapping[TopicPartition, BrokerError | None]:
-        """Reassign each partition to its list of replicas. None instead of a list cancels the ongoing reassignment."""
 
     def describe_log_dirs(
         self,
@@ -170,18 +190,8 @@ class Admin(Protocol):
     ) -> ByBroker[Mapping[TopicPartition, BrokerError | None]]:
         """Move each broker's replicas to the directories with these paths, or choose those of future replicas."""
 
-    def describe_quorum(self) -> Quorum:
-        """The quorum of the controllers."""
 
-    def add_raft_voter(self, node: int, directory_id: str, endpoints: Sequence[tuple[str, str, int]]) -> None:
-        """Make a controller a voter, and return when that is committed.
-
-        Each endpoint is a listener name, a host and a port.
-        """
-
-    def remove_raft_voter(self, node: int, directory_id: str) -> None:
-        """Make a voter an observer; returns when that is committed."""
-
+class OffsetCalls(Protocol):
     def list_offsets(
         self, times: Mapping[TopicPartition, int], *, committed_only: bool = False
     ) -> Mapping[TopicPartition, LogPosition | BrokerError]:
@@ -190,6 +200,9 @@ class Admin(Protocol):
         committed_only  ignore records after the last stable offset
         The offset is -1 if there is no such record.
         """
+
+    def look_up_offsets(self, lookups: Collection[Lookup]) -> Mapping[Lookup, LogPosition | BrokerError]:
+        """Like `list_offsets`, for several times in each partition, in one round trip."""
 
     def delete_records(self, offsets: Mapping[TopicPartition, int]) -> Mapping[TopicPartition, int | BrokerError]:
         """Delete the records before these offsets (-1: up to the high watermark); returns the new low watermarks."""
@@ -200,6 +213,17 @@ class Admin(Protocol):
         whole  whether the first batch must be complete, however large it is
         """
 
+    def read_replicas(
+        self, offsets: Mapping[int, Mapping[TopicPartition, int]], *, max_bytes: int, wait_ms: int
+    ) -> ByBroker[Mapping[TopicPartition, ReplicaData | BrokerError]]:
+        """Fetch from each broker's replicas at these offsets. Each partition's last batch may be incomplete.
+
+        max_bytes  the limit for each partition
+        wait_ms    how long the broker may wait if there are no records
+        """
+
+
+class GroupCalls(Protocol):
     def list_groups(self, missing: dict[FailedItem, BrokerError] | None = None) -> tuple[GroupListing, ...]:
         """List the groups of all coordinators, sorted by group id.
 
@@ -209,6 +233,9 @@ class Admin(Protocol):
 
     def describe_groups(self, groups: Collection[str]) -> Mapping[str, Group | BrokerError]:
         """Consumer groups with their members. BrokerError(GROUP_ID_NOT_FOUND): there is no such group."""
+
+    def delete_groups(self, groups: Collection[str]) -> Mapping[str, BrokerError | None]:
+        """Delete groups without members, with their committed offsets."""
 
     def list_group_offsets(
         self, groups: Collection[str]
@@ -225,11 +252,16 @@ class Admin(Protocol):
     ) -> Mapping[str, Mapping[TopicPartition, BrokerError | None] | BrokerError]:
         """Delete committed offsets of groups."""
 
-    def delete_groups(self, groups: Collection[str]) -> Mapping[str, BrokerError | None]:
-        """Delete groups without members, with their committed offsets."""
+    def remove_group_members(self, group: str, members: Collection[tuple[str, str | None]]) -> None:
+        """Remove members, each by its id and its instance id, from a classic group. Raises BrokerError."""
 
+
+class ShareGroupCalls(Protocol):
     def describe_share_groups(self, groups: Collection[str]) -> Mapping[str, Group | BrokerError]:
         """Share groups with their members. Raises BrokerError: the brokers have no such groups."""
+
+    def delete_share_groups(self, groups: Collection[str]) -> Mapping[str, BrokerError | None]:
+        """Delete share groups without members."""
 
     def list_share_group_offsets(
         self, groups: Collection[str]
@@ -244,12 +276,8 @@ class Admin(Protocol):
     def delete_share_group_offsets(self, group: str, topics: Collection[str]) -> Mapping[str, BrokerError | None]:
         """Delete the start offsets of a share group for whole topics. Raises BrokerError: nothing is deleted."""
 
-    def delete_share_groups(self, groups: Collection[str]) -> Mapping[str, BrokerError | None]:
-        """Delete share groups without members."""
 
-    def delete_streams_groups(self, groups: Collection[str]) -> Mapping[str, BrokerError | None]:
-        """Delete groups of Kafka Streams without members, with their committed offsets."""
-
+class StreamsGroupCalls(Protocol):
     def describe_streams_groups(
         self, groups: Collection[str], *, with_description: bool = False
     ) -> Mapping[str, StreamsGroup | BrokerError]:
@@ -259,9 +287,11 @@ class Admin(Protocol):
                           for this
         """
 
-    def remove_group_members(self, group: str, members: Collection[tuple[str, str | None]]) -> None:
-        """Remove members, each by its id and its instance id, from a classic group. Raises BrokerError."""
+    def delete_streams_groups(self, groups: Collection[str]) -> Mapping[str, BrokerError | None]:
+        """Delete groups of Kafka Streams without members, with their committed offsets."""
 
+
+class TransactionCalls(Protocol):
     def list_transactions(
         self,
         missing: dict[FailedItem, BrokerError] | None = None,
@@ -294,6 +324,8 @@ class Admin(Protocol):
     def fence_producers(self, transactional_id: str) -> None:
         """Abort the transaction of a transactional id, and fence its producer. Raises BrokerError."""
 
+
+class QuotaCalls(Protocol):
     def describe_client_quotas(
         self, entity_filter: Mapping[str, str | bool | None]
     ) -> Mapping[Entity, Mapping[str, float]]:
@@ -318,15 +350,8 @@ class Admin(Protocol):
     def alter_user_scram_credentials(self, user: str, new: Sequence[NewScram], gone: Sequence[str]) -> None:
         """Set a user's SCRAM credentials, and delete those of the mechanisms in `gone`. Raises BrokerError."""
 
-    def list_config_resources(self, kind: str) -> tuple[str, ...]:
-        """List the resources of a kind that have config overrides. Raises BrokerError if the cluster is too old."""
 
-    def api_versions(self, nodes: Collection[int]) -> ByBroker[Mapping[int, tuple[int, int]]]:
-        """The oldest and newest version of each request that the nodes support, by API key."""
-
-    def read_telemetry(self, brokers: Collection[int]) -> ByBroker[tuple[ClientTelemetry, ...] | None]:
-        """The metrics that clients have recently sent to each broker; None if it does not return them."""
-
+class AclCalls(Protocol):
     def describe_acls(self, pattern: ResourcePattern | None = None, principal: str | None = None) -> tuple[Acl, ...]:
         """Return the ACLs of these resources and this principal; None matches all.
 
@@ -341,6 +366,8 @@ class Admin(Protocol):
     def delete_acls(self, removals: Collection[AclRemoval]) -> Mapping[AclRemoval, tuple[Acl, ...] | BrokerError]:
         """Delete ACLs, and return the ACLs that each filter removed."""
 
+
+class TokenCalls(Protocol):
     def create_delegation_token(
         self, owner: str | None, renewers: Collection[str], lifetime_ms: int
     ) -> DelegationToken:
@@ -364,22 +391,42 @@ class Admin(Protocol):
         Raises BrokerError.
         """
 
-    def read_replicas(
-        self, offsets: Mapping[int, Mapping[TopicPartition, int]], *, max_bytes: int, wait_ms: int
-    ) -> ByBroker[Mapping[TopicPartition, ReplicaData | BrokerError]]:
-        """Fetch from each broker's replicas at these offsets. Each partition's last batch may be incomplete.
 
-        max_bytes  the limit for each partition
-        wait_ms    how long the broker may wait if there are no records
-        """
+class TelemetryCalls(Protocol):
+    def read_telemetry(self, brokers: Collection[int]) -> ByBroker[tuple[ClientTelemetry, ...] | None]:
+        """The metrics that clients have recently sent to each broker; None if it does not return them."""
 
-    def describe_features(self) -> Features:
-        """Return the features that any node reports."""
 
-    def describe_node_features(self, nodes: Collection[int]) -> ByBroker[Features]:
-        """Return the features that each of these nodes reports."""
+class Admin(
+    TopicCalls,
+    ConfigCalls,
+    ClusterCalls,
+    FeatureCalls,
+    MoveCalls,
+    OffsetCalls,
+    GroupCalls,
+    ShareGroupCalls,
+    StreamsGroupCalls,
+    TransactionCalls,
+    QuotaCalls,
+    AclCalls,
+    TokenCalls,
+    TelemetryCalls,
+    Protocol,
+):
+    """A connection to one cluster. Nothing is sent before the first call."""
 
-    def update_features(
-        self, levels: Mapping[str, int], way: str, *, validate_only: bool = False
-    ) -> Mapping[str, BrokerError | None]:
-        """Set feature levels. `way` is upgrade, downgrade, or unsafe, which may lose metadata."""
+    def __enter__(self) -> Self: ...
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None: ...
+
+    def within(self, timeout_ms: int) -> AbstractContextManager[None]:
+        """Limit the time of all calls in this block, whatever the user's timeouts are."""
+
+    def pause(self, seconds: float) -> None:
+        """Wait between two calls, by the clock of this client."""
+
+    def fail_over_quota(self) -> None:
+        """Make later requests fail instead of waiting when they exceed the controller_mutation_rate quota."""

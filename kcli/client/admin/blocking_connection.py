@@ -10,9 +10,11 @@ import time
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
+from weakref import WeakSet
 
 from kcli.client.admin.api_codecs import ApiCodec, codec, codec_of
 from kcli.client.connection import Address
+from kcli.client.connection.cluster_pin import ClusterPin
 from kcli.client.transport import cluster_check, request_trace, sockets
 from kcli.client.transport.deadlines import Deadline, in_seconds, receive, send
 from kcli.errors import CONTROLLER_ADDRESS, BrokerError, ConfigurationError, Unreachable
@@ -33,6 +35,7 @@ SHORTEST_IDLE_S = 1.0
 RENEWED = 0.85  # the usable share of a SASL session's lifetime: brokers close the connection when it ends
 # ReadTelemetry: kcli's broker lists it only for a client that sends its software name, as the first request does not.
 UNLISTED_VERSIONS = {10714: (0, 0)}
+OPEN_CONNECTIONS: "WeakSet[BlockingConnection]" = WeakSet()  # of all admin clients of the process
 Clock = Callable[[], float]
 
 
@@ -59,9 +62,21 @@ class BlockingConnection:
     """A connection that knows which API versions its broker supports."""
 
     def __init__(
-        self, address: Address, configs: Mapping[str, str], connect_s: float, timeout_s: float, ports: Ports
+        self,
+        address: Address,
+        configs: Mapping[str, str],
+        connect_s: float,
+        timeout_s: float,
+        ports: Ports,
+        *,
+        expected: cluster_check.ExpectedBroker | None = None,
+        pin: ClusterPin | None = None,
     ) -> None:
-        """Connect within `connect_s`, negotiate within `timeout_s`. Raises Unreachable, ConfigurationError."""
+        """Connect within `connect_s`, and negotiate within `timeout_s`.
+
+        expected  the broker that must be at this address; None: any broker
+        raises    Unreachable, WrongBroker, ConfigurationError
+        """
         self.address = address
         self._clock = ports.clock
         self._sleep = ports.sleep
@@ -72,31 +87,39 @@ class BlockingConnection:
         self._correlation = 0
         self.is_identified = False  # the broker has shown that it belongs to the pinned cluster
         # Set only until the broker has responded to a request other than ApiVersions.
-        self._authentication_advice = sockets.sasl_advice(configs)
-        self._socket, lifetime_ms = sockets.open_session(address, configs, connect_s)
+        self._authentication_advice = None if expected else sockets.sasl_advice(configs)
+        has_check = pin is not None and pin.has_broker_check
+        self._socket, lifetime_ms, versions = sockets.open_session(address, configs, connect_s, is_recent=has_check)
         self._session_ends_s = self._clock() + RENEWED * lifetime_ms / 1000 if lifetime_ms else math.inf
         try:
-            self.versions = self._request_versions(timeout_s)
+            if expected and has_check:
+                versions = self._check_broker(expected, timeout_s)
+            self.versions = versions or self._request_versions(timeout_s)
+            if expected and not has_check and cluster_check.is_supported(self.versions):
+                self._check_broker(expected, timeout_s)
         except BaseException:
             self.close()
             raise
+        if pin:
+            pin.has_broker_check = cluster_check.is_supported(self.versions)
+        OPEN_CONNECTIONS.add(self)
 
-    def check_broker(self, expected: cluster_check.ExpectedBroker, timeout_s: float) -> None:
-        """Verify that this new connection has reached the `expected` broker, and close it if not.
-
-        Raises WrongBroker, Unreachable.
-        """
-        deadline = Deadline(timeout_s, self._clock)
-        try:
-            self.is_identified = cluster_check.check_broker(
-                self._socket, expected, self.versions, self._client_id, deadline
-            )
-        except BaseException:
-            self.close()
-            raise
-        self._authentication_advice = None
+    def _check_broker(
+        self, expected: cluster_check.ExpectedBroker, timeout_s: float
+    ) -> Mapping[int, tuple[int, int]] | None:
+        """Verify the broker's identity, and return its API versions; None if it is too old for the check."""
+        response = cluster_check.check_broker(self._socket, expected, self._client_id, Deadline(timeout_s, self._clock))
+        if response is None:
+            return None
+        self.is_identified = True
+        return {
+            entry.api_key: (entry.min_version, entry.max_version)
+            for entry in response.api_keys
+            if entry.api_key not in UNLISTED_VERSIONS
+        }
 
     def close(self) -> None:
+        OPEN_CONNECTIONS.discard(self)
         self._socket.close()
 
     def is_usable(self) -> bool:

@@ -13,16 +13,18 @@ sent completely is sent again. A query without a response is repeated; a change 
 been made: see `kcli/client/admin/retries.py`.
 """
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+import threading
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from functools import partial
 from types import TracebackType
-from typing import Any, NamedTuple, Self
+from typing import Any, NamedTuple, Self, TypeVar
 
 from kcli import errors
 from kcli.client.admin import response_values
 from kcli.client.admin.api_codecs import codec_of
 from kcli.client.admin.blocking_connection import (
+    OPEN_CONNECTIONS,
     BlockingConnection,
     ConnectionBroken,
     NoResponse,
@@ -53,6 +55,10 @@ BROKERS = 1
 CONTROLLERS = 2
 
 REPORTING_CLUSTER_ID = ("Metadata", "DescribeCluster")
+# All admin clients of the process share this limit: doctor and the monitor use several at once.
+CALL_SLOTS = threading.BoundedSemaphore(parallel.max_calls())
+
+Result = TypeVar("Result")
 
 
 class ClusterAndTopics(NamedTuple):
@@ -199,6 +205,23 @@ class BrokerConnections:
                     raise
         raise AssertionError("the second attempt returns or raises")
 
+    def in_parallel(self, brokers: Collection[int], call: Callable[[int], Result]) -> dict[int, Result]:
+        """Make a call for each of these brokers, which have been looked up. A call may use only its own broker.
+
+        Its connection stays open for the next call, unless connections take half of the file descriptors.
+        """
+
+        def call_in_slot(broker: int) -> Result:
+            with CALL_SLOTS:
+                try:
+                    return call(broker)
+                finally:
+                    is_scarce = len(OPEN_CONNECTIONS) > parallel.descriptor_limit() // 2
+                    if is_scarce and broker != ANY and broker in self._connections:
+                        self._connections.pop(broker).close()
+
+        return parallel.run_all({broker: partial(call_in_slot, broker) for broker in brokers})
+
     def _exchange(self, connection: BlockingConnection, requests: Sequence[Any], deadline: float) -> list[Any]:
         """Send requests of one API to a node of the pinned cluster, and return their responses."""
         if codec_of(requests[0]).name not in REPORTING_CLUSTER_ID:
@@ -338,18 +361,24 @@ class BrokerConnections:
     def _open(self, address: Address, deadline: float, broker: int | None) -> BlockingConnection:
         """Connect to an address. `broker` is the id that the metadata lists there, or None for a bootstrap address."""
         timeout = max(0.001, min(self._connect_ms / 1000, deadline - self.clock()))
-        connection = BlockingConnection(
-            address, self._connection.configs, timeout, self._request_timeout_s(deadline), self.ports
-        )
+        expected = None
         if self._checks_brokers and self.pin.cluster_id and broker is not None:
             expected = cluster_check.ExpectedBroker(self.pin.cluster_id, broker, address)
-            try:
-                connection.check_broker(expected, self._request_timeout_s(deadline))
-            except cluster_check.WrongBroker:
-                # The response does not say whether it is another broker of this cluster, or another cluster.
-                with closing(self._open(address, deadline, None)) as other_connection:
-                    self._identify(other_connection, deadline)
-                raise
+        try:
+            connection = BlockingConnection(
+                address,
+                self._connection.configs,
+                timeout,
+                self._request_timeout_s(deadline),
+                self.ports,
+                expected=expected,
+                pin=self.pin,
+            )
+        except cluster_check.WrongBroker:
+            # The response does not say whether it is another broker of this cluster, or another cluster.
+            with closing(self._open(address, deadline, None)) as other_connection:
+                self._identify(other_connection, deadline)
+            raise
         self._reached_addresses.add(address)
         return connection
 

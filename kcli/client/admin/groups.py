@@ -117,7 +117,7 @@ def list_group_offsets(
 
 def alter_group_offsets(
     kafka: Routing, offsets: Mapping[str, Mapping[TopicPartition, CommittedOffset]]
-) -> Mapping[str, PartitionErrors | BrokerError]:
+) -> Mapping[str, Mapping[TopicPartition, BrokerError | None] | BrokerError]:
     from kcli_protocol.messages.offset_commit import (
         OffsetCommitRequest,
         OffsetCommitRequestPartition,
@@ -144,7 +144,7 @@ def alter_group_offsets(
 
 def delete_group_offsets(
     kafka: Routing, partitions: Mapping[str, Collection[TopicPartition]]
-) -> Mapping[str, PartitionErrors | BrokerError]:
+) -> Mapping[str, Mapping[TopicPartition, BrokerError | None] | BrokerError]:
     from kcli_protocol.messages.offset_delete import (
         OffsetDeleteRequest,
         OffsetDeleteRequestPartition,

@@ -4,14 +4,14 @@ Source: KIP-79, KIP-734 (max timestamp), KIP-405 and KIP-1005 (tiered storage), 
 """
 
 from collections import Counter
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 from kcli.client.admin import response_values
-from kcli.client.admin.retries import chunks
-from kcli.client.admin.routing import LEADER_ERRORS, Routing, partitions_by_topic
+from kcli.client.admin.retries import RequestKeys, Result, chunks
+from kcli.client.admin.routing import LEADER_ERRORS, MAX_PARTITIONS, Routing, partitions_by_topic
 from kcli.client.model import TopicPartition
-from kcli.client.model.offsets import LogPosition, Place
+from kcli.client.model.offsets import LogPosition, Lookup, Place
 from kcli.client.model.replicas import ReplicaData
 from kcli.client.model.results import ByBroker
 from kcli.errors import BrokerError
@@ -28,6 +28,7 @@ from kcli_protocol.special_timestamps import (
 SINCE = {MAX_TIMESTAMP: 7, EARLIEST_LOCAL: 8, LATEST_TIERED: 9, EARLIEST_PENDING_UPLOAD: 11}
 # A broker looks up timestamps in tiered logs with a thread pool that consumers also need. Lookups that overflow its
 # queue of 100 fail with UNKNOWN_SERVER_ERROR. So the lookups per request are limited, and failed lookups are retried.
+# The requests can be pipelined, because a broker handles only one request of a connection at a time.
 MAX_TIME_LOOKUPS = 50
 TIME_LOOKUP_ATTEMPTS = 3
 ALL = -1  # instead of an offset: up to the high watermark
@@ -36,69 +37,113 @@ SAMPLES = 100  # the number of sampled offsets in one request
 CONSUMER = -1  # the replica id of consumers
 DEBUGGING = -2  # the replica id for debugging: followers also respond, up to their log end offsets
 MAX_BYTES = 64 << 20  # the limit of one response
+Positions = dict[TopicPartition, LogPosition | BrokerError]
 
 
 def list_offsets(
     kafka: Routing, times: Mapping[TopicPartition, int], *, committed_only: bool = False
 ) -> Mapping[TopicPartition, LogPosition | BrokerError]:
-    from kcli_protocol.messages.list_offsets import (
-        ListOffsetsPartition,
-        ListOffsetsRequest,
-        ListOffsetsResponse,
-        ListOffsetsTopic,
+    def send(broker: int, partitions: list[TopicPartition]) -> Positions:
+        return _positions(kafka, broker, [{partition: times[partition] for partition in partitions}], committed_only)[0]
+
+    return kafka.at_leaders(times, send)
+
+
+def look_up_offsets(kafka: Routing, lookups: Collection[Lookup]) -> Mapping[Lookup, LogPosition | BrokerError]:
+    def send(broker: int, broker_lookups: list[Lookup]) -> dict[Lookup, LogPosition | BrokerError]:
+        queries = _with_unique_partitions(broker_lookups)
+        return {
+            (partition, times[partition]): position
+            for times, positions in zip(queries, _positions(kafka, broker, queries, committed_only=False), strict=True)
+            for partition, position in positions.items()
+        }
+
+    return _at_leaders(kafka, lookups, send)
+
+
+def _positions(
+    kafka: Routing, broker: int, queries: Sequence[Mapping[TopicPartition, int]], committed_only: bool
+) -> list[Positions]:
+    """Send the ListOffsets requests for all queries together, and return the result of each query."""
+    from kcli_protocol.messages.list_offsets import ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic
+
+    def request(times: Mapping[TopicPartition, int]) -> ListOffsetsRequest:
+        topics: dict[str, list[ListOffsetsPartition]] = {}
+        for (topic, index), time in times.items():
+            topics.setdefault(topic, []).append(ListOffsetsPartition(index, timestamp=time))
+        return ListOffsetsRequest(
+            CONSUMER, int(committed_only), [ListOffsetsTopic(*topic) for topic in topics.items()], kafka.request_ms
+        )
+
+    version = kafka.version_at(broker, "ListOffsets")
+    unsupported = BrokerError(ErrorCode.UNSUPPORTED_VERSION, f"Broker {broker} does not support this kind of offset")
+    results: list[Positions] = [
+        {partition: unsupported for partition, time in times.items() if version < SINCE.get(time, 0)}
+        for times in queries
+    ]
+    for _ in range(TIME_LOOKUP_ATTEMPTS):
+        pending = [
+            (request(dict(chunk)), positions)
+            for times, positions in zip(queries, results, strict=True)
+            for chunk in chunks(_open_lookups(times, positions), MAX_TIME_LOOKUPS, _is_by_time)
+        ]
+        if not pending:
+            break
+        responses = kafka.request_all_from(broker, [message for message, _ in pending])
+        for (_, positions), response in zip(pending, responses, strict=True):
+            positions.update(
+                {
+                    TopicPartition(topic.name, partition.partition_index): response_values.error_of(partition)
+                    or LogPosition(partition.offset, partition.timestamp, partition.leader_epoch)
+                    for topic in response.topics
+                    for partition in topic.partitions
+                }
+            )
+    return results
+
+
+def _open_lookups(times: Mapping[TopicPartition, int], positions: Positions) -> list[Lookup]:
+    """The lookups that have no result yet, or that may have overflowed the broker's queue."""
+    return [
+        (partition, time)
+        for partition, time in times.items()
+        if partition not in positions or (_is_server_error(positions[partition]) and _is_by_time((partition, time)))
+    ]
+
+
+def _is_by_time(lookup: Lookup) -> bool:
+    return lookup[1] >= 0 or lookup[1] == MAX_TIMESTAMP
+
+
+def _with_unique_partitions(pairs: Iterable[tuple[TopicPartition, int]]) -> list[dict[TopicPartition, int]]:
+    """Distribute offsets or times over as few requests as possible: a request can have a partition only once."""
+    requests: list[dict[TopicPartition, int]] = []
+    requests_with: Counter[TopicPartition] = Counter()
+    for partition, value in pairs:
+        if requests_with[partition] == len(requests):
+            requests.append({})
+        requests[requests_with[partition]][partition] = value
+        requests_with[partition] += 1
+    return requests
+
+
+def _at_leaders(
+    kafka: Routing, places: Collection[Place], send: RequestKeys[Place, Result]
+) -> dict[Place, Result | BrokerError]:
+    """Like `Routing.at_leaders`, for several offsets or times in each partition."""
+
+    def find(places_to_find: list[Place]) -> dict[Place, int | BrokerError]:
+        leaders = kafka.leaders(dict.fromkeys(partition for partition, _ in places_to_find))
+        return {place: leaders[place[0]] for place in places_to_find}
+
+    leaders = kafka.remembered_leaders(partition for partition, _ in places)
+    remembered = {place: leaders[place[0]] for place in places if place[0] in leaders}
+    return kafka.request_each(
+        places, find, send, LEADER_ERRORS, lambda led: chunks(led, MAX_PARTITIONS), remembered=remembered
     )
 
-    def send(broker: int, partitions: list[TopicPartition]) -> dict[TopicPartition, LogPosition | BrokerError]:
-        version = kafka.version_at(broker, "ListOffsets")
-        supported = [partition for partition in partitions if version >= SINCE.get(times[partition], 0)]
-        unsupported = BrokerError(
-            ErrorCode.UNSUPPORTED_VERSION, f"Broker {broker} does not support this kind of offset"
-        )
-        positions: dict[TopicPartition, LogPosition | BrokerError] = dict.fromkeys(
-            {*partitions} - {*supported}, unsupported
-        )
-        if not supported:
-            return positions
-        topics = [
-            ListOffsetsTopic(
-                name, [ListOffsetsPartition(index, timestamp=times[TopicPartition(name, index)]) for index in indexes]
-            )
-            for name, indexes in partitions_by_topic(supported).items()
-        ]
-        request = ListOffsetsRequest(CONSUMER, int(committed_only), topics, kafka.request_ms)
-        response: ListOffsetsResponse = kafka.request_from(broker, request)
-        positions |= {
-            TopicPartition(topic.name, partition.partition_index): response_values.error_of(partition)
-            or LogPosition(partition.offset, partition.timestamp, partition.leader_epoch)
-            for topic in response.topics
-            for partition in topic.partitions
-        }
-        return positions
 
-    def is_by_time(partition: TopicPartition) -> bool:
-        return times[partition] >= 0 or times[partition] == MAX_TIMESTAMP
-
-    def send_in_chunks(
-        broker: int, partitions: list[TopicPartition]
-    ) -> dict[TopicPartition, LogPosition | BrokerError]:
-        positions = dict[TopicPartition, LogPosition | BrokerError]()
-        for chunk in chunks(partitions, MAX_TIME_LOOKUPS, is_by_time):
-            pending = chunk
-            for _ in range(TIME_LOOKUP_ATTEMPTS):
-                positions |= send(broker, pending)
-                pending = [
-                    partition
-                    for partition in pending
-                    if is_by_time(partition) and _is_server_error(positions.get(partition))
-                ]
-                if not pending:
-                    break
-        return positions
-
-    return kafka.at_leaders(times, send_in_chunks)
-
-
-def _is_server_error(position: LogPosition | BrokerError | None) -> bool:
+def _is_server_error(position: LogPosition | BrokerError) -> bool:
     return isinstance(position, BrokerError) and position.code == ErrorCode.UNKNOWN_SERVER_ERROR
 
 
@@ -145,24 +190,21 @@ def read_records(
             return False
         return not data or (whole and len(data) < LENGTH_END + int.from_bytes(data[LENGTH_END - 4 : LENGTH_END]))
 
-    def find(places_to_find: list[Place]) -> dict[Place, int | BrokerError]:
-        leaders = kafka.leaders(dict.fromkeys(partition for partition, _ in places_to_find))
-        return {place: leaders[place[0]] for place in places_to_find}
-
     def send(broker: int, places_to_read: list[Place]) -> dict[Place, bytes | BrokerError]:
-        requests: list[dict[TopicPartition, int]] = []  # a request can read from only one offset per partition
-        requests_with: Counter[TopicPartition] = Counter()
-        for partition, offset in places_to_read:
-            if requests_with[partition] == len(requests):
-                requests.append({})
-            requests[requests_with[partition]][partition] = offset
-            requests_with[partition] += 1
+        requests = [
+            dict(chunk)
+            for request in _with_unique_partitions(places_to_read)
+            for chunk in chunks(request.items(), SAMPLES)
+        ]
         batches = _samples(kafka, broker, requests, limit)
         # A batch larger than its share of the response is returned only if it is fetched alone.
         empty = [{partition: offset} for (partition, offset), data in batches.items() if is_missing(data)]
-        return batches | _samples(kafka, broker, empty, limit) if empty and len(batches) > 1 else batches
+        if len(batches) > 1:
+            for chunk in chunks(empty, SAMPLES):
+                batches |= _samples(kafka, broker, chunk, limit)
+        return batches
 
-    return kafka.request_each(places, find, send, LEADER_ERRORS, lambda broker_places: chunks(broker_places, SAMPLES))
+    return _at_leaders(kafka, places, send)
 
 
 def read_replicas(

@@ -10,25 +10,27 @@ Source: KafkaAdminClient (Call.fail), AdminApiDriver.
 """
 
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping
-from functools import partial
 from typing import TypeVar
 
 from kcli.client.admin.blocking_connection import ConnectionBroken, NoResponse, RequestNotSent
 from kcli.client.admin.broker_connections import ANY, BrokerConnections, NoSuchBroker
-from kcli.client.model.results import ByBroker, as_broker_error
-from kcli.client.transport import parallel
+from kcli.client.model.results import ByBroker, as_broker_error, broker_errors
 from kcli.errors import BrokerError, Unreachable
 from kcli.printing import print_message
 from kcli.waits import Wait
 from kcli_protocol.errors import ErrorCode
 
 Key = TypeVar("Key", bound=Hashable)
+Item = TypeVar("Item")
 Result = TypeVar("Result")
 # Sends a request about some keys to a broker.
 RequestKeys = Callable[[int, list[Key]], Mapping[Key, Result | BrokerError]]
 FindBrokers = Callable[[list[Key]], Mapping[Key, int | BrokerError]]  # the broker for each key
 FindResults = Callable[[list[Key]], Mapping[Key, Result]]
 Split = Callable[[list[Key]], Iterable[list[Key]]]
+# The result for each key, and the keys whose change may have been made although it failed.
+_Attempt = tuple[Mapping[Key, Result | BrokerError | Unreachable], list[Key]]
+IsUncertain = Callable[[int, BrokerError], bool]
 # Error codes, and for how long they are retried; None means until the call times out.
 RetryTimes = Mapping[int, float | None]
 
@@ -39,6 +41,10 @@ LONGEST_PAUSE_S = 1.0
 ELECTION_S = 2.0
 # A crashed broker is fenced after 9 s (broker.session.timeout.ms); then other brokers take over its partitions.
 FAILOVER_S = 10.0
+
+
+def is_timeout(broker: int, error: BrokerError) -> bool:
+    return error.code == ErrorCode.REQUEST_TIMED_OUT
 
 
 class RetryingRequests(BrokerConnections):
@@ -61,9 +67,8 @@ class RetryingRequests(BrokerConnections):
                 return error
 
         missing = self.look_up(brokers)
-        calls = {broker: partial(send_or_fail, broker) for broker in brokers if broker not in missing}
         with Wait("the brokers"):
-            results = parallel.run_all(calls)
+            results = self.in_parallel({*brokers} - missing.keys(), send_or_fail)
         return {broker: missing.get(broker) or results[broker] for broker in sorted(brokers)}
 
     def request_each(
@@ -76,6 +81,8 @@ class RetryingRequests(BrokerConnections):
         *,
         find_results: FindResults[Key, Result] | None = None,
         unreachable_s: float = FAILOVER_S,
+        remembered: Mapping[Key, int] = {},
+        is_uncertain: IsUncertain = is_timeout,
     ) -> dict[Key, Result | BrokerError]:
         """Send a request for each key (topic, partition or group) to its broker, and retry retriable errors.
 
@@ -83,8 +90,14 @@ class RetryingRequests(BrokerConnections):
         split          distributes the keys of one broker over several requests
         find_results   looks up in the cluster which changes without a response took effect; the rest are repeated
         unreachable_s  how long to wait for a broker that cannot be reached, or for another one that takes its place
+        remembered     the brokers of some keys in earlier calls; `find_brokers` checks them only if a request fails
+        is_uncertain   whether a broker that returns an error may have made the change nevertheless
         raises         BrokerError if a whole request fails; Unreachable if none of the brokers can be reached
         """
+
+        def send_to(broker: int, keys: list[Key]) -> _Attempt[Key, Result]:
+            return _request_from_broker(send, broker, split(keys), retry_times, is_uncertain)
+
         results: dict[Key, Result | BrokerError | Unreachable] = {}
         without_response: dict[Key, None] = {}  # keys whose change may have been made
         self._wait_for_cluster()
@@ -93,16 +106,21 @@ class RetryingRequests(BrokerConnections):
         pause_s = 0.0
         with Wait("the brokers") as wait:
             while True:
-                for new_results, lost_keys in self._one_round(pending, find_brokers, send, retry_times, split):
+                unknown = [key for key in pending if key not in remembered]
+                brokers = {**remembered, **(find_brokers(unknown) if unknown else {})}
+                for new_results, lost_keys in self._one_round(pending, brokers, send_to):
                     results.update(new_results)
                     without_response.update(dict.fromkeys(lost_keys))
                 if find_results and not self._find_lost_results(find_results, without_response, results):
                     break
+                if moved := _moved_keys(remembered, results, find_brokers, retry_times):
+                    start_s = self.clock()  # an attempt at the wrong broker does not count
+                remembered = {}
                 elapsed_s = self.clock() - start_s
                 pending = [
                     key
                     for key in pending
-                    if elapsed_s < self._retry_time_s(key, results[key], retry_times, unreachable_s)
+                    if key in moved or elapsed_s < self._retry_time_s(key, results[key], retry_times, unreachable_s)
                 ]
                 if not pending:
                     break
@@ -122,18 +140,12 @@ class RetryingRequests(BrokerConnections):
     def _one_round(
         self,
         keys: list[Key],
-        find_brokers: FindBrokers[Key],
-        send: RequestKeys[Key, Result],
-        retry_times: RetryTimes,
-        split: Split[Key],
-    ) -> Iterator[tuple[Mapping[Key, Result | BrokerError | Unreachable], list[Key]]]:
-        """Send the requests for `keys` (topics, partitions or groups) to their brokers in parallel, once.
-
-        Yields pairs: the results by key, and the keys that got no response but whose change may have been applied.
-        """
+        brokers: Mapping[Key, int | BrokerError],
+        send_to: Callable[[int, list[Key]], _Attempt[Key, Result]],
+    ) -> Iterator[_Attempt[Key, Result]]:
+        """Send the requests for `keys` (topics, partitions or groups) to their brokers in parallel, once."""
         keys_by_broker: dict[int, list[Key]] = {}
         failures: dict[Key, Result | BrokerError | Unreachable] = {}
-        brokers = find_brokers(keys)
         for key in keys:
             broker_or_error = brokers[key] if key in brokers else BrokerError(ErrorCode.UNKNOWN_SERVER_ERROR)
             if isinstance(broker_or_error, BrokerError):
@@ -143,11 +155,7 @@ class RetryingRequests(BrokerConnections):
         for broker, error in self.look_up(keys_by_broker.keys() - {ANY}).items():
             failures |= dict.fromkeys(keys_by_broker.pop(broker), error)
         yield failures, []
-        calls = {
-            broker: partial(_request_from_broker, send, broker, split(broker_keys), retry_times)
-            for broker, broker_keys in keys_by_broker.items()
-        }
-        yield from parallel.run_all(calls).values()
+        yield from self.in_parallel(keys_by_broker, lambda broker: send_to(broker, keys_by_broker[broker])).values()
 
     def _find_lost_results(
         self,
@@ -200,13 +208,26 @@ class RetryingRequests(BrokerConnections):
         return final
 
 
+def _moved_keys(
+    remembered: Mapping[Key, int],
+    results: Mapping[Key, object],
+    find_brokers: FindBrokers[Key],
+    retry_times: RetryTimes,
+) -> set[Key]:
+    """Return the keys whose requests failed at a remembered broker that is no longer theirs."""
+    # A broker that has lost its replica may not know the partition any more.
+    codes = {*retry_times, ErrorCode.NETWORK_EXCEPTION, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION}
+    failed = [key for key, error in broker_errors(results).items() if key in remembered and error.code in codes]
+    return {key for key, broker in find_brokers(failed).items() if broker != remembered[key]} if failed else set()
+
+
 def _is_over_quota(result: object) -> bool:
     return isinstance(result, BrokerError) and result.code == ErrorCode.THROTTLING_QUOTA_EXCEEDED
 
 
-def chunks(items: Iterable[Key], limit: float, size: Callable[[Key], float] = lambda _: 1) -> Iterator[list[Key]]:
+def chunks(items: Iterable[Item], limit: float, size: Callable[[Item], float] = lambda _: 1) -> Iterator[list[Item]]:
     """Split items into lists whose total size is at most `limit`. An item above the limit gets a separate list."""
-    chunk: list[Key] = []
+    chunk: list[Item] = []
     chunk_size = 0.0
     for item in items:
         item_size = size(item)
@@ -221,12 +242,13 @@ def chunks(items: Iterable[Key], limit: float, size: Callable[[Key], float] = la
 
 
 def _request_from_broker(
-    send: RequestKeys[Key, Result], broker: int, requests: Iterable[list[Key]], retry_times: RetryTimes
-) -> tuple[dict[Key, Result | BrokerError | Unreachable], list[Key]]:
-    """Send requests to one broker in sequence, one for each list of keys (topics, partitions or groups).
-
-    Return the result for each key, and the keys whose outcome is unknown after a timeout or a lost response.
-    """
+    send: RequestKeys[Key, Result],
+    broker: int,
+    requests: Iterable[list[Key]],
+    retry_times: RetryTimes,
+    is_uncertain: IsUncertain,
+) -> _Attempt[Key, Result]:
+    """Send requests to one broker in sequence, one for each list of keys (topics, partitions or groups)."""
     results: dict[Key, Result | BrokerError | Unreachable] = {}
     without_response: list[Key] = []
     lost_connection: Unreachable | None = None
@@ -253,5 +275,7 @@ def _request_from_broker(
                 key: new_results[key] if key in new_results else BrokerError(ErrorCode.UNKNOWN_SERVER_ERROR)
                 for key in keys
             }
-    errors = {key: result.code for key, result in results.items() if isinstance(result, BrokerError)}
-    return results, [*without_response, *(key for key, code in errors.items() if code == ErrorCode.REQUEST_TIMED_OUT)]
+    uncertain = [
+        key for key, error in results.items() if isinstance(error, BrokerError) and is_uncertain(broker, error)
+    ]
+    return results, [*without_response, *uncertain]

@@ -1,7 +1,8 @@
 """Requests to the right broker: the controller, partition leaders, coordinators of groups and transactional ids.
 
 All of these roles can move. A response that reports a move is not returned: the request is retried at the new broker
-until it succeeds or its retry time ends; then the last response counts.
+until it succeeds or its retry time ends; then the last response counts. Only the routes are remembered between calls,
+never the results.
 Source: KafkaAdminClient (ControllerNodeProvider), its AdminApiHandlers; KIP-699 (several keys).
 """
 
@@ -10,7 +11,9 @@ from typing import TYPE_CHECKING
 
 from kcli import guard
 from kcli.client.admin import response_values
-from kcli.client.admin.broker_connections import ANY, CONTROLLERS, advise_on_controller
+from kcli.client.admin.blocking_connection import Ports
+from kcli.client.admin.broker_cache import BrokerCache
+from kcli.client.admin.broker_connections import ANY, CONTROLLERS, PORTS, advise_on_controller
 from kcli.client.admin.retries import (
     ELECTION_S,
     FAILOVER_S,
@@ -21,8 +24,11 @@ from kcli.client.admin.retries import (
     RetryingRequests,
     RetryTimes,
     chunks,
+    is_timeout,
 )
+from kcli.client.connection import Connection
 from kcli.client.model import Cluster, TopicPartition
+from kcli.client.model.results import require
 from kcli.errors import BrokerError, Unreachable
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.metadata import MetadataRequestTopic
@@ -78,8 +84,12 @@ MAX_CHANGES = 2_000
 class Routing(RetryingRequests):
     """Routes requests to the controller, leaders, coordinators or all brokers, with the retries of `request_each`."""
 
-    _controller: int | None = ANY  # ANY: brokers forward requests; None: the controller has to be looked up
-    _kinds_to_look_up: frozenset[int] = frozenset()  # of coordinators
+    def __init__(self, connection: Connection, ports: Ports = PORTS) -> None:
+        super().__init__(connection, ports)
+        self._controller: int | None = ANY  # ANY: brokers forward requests; None: the controller has to be looked up
+        self._kinds_to_look_up: set[int] = set()  # of coordinators
+        self._leader_cache = BrokerCache[TopicPartition](self.clock)
+        self._coordinator_caches = {kind: BrokerCache[str](self.clock) for kind in COORDINATOR_TOPICS}
 
     def approve_change(self) -> None:
         """Get the guard's approval, which may prompt the user, before threads send changes. Raises ChangeNotAllowed."""
@@ -128,12 +138,25 @@ class Routing(RetryingRequests):
             return chunks(keys, MAX_CHANGES, size)
 
         results = self.request_each(
-            keys, find, send_and_check, CONTROLLER_ERRORS, split, find_results=find_results, unreachable_s=SUCCESSION_S
+            keys,
+            find,
+            send_and_check,
+            CONTROLLER_ERRORS,
+            split,
+            find_results=find_results,
+            unreachable_s=SUCCESSION_S,
+            is_uncertain=self._is_uncertain,
         )
         for response in results.values():
             if isinstance(response, BrokerError) and response.code in NO_CONTROLLER_ERRORS:
                 advise_on_controller(response)
         return results
+
+    def _is_uncertain(self, broker: int, error: BrokerError) -> bool:
+        """A controller may lose its role after its work, but a node that does not forward requests has done nothing."""
+        if error.code != ErrorCode.NOT_CONTROLLER:
+            return is_timeout(broker, error)
+        return broker != ANY or (self.supports("Metadata") and self.supports("DescribeQuorum"))
 
     def request_at_controller(
         self, send: Callable[[int], Result], find_results: FindResults[int, Result] | None = None
@@ -153,7 +176,12 @@ class Routing(RetryingRequests):
     ) -> dict[TopicPartition, Result | BrokerError]:
         """Send requests to the leader of each partition."""
         return self.request_each(
-            partitions, self.leaders, send, LEADER_ERRORS, lambda here: chunks(here, MAX_PARTITIONS)
+            partitions,
+            self.leaders,
+            send,
+            LEADER_ERRORS,
+            lambda led: chunks(led, MAX_PARTITIONS),
+            remembered=self.remembered_leaders(partitions),
         )
 
     def query_coordinators(
@@ -193,8 +221,11 @@ class Routing(RetryingRequests):
         kind: int,
         find_results: FindResults[str, Result] | None,
     ) -> dict[str, Result | BrokerError]:
+        cache = self._coordinator_caches[kind]
+
         def find(keys_to_find: list[str]) -> Mapping[str, int | BrokerError]:
             brokers = self._coordinators(keys_to_find, kind)
+            cache.update(brokers)
             errors = {key: error for key, error in brokers.items() if isinstance(error, BrokerError)}
             without_coordinator = {
                 key: error for key, error in errors.items() if error.code == ErrorCode.COORDINATOR_NOT_AVAILABLE
@@ -208,7 +239,13 @@ class Routing(RetryingRequests):
             }
 
         return self.request_each(
-            keys, find, send, COORDINATOR_ERRORS, lambda here: chunks(here, MAX_GROUPS), find_results=find_results
+            keys,
+            find,
+            send,
+            COORDINATOR_ERRORS,
+            lambda here: chunks(here, MAX_GROUPS),
+            find_results=find_results,
+            remembered=cache.brokers_of(keys, self._broker_addresses),
         )
 
     def at_all_brokers(
@@ -287,8 +324,11 @@ class Routing(RetryingRequests):
         # A controller that has left is still reported for a while.
         return cluster.controller if cluster.controller in self._broker_addresses else None
 
+    def remembered_leaders(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
+        return self._leader_cache.brokers_of(partitions, self._broker_addresses)
+
     def leaders(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int | BrokerError]:
-        """The leader of each partition. Partitions whose replicas are all offline are not retried."""
+        """Look up the leader of each partition. Partitions whose replicas are all offline are not retried."""
         requested = list(partitions)
         leaders: dict[TopicPartition, int | BrokerError] = {}
         topic_errors: dict[str, BrokerError] = {}
@@ -312,7 +352,9 @@ class Routing(RetryingRequests):
                         unrecoverable.add(TopicPartition(topic.name or "", partition.partition_index))
         self._given_up |= unrecoverable
         unknown = BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-        return {tp: topic_errors.get(tp.topic) or leaders.get(tp, unknown) for tp in requested}
+        results = {tp: topic_errors.get(tp.topic) or leaders.get(tp, unknown) for tp in requested}
+        self._leader_cache.update(leaders | results)
+        return results
 
     def _leaderless_partitions(self, kind: int) -> list[int]:
         """Return the leaderless partitions of __consumer_offsets or __transaction_state, as `kind` selects.
@@ -354,21 +396,23 @@ class Routing(RetryingRequests):
             response = self.request_from(broker, ListGroupsRequest() if kind == GROUP else ListTransactionsRequest())
             return not (response.error_code or (response.groups if kind == GROUP else response.transaction_states))
 
-        return all(map(is_idle, self._live_brokers()))
+        return all(map(require, self.at_brokers(self._live_brokers(), is_idle).values()))
 
     def _coordinators(self, keys: Iterable[str], kind: int) -> dict[str, int | BrokerError]:
-        from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest, FindCoordinatorResponse
+        from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest
 
         requested = list(keys)
         if self.version_at(ANY, "FindCoordinator") < SEVERAL_KEYS:
-            return {key: self._coordinator(self.request(FindCoordinatorRequest(key, kind))) for key in requested}
-        coordinators: dict[str, int | BrokerError] = {}
-        for some_keys in chunks(requested, MAX_GROUPS):
-            response: FindCoordinatorResponse = self.request(
-                FindCoordinatorRequest(key_type=kind, coordinator_keys=some_keys)
-            )
-            coordinators |= {coordinator.key: self._coordinator(coordinator) for coordinator in response.coordinators}
-        return coordinators
+            responses = self.request_all_from(ANY, [FindCoordinatorRequest(key, kind) for key in requested])
+            return dict(zip(requested, map(self._coordinator, responses), strict=True))
+        requests = [
+            FindCoordinatorRequest(key_type=kind, coordinator_keys=chunk) for chunk in chunks(requested, MAX_GROUPS)
+        ]
+        return {
+            coordinator.key: self._coordinator(coordinator)
+            for response in self.request_all_from(ANY, requests)
+            for coordinator in response.coordinators
+        }
 
     def _coordinator(self, coordinator: "Coordinator | FindCoordinatorResponse") -> int | BrokerError:
         if coordinator.error_code:

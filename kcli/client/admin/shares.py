@@ -32,7 +32,9 @@ def describe_share_groups(kafka: Routing, groups: Collection[str]) -> Mapping[st
     return kafka.query_coordinators(groups, send, unknown_group)
 
 
-def list_share_group_offsets(kafka: Routing, groups: Collection[str]) -> Mapping[str, Starts | BrokerError]:
+def list_share_group_offsets(
+    kafka: Routing, groups: Collection[str]
+) -> Mapping[str, Mapping[TopicPartition, ShareStart | BrokerError | None] | BrokerError]:
     from kcli_protocol.messages.describe_share_group_offsets import (
         DescribeShareGroupOffsetsRequest,
         DescribeShareGroupOffsetsRequestGroup,
@@ -51,7 +53,7 @@ def list_share_group_offsets(kafka: Routing, groups: Collection[str]) -> Mapping
 
 def alter_share_group_offsets(
     kafka: Routing, offsets: Mapping[str, Mapping[TopicPartition, int]]
-) -> Mapping[str, PartitionErrors | BrokerError]:
+) -> Mapping[str, Mapping[TopicPartition, BrokerError | None] | BrokerError]:
     from kcli_protocol.messages.alter_share_group_offsets import (
         AlterShareGroupOffsetsRequest,
         AlterShareGroupOffsetsRequestPartition,

@@ -1,6 +1,7 @@
 """Admin calls about topics."""
 
 from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
 
 from kcli.client.admin import response_values
 from kcli.client.admin.admin_interface import PAGE
@@ -14,6 +15,7 @@ from kcli_protocol.ids import uuid_of, uuid_text
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
 
 TOPIC_IDS_SINCE = 12  # the first version of Metadata that accepts topic ids
+DEFAULT_COUNTS_SINCE = 4  # the first version of CreateTopics in which the broker can choose the counts (KIP-464)
 
 
 def list_topics(kafka: Routing) -> tuple[TopicListing, ...]:
@@ -76,19 +78,14 @@ def create_topics(
         )
 
     def send(broker: int, topic_names: list[str]) -> dict[str, CreatedTopic | BrokerError]:
+        if 0 <= kafka.version_at(broker, "CreateTopics") < DEFAULT_COUNTS_SINCE:
+            _require_counts(new_topics[name] for name in topic_names)
         request = CreateTopicsRequest(
             [to_creatable(new_topics[name]) for name in topic_names], kafka.request_ms, validate_only
         )
         response: CreateTopicsResponse = kafka.change_at(broker, request)
         return {
-            topic.name: response_values.error_of(topic)
-            or CreatedTopic(
-                topic.name,
-                uuid_text(topic.topic_id),
-                topic.num_partitions,
-                topic.replication_factor,
-                {config.name: config.value for config in topic.configs or ()},
-            )
+            topic.name: response_values.error_of(topic) or _created(topic, new_topics[topic.name])
             for topic in response.topics
         }
 
@@ -210,6 +207,34 @@ def _record_count(topic: NewTopic) -> int:
 
 def _matches_request(topic: Topic, new_topic: NewTopic) -> bool:
     """Whether an existing topic has the requested numbers of partitions and replicas."""
-    count = len(new_topic.assignment) or new_topic.partitions
-    factor = len(new_topic.assignment[0]) if new_topic.assignment else new_topic.replication_factor
+    count, factor = _requested_counts(new_topic)
     return count in (None, len(topic.partitions)) and factor in (None, len(topic.partitions[0].replicas))
+
+
+def _requested_counts(topic: NewTopic) -> tuple[int | None, int | None]:
+    """The number of partitions and the replication factor of a new topic; None stands for the broker's default."""
+    if topic.assignment:
+        return len(topic.assignment), len(topic.assignment[0])
+    return topic.partitions, topic.replication_factor
+
+
+def _require_counts(topics: Iterable[NewTopic]) -> None:
+    for topic in topics:
+        if None in _requested_counts(topic):
+            raise BrokerError(
+                ErrorCode.UNSUPPORTED_VERSION,
+                f"Brokers before Kafka 2.4 need the number of partitions and the replication factor of {topic.name}.",
+                "Create the topic with both --partitions and --replication-factor.",
+            )
+
+
+def _created(result: Any, topic: NewTopic) -> CreatedTopic:
+    """Brokers report the counts only from Kafka 2.4 on, and only to users with the DescribeConfigs permission."""
+    count, factor = _requested_counts(topic)
+    return CreatedTopic(
+        result.name,
+        uuid_text(result.topic_id),
+        result.num_partitions if result.num_partitions > 0 else count or -1,
+        result.replication_factor if result.replication_factor > 0 else factor or -1,
+        {config.name: config.value for config in result.configs or ()},
+    )

@@ -8,6 +8,8 @@ class ClusterPin:
 
     def __init__(self, cluster_id: str | None = None) -> None:
         self.cluster_id = cluster_id
+        # Whether the broker of the latest connection can verify its identity: see `transport/cluster_check.py`.
+        self.has_broker_check = False
 
     def check(self, address: str, reported_id: str | None) -> None:
         """Raise ClusterChanged if the node at `address` belongs to another cluster.

@@ -89,7 +89,7 @@ class NewTopic(NamedTuple):
 class CreatedTopic(NamedTuple):
     """A topic that was created or validated.
 
-    Without permission to describe it, `partitions` is -1 and there are no configs.
+    Without permission to describe its configs, there are none, and a count that the broker has chosen is -1.
     """
 
     name: str

@@ -4,6 +4,7 @@ from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
 
+Lookup = tuple[TopicPartition, int]  # a partition, and a timestamp or a special time
 Place = tuple[TopicPartition, int]  # an offset of a partition
 
 

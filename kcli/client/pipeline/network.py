@@ -21,8 +21,9 @@ from typing import Self
 from kcli.client.connection import Address, Connection
 from kcli.client.connection.broker_wait import is_unknown_host
 from kcli.client.connection.cluster_pin import ClusterPin
-from kcli.client.pipeline.broker_connection import BrokerConnection, ConnectionLost, open_connection
+from kcli.client.pipeline.broker_connection import BrokerConnection, ConnectionLost
 from kcli.client.pipeline.client_configs import NetworkConfig
+from kcli.client.pipeline.handshake import open_connection
 from kcli.client.pipeline.idle_connections import IdleConnections
 from kcli.client.pipeline.meter import CLIENT, Meter
 from kcli.client.pipeline.throttling import ThrottleTime

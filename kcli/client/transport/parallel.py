@@ -6,6 +6,8 @@ broker. If the system allows no more threads, the existing threads make all call
 """
 
 import math
+import os
+import sys
 import threading
 import time
 from collections import deque
@@ -17,7 +19,7 @@ from kcli.errors import Unreachable
 
 HEAD_START_S = 0.25  # how long to wait for an address before the next one is tried, too. Source: RFC 8305, section 5
 SILENCE_S = 5.0  # a broker responds within milliseconds, or within seconds if it is very busy
-MAX_THREADS = 32
+MAX_THREADS = 128
 
 
 class Closing(Protocol):
@@ -115,19 +117,32 @@ def _close(result: Closing | BaseException) -> None:
         result.close()
 
 
-def run_all(calls: Mapping[Key, Callable[[], Result]]) -> dict[Key, Result]:
-    """Run calls in parallel and return their results.
+def descriptor_limit() -> int:
+    """How many files and sockets this process may have open: `ulimit -n`."""
+    limit = os.sysconf("SC_OPEN_MAX")
+    return limit if limit > 0 else sys.maxsize
+
+
+def max_calls() -> int:
+    """How many calls run at once. With a socket each, they take at most a quarter of the file descriptors."""
+    return min(MAX_THREADS, descriptor_limit() // 4)
+
+
+def run_all(calls: Mapping[Key, Callable[[], Result]], limit: int = MAX_THREADS) -> dict[Key, Result]:
+    """Run calls in parallel, at most `limit` at once, and return their results.
 
     Re-raises only after all have ended, as each may use a connection.
     """
-    running = start_all(calls) if len(calls) > 1 else None
+    running = start_all(calls, limit) if len(calls) > 1 else None
     return running.results() if running else {key: call() for key, call in calls.items()}
 
 
-def start_all(calls: Mapping[Key, Callable[[], Result]]) -> "RunningCalls[Key, Result] | None":
+def start_all(
+    calls: Mapping[Key, Callable[[], Result]], limit: int = MAX_THREADS
+) -> "RunningCalls[Key, Result] | None":
     """Start calls in threads, while the caller does something else. Returns None if no thread could be started."""
     running, threads = RunningCalls(calls), 0
-    while threads < min(len(calls), MAX_THREADS) and _start_thread(running.run_remaining):
+    while threads < min(len(calls), limit, max_calls()) and _start_thread(running.run_remaining):
         threads += 1
     return running if threads else None
 

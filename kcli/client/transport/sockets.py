@@ -36,18 +36,24 @@ ROUTES = "kcli.routes"
 
 
 class Session(NamedTuple):
-    """A connection that is ready for requests. The broker closes it after `lifetime_ms`, unless that is 0."""
+    """A connection that is ready for requests. The broker closes it after `lifetime_ms`, unless that is 0.
+
+    versions  the broker's API versions, if the SASL handshake has requested them
+    """
 
     socket: socket.socket
-    lifetime_ms: int
+    lifetime_ms: int = 0
+    versions: Mapping[int, tuple[int, int]] | None = None
 
 
-def open_session(address: Address, configs: Mapping[str, str], timeout_s: float) -> Session:
+def open_session(address: Address, configs: Mapping[str, str], timeout_s: float, *, is_recent: bool = False) -> Session:
     """Open, encrypt and authenticate a connection within `timeout_s`, which remains its timeout.
 
     The timeout does not cover requests for tokens and Kerberos tickets, which have separate timeouts.
-    raises  Unreachable: rejected, unknown host, no response, closed (HungUp)
-            Setup: an invalid or unsupported config, a rejected certificate or password
+
+    is_recent  the broker is known to be of Kafka 2.2 or later, so SASL need not request its API versions
+    raises     Unreachable: rejected, unknown host, no response, closed (HungUp)
+               ConfigurationError: an invalid or unsupported config, a rejected certificate or password
     """
     protocol = configs.get("security.protocol", "PLAINTEXT").upper()
     if protocol not in PROTOCOLS:
@@ -55,12 +61,12 @@ def open_session(address: Address, configs: Mapping[str, str], timeout_s: float)
             f"security.protocol: {protocol} is not one of {', '.join(PROTOCOLS)}", advice_on_value(protocol)
         )
     if protocol == "PLAINTEXT":
-        session = _session(protocol, address, configs, timeout_s)
+        session = _session(protocol, address, configs, timeout_s, is_recent)
     else:
         from kcli_security.security_error import ProviderUnavailable, SecurityError  # as below
 
         try:
-            session = _session(protocol, address, configs, timeout_s)
+            session = _session(protocol, address, configs, timeout_s, is_recent)
         except ProviderUnavailable as error:
             raise AuthenticationUnavailable(error.message, error.advice) from error
         except SecurityError as error:
@@ -71,22 +77,21 @@ def open_session(address: Address, configs: Mapping[str, str], timeout_s: float)
     return session
 
 
-def _session(protocol: str, address: Address, configs: Mapping[str, str], timeout_s: float) -> Session:
+def _session(protocol: str, address: Address, configs: Mapping[str, str], timeout_s: float, is_recent: bool) -> Session:
     sasl_exchange = _start_sasl(configs, address) if protocol.startswith("SASL") else None
     tls_context = _tls_context(configs) if protocol.endswith("SSL") else None
     buffer_sizes = _buffer_sizes(configs)
     deadline = Deadline(timeout_s)
     connected = _connect(_routed(address, configs), deadline, buffer_sizes, tls_context)
-    lifetime_ms = 0
     try:
         if tls_context:
             _start_tls(cast("ssl.SSLSocket", connected), address, deadline)
         if sasl_exchange:
-            lifetime_ms = _authenticate(connected, configs, sasl_exchange, address, deadline)
+            return _authenticate(connected, configs, sasl_exchange, address, deadline, is_recent=is_recent)
     except BaseException:
         connected.close()
         raise
-    return Session(connected, lifetime_ms)
+    return Session(connected)
 
 
 def _routed(address: Address, configs: Mapping[str, str]) -> Address:
@@ -243,8 +248,9 @@ def _authenticate(
     sasl_exchange: "SaslExchange",
     address: Address,
     deadline: Deadline,
-) -> int:
-    """Authenticate with SASL, and return the session lifetime in ms (0: unlimited)."""
+    *,
+    is_recent: bool,
+) -> Session:
     from kcli_protocol.messages.sasl_authenticate import SaslAuthenticateRequest, SaslAuthenticateResponse
     from kcli_protocol.messages.sasl_handshake import SaslHandshakeRequest, SaslHandshakeResponse
 
@@ -252,12 +258,12 @@ def _authenticate(
     broker = f"{address[0]}:{address[1]}"
     name = client_id(configs)
     lifetime_ms = 0
+    versions = None
     try:
-        _, versions = frames.decode_first_api_versions(
-            _exchange(
-                connected=connected, deadline=deadline, key=ApiKey.API_VERSIONS, version=0, client_id=name, body=b""
+        if not is_recent:
+            _, versions = frames.decode_first_api_versions(
+                exchange(connected, deadline, ApiKey.API_VERSIONS, 0, name, b"")
             )
-        )
         handshake_request = SaslHandshakeRequest(mechanism)
         handshake: SaslHandshakeResponse = request(
             connected=connected,
@@ -276,7 +282,7 @@ def _authenticate(
                 f"enabled mechanisms are [{', '.join(handshake.mechanisms)}]",
             )
         # From version 1 on (Kafka 2.2), brokers return the session lifetime.
-        version = min(1, versions.get(ApiKey.SASL_AUTHENTICATE, (0, 0))[1])
+        version = 1 if versions is None else min(1, versions.get(ApiKey.SASL_AUTHENTICATE, (0, 0))[1])
         start_s = time.monotonic()
         auth_bytes = next(conversation)  # this may request a token or a ticket
         deadline.postpone(time.monotonic() - start_s)
@@ -295,7 +301,7 @@ def _authenticate(
             lifetime_ms = response.session_lifetime_ms
             auth_bytes = conversation.send(response.auth_bytes)
     except StopIteration:
-        return lifetime_ms
+        return Session(connected, lifetime_ms, versions)
     except TimeoutError as error:
         raise Unreachable(f"The broker at {broker} did not answer the SASL handshake in time") from error
     except OSError as error:
@@ -311,11 +317,11 @@ def _authenticate(
 
 def request(connected: socket.socket, deadline: Deadline, key: int, version: int, client_id: str, message: Any) -> Any:
     """Send one request on a new connection and return its response. Raises Malformed, ConnectionError."""
-    response = _exchange(connected, deadline, key, version, client_id, api.encode_request(key, version, message))
+    response = exchange(connected, deadline, key, version, client_id, api.encode_request(key, version, message))
     return api.decode_response(key, version, response)
 
 
-def _exchange(
+def exchange(
     connected: socket.socket, deadline: Deadline, key: int, version: int, client_id: str, body: Buffer
 ) -> bytes:
     """Send the body of a request and return the body of its response."""

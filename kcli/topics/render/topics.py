@@ -106,9 +106,14 @@ def _ids_if_known(brokers: tuple[int, ...] | None) -> str:
 def created(topic: CreatedTopic, configs: Mapping[str, str], *, dry_run: bool) -> str:
     if not dry_run:
         return f"Created topic {topic.name}.\n"
-    partitions = count_of(topic.partitions, "partition")
+    partitions = count_of(topic.partitions, "partition") if topic.partitions > 0 else "default number of partitions"
+    factor = (
+        f"replication factor {topic.replication_factor}"
+        if topic.replication_factor > 0
+        else "default replication factor"
+    )
     lines = "".join(f"  {name}={value}{_with_unit(name, value)}\n" for name, value in configs.items())
-    return f"Would create topic {topic.name}: {partitions}, replication factor {topic.replication_factor}.\n{lines}"
+    return f"Would create topic {topic.name}: {partitions}, {factor}.\n{lines}"
 
 
 def _with_unit(name: str, value: str) -> str:
@@ -132,8 +137,8 @@ def created_data(topic: CreatedTopic) -> dict[str, object]:
     return {
         "topic": topic.name,
         "id": None if topic.id == ZERO_ID else topic.id,
-        "partitionCount": topic.partitions,
-        "replicationFactor": topic.replication_factor,
+        "partitionCount": topic.partitions if topic.partitions > 0 else None,
+        "replicationFactor": topic.replication_factor if topic.replication_factor > 0 else None,
     }
 
 

@@ -48,6 +48,10 @@ class Observer:
         """Return the response to a request, or None to close the connection."""
         return forward()
 
+    def ready_connections(self, pid, poll):
+        """Return the connections to serve next. `poll` returns those on which the command has sent something."""
+        return poll()
+
     def on_prompt(self):
         """Called when the command waits at a confirmation prompt."""
 
@@ -73,6 +77,12 @@ class Site:
         ]
         self.cluster = self.clusters[0]
         self._running = []
+
+    def close(self):
+        for listener in self._listeners:
+            listener.close()
+        self.loop.bury()
+        self.loop.close()
 
     def wait(self, coroutine):
         return self.loop.run_until_complete(coroutine)
@@ -162,11 +172,14 @@ class _Command:
                 if prompt := PROMPT.search(output):
                     self._observer.on_prompt()
                     os.write(terminal, f"{CONTEXT if prompt[1] else 'y'}\n".encode())
-            self.accept_waiting()
-            for client in ready:
+            for client in self._observer.ready_connections(self.pid, self._poll):
                 if client in self._connections:
                     with CLOCK.serving():
                         self._receive(client)
+
+    def _poll(self):
+        self.accept_waiting()
+        return select.select(self._connections, [], [], 0)[0]
 
     def accept_waiting(self):
         while waiting := select.select(self._listeners, [], [], 0)[0]:

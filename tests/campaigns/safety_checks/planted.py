@@ -49,8 +49,8 @@ PINNED_CLUSTER = (
     ),
     GuardBug(
         name="producer-connections-are-not-identified",
-        file="kcli/client/pipeline/broker_connection.py",
-        old="if pin and pin.cluster_id and not is_identified:",
+        file="kcli/client/pipeline/handshake.py",
+        old="if pin and pin.cluster_id and not checked:",
         new="if False:",
         harm="records go to the cluster that has taken a broker's address",
         tests=(PIN_TESTS,),
@@ -174,8 +174,8 @@ PROTECTION = (
     GuardBug(
         name="admin-requests-skip-the-guard",
         file="kcli/client/admin/broker_connections.py",
-        old="        self._approve([request])\n",
-        new="",
+        old="        self._approve(requests)\n        deadline = self._deadline_after(self.request_ms)",
+        new="        deadline = self._deadline_after(self.request_ms)",
         harm="a read-only cluster gets changes",
         tests=(REQUEST_TESTS,),
     ),

@@ -93,6 +93,13 @@ class GroupsWorld:
     def _called(self, method: str) -> None:
         raise NotImplementedError
 
+    def look_up_offsets(self, lookups):
+        results = {}
+        for time in dict.fromkeys(time for _, time in lookups):
+            positions = self.list_offsets(dict(lookup for lookup in lookups if lookup[1] == time))
+            results |= {(partition, time): position for partition, position in positions.items()}
+        return results
+
     def list_offsets(
         self, times: Mapping[TopicPartition, int], *, committed_only: bool = False
     ) -> Mapping[TopicPartition, LogPosition | BrokerError]:

@@ -2,12 +2,14 @@
 
 import threading
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from typing import TypeVar
 
 from kcli.client.transport import parallel
 from kcli.command_line.progress import ProgressLine
 from kcli.errors import Failure, few_of
 
+MAX_SESSIONS = 32  # each is a process of ssh
 Result = TypeVar("Result")
 
 
@@ -41,7 +43,7 @@ def on_each_host(
     with lock:
         show_progress()
     try:
-        results = parallel.run_all({host: lambda host=host: work_on(host) for host in hosts})  # type: ignore[misc]
+        results = parallel.run_all({host: partial(work_on, host) for host in hosts}, MAX_SESSIONS)
     finally:
         progress.clear()
     return {host: results[host] for host in hosts}

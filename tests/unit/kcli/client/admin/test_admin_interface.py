@@ -1,23 +1,19 @@
-"""KafkaAdmin has the parameters and the default values of the Admin interface. mypy checks the types."""
+"""KafkaAdmin finds its methods at run time, so this test checks them in place of mypy."""
 
 import inspect
-from typing import Any
 
 import pytest
 
-from kcli.client.admin import admin_interface, kafka_admin
+from kcli.client.admin import Admin, KafkaAdmin
+from kcli.client.connection import Connection
 
-KEPT = {"within", "pause", "fail_over_quota"}  # implemented by the connection itself
-CALLS = [name for name, value in vars(admin_interface.Admin).items() if inspect.isfunction(value) and name[0] != "_"]
-
-
-def parameters_of(of: Any) -> list[tuple[str, Any, Any]]:
-    return [
-        (parameter.name, parameter.kind, parameter.default) for parameter in inspect.signature(of).parameters.values()
-    ][1:]
+METHODS = sorted(name for interface in Admin.__bases__ for name in vars(interface) if not name.startswith("_"))
 
 
-@pytest.mark.parametrize("call", sorted({*CALLS} - KEPT))
-def test_kafka_admin_methods_have_the_same_parameters_as_the_admin_interface(call: str) -> None:
-    function = vars(kafka_admin.KafkaAdmin)[call].load_function()
-    assert (function.__name__, parameters_of(function)) == (call, parameters_of(getattr(admin_interface.Admin, call)))
+@pytest.mark.parametrize("name", METHODS)
+def test_a_method_has_the_parameters_and_types_of_the_interface(name: str) -> None:
+    function = getattr(KafkaAdmin(Connection((), {})), name).func
+    declared = inspect.signature(getattr(Admin, name), locals=function.__globals__, eval_str=True)
+    implemented = inspect.signature(function, eval_str=True)
+    assert [*implemented.parameters.values()][1:] == [*declared.parameters.values()][1:]
+    assert implemented.return_annotation == declared.return_annotation

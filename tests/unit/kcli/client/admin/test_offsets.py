@@ -74,7 +74,7 @@ def test_timestamp_lookups_are_batched_to_fit_the_tiered_storage_queue() -> None
     ):
         assert kafka.list_offsets(dict.fromkeys(partitions, 1000)) == dict.fromkeys(partitions, LogPosition(5, -1, 7))
     requests = [request for name, _, request in leader.requests if name == "ListOffsets"]
-    assert [len(request.topics[0].partitions) for request in requests] == [50, 20, 50, 20, 10]
+    assert [len(request.topics[0].partitions) for request in requests] == [50, 50, 10, 40, 10]
 
 
 def test_list_offsets_returns_a_result_or_error_for_each_partition() -> None:

@@ -21,9 +21,9 @@ from kcli.client.pipeline.broker_connection import (
     BrokerVersions,
     Malformed,
     monotonic_ms,
-    open_connection,
 )
 from kcli.client.pipeline.encoding import RecordChunk
+from kcli.client.pipeline.handshake import open_connection
 from kcli.client.pipeline.meter import CLIENT, Meter
 from kcli.client.pipeline.network import Network
 from kcli.errors import BrokerError, Failure, Unreachable

@@ -7,7 +7,7 @@ import pytest
 
 from kcli.client.admin import metrics_listener
 from kcli.client.admin.blocking_connection import BlockingConnection, Ports
-from kcli.client.pipeline.broker_connection import open_connection
+from kcli.client.pipeline.handshake import open_connection
 from kcli.client.transport import sockets
 from kcli.client.transport.deadlines import in_seconds
 from kcli.errors import Unreachable

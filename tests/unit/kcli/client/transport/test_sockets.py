@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 
 from kcli.client.admin.blocking_connection import BlockingConnection, Ports
-from kcli.client.pipeline.broker_connection import open_connection
+from kcli.client.pipeline.handshake import open_connection
 from kcli.client.transport import sockets
 from kcli.client.transport.deadlines import Deadline, receive
 from kcli.errors import ConfigurationError, HungUp, Unreachable

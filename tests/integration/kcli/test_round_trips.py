@@ -1,0 +1,110 @@
+"""The sequential round trips of commands, which determine their run time on a distant cluster.
+
+No time is measured. A simulated cluster responds only when all threads of the command wait, and then to all requests
+together: that is one round trip. The handshakes of TCP are not counted.
+"""
+
+import json
+import math
+import os
+import socket
+from contextlib import suppress
+from pathlib import Path
+
+import pytest
+
+from kcli.client.admin import broker_cache
+from tests.campaigns.interrupted_changes.cluster import Cluster, Layout
+from tests.campaigns.interrupted_changes.site import CLUSTER_IDS, Observer, Site
+
+pytestmark = [pytest.mark.long, pytest.mark.skipif(not Path("/proc/self/task").exists(), reason="needs /proc")]
+
+# The numbers of brokers, partitions and groups. A request looks up timestamps in at most 50 partitions.
+SIZES = {"small": (2, 4, 2), "large": (6, 330, 30)}
+BUDGETS = {
+    "topics --list": 2,
+    "topics list --sizes": 9,
+    "log-dirs --describe": 4,
+    "broker-api-versions": 3,
+    "get-offsets --time 1000000000000": 6,
+    "lag group-0 --interval 0": 15,
+    "lag --interval 0": 13,
+    "consumer-groups --describe --all-groups": 11,
+    "consumer-groups --reset-offsets --all-groups --all-topics --to-offset 1 --execute": 18,
+    "doctor": 27,
+    "reassign balance": 15,
+    "reassign-partitions --generate --topics-to-move-json-file topics.json --broker-list 0,1": 6,
+    "reassign-partitions --execute --reassignment-json-file plan.json --throttle 50000000": 17,
+}
+
+
+class RoundTrips(Observer):
+    def __init__(self):
+        self.rounds = []  # the names of the requests in each
+
+    def ready_connections(self, pid, poll):
+        if not is_waiting(pid):
+            os.sched_yield()
+            return []
+        connections = poll()
+        if any(map(has_request, connections)):
+            self.rounds.append(set())
+        return connections
+
+    def on_request(self, request, forward):
+        self.rounds[-1].add(request.name)
+        return forward()
+
+
+def has_request(connection):
+    with suppress(ConnectionError):
+        return bool(connection.recv(1, socket.MSG_PEEK))
+    return False
+
+
+def is_waiting(pid):
+    """Whether all threads sleep. A status counts context switches, so two equal ones show that nothing ran between."""
+    try:
+        first, second = ([path.read_text() for path in Path(f"/proc/{pid}/task").glob("*/status")] for _ in range(2))
+    except (FileNotFoundError, ProcessLookupError):  # a thread has just ended
+        return False
+    return first == second and all("State:\tS" in status for status in first)
+
+
+class SpreadCoordinators(Cluster):
+    def config(self, node):
+        return f"{super().config(node)}offsets.topic.num.partitions={self.layout.brokers}\n"
+
+
+@pytest.fixture(scope="module", params=SIZES)
+def site(request, tmp_path_factory):
+    brokers, partitions, groups = SIZES[request.param]
+    directory = tmp_path_factory.mktemp("site")
+    moves = [{"topic": "orders", "partition": index, "replicas": [(index + 1) % brokers]} for index in range(brokers)]
+    (directory / "plan.json").write_text(json.dumps({"version": 1, "partitions": moves}))
+    (directory / "topics.json").write_text(json.dumps({"version": 1, "topics": [{"topic": "orders"}]}))
+    (directory / "records").write_text("".join(f"{number}\tvalue\n" for number in range(100)))
+    site = Site(Layout(brokers), directory, SpreadCoordinators, CLUSTER_IDS[:1])
+    group_options = " ".join(f"--group group-{number}" for number in range(groups))
+    for line in (
+        f"context set simulated -b {site.address}",
+        f"topics --create --topic orders --replica-assignment {','.join(map(str, range(brokers)))}",
+        f"topics --create --topic events --partitions {partitions}",
+        f"consumer-groups --reset-offsets {group_options} --topic orders --to-earliest --execute",
+        "console-producer --topic orders --reader-property parse.key=true < records",
+    ):
+        site.require([line], directory)
+        site.pass_time(1)
+    yield site
+    site.close()
+
+
+@pytest.mark.parametrize(("line", "budget"), BUDGETS.items())
+def test_a_command_has_the_same_budget_on_a_small_and_on_a_large_cluster(site, line, budget, monkeypatch):
+    observer = RoundTrips()
+    monkeypatch.setattr(broker_cache, "MAX_AGE_S", math.inf)  # a slow machine must not add lookups
+    result = site.run(line, site.directory, observer)
+    assert result.code in (0, 2), result.output  # 2: doctor has findings
+    assert len(observer.rounds) <= budget, ", ".join(
+        "+".join(sorted(names)) or "handshake" for names in observer.rounds
+    )

@@ -1,0 +1,111 @@
+"""What the admin client saves on a distant cluster, and what happens if its memory is wrong."""
+
+import threading
+
+import pytest
+
+from kcli.client.admin import broker_cache
+from kcli.client.model import TopicPartition
+from kcli.client.model.results import successes
+from kcli.errors import Unreachable
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.messages import list_offsets, metadata
+from kcli_protocol.messages.api_versions import ApiVersion, ApiVersionsResponse
+from kcli_protocol.messages.describe_log_dirs import DescribeLogDirsResponse
+from kcli_protocol.special_timestamps import LATEST
+from tests.support.fake_brokers.log_broker import LogCluster
+from tests.support.fake_brokers.scripted import HANG_UP, ScriptedBroker
+from tests.support.fake_brokers.scripted_admin import admin
+
+PARTITION = TopicPartition("t", 0)
+PLAIN = {
+    "security.protocol": "SASL_PLAINTEXT",
+    "sasl.mechanism": "PLAIN",
+    "sasl.jaas.config": 'PlainLoginModule required username="ann" password="secret";',
+}
+
+
+def names(broker):
+    return [name for name, _, _ in broker.requests]
+
+
+def cluster_of(*brokers, leader=0):
+    partition = metadata.MetadataResponsePartition(partition_index=0, leader_id=leader)
+    return metadata.MetadataResponse(
+        brokers=[metadata.MetadataResponseBroker(node, *broker.address) for node, broker in enumerate(brokers)],
+        topics=[metadata.MetadataResponseTopic(name="t", partitions=[partition])],
+    )
+
+
+def end_at(offset, error=0):
+    partition = list_offsets.ListOffsetsPartitionResponse(0, error, offset=offset)
+    return list_offsets.ListOffsetsResponse(topics=[list_offsets.ListOffsetsTopicResponse("t", [partition])])
+
+
+def test_a_leader_is_looked_up_again_only_when_the_lookup_is_old():
+    with LogCluster({"t": 1}) as cluster, admin(cluster.nodes[0]) as kafka:
+        kafka.list_offsets({PARTITION: LATEST})
+        cluster.nodes[0].requests.clear()
+        kafka.list_offsets({PARTITION: LATEST})
+        kafka.pause(broker_cache.MAX_AGE_S)
+        kafka.list_offsets({PARTITION: LATEST})
+    assert names(cluster.nodes[0]) == ["ListOffsets", "Metadata", "ListOffsets"]
+
+
+@pytest.mark.parametrize(
+    "failure", [end_at(-1, ErrorCode.NOT_LEADER_OR_FOLLOWER), end_at(-1, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION), HANG_UP]
+)
+def test_a_request_that_fails_at_the_remembered_leader_goes_to_the_new_one(failure):
+    leader = 0
+    with (
+        ScriptedBroker({"ListOffsets": lambda _: failure if leader else end_at(5)}) as old,
+        ScriptedBroker({"ListOffsets": end_at(7)}) as new,
+        ScriptedBroker({"Metadata": lambda _: cluster_of(old, new, leader=leader)}) as bootstrap,
+        admin(bootstrap) as kafka,
+    ):
+        assert kafka.list_offsets({PARTITION: LATEST})[PARTITION].offset == 5
+        leader = 1
+        assert kafka.list_offsets({PARTITION: LATEST})[PARTITION].offset == 7
+
+
+def test_failing_brokers_are_awaited_together_and_cost_only_their_results():
+    meeting = threading.Barrier(2)
+
+    def hang_up_together(request):
+        meeting.wait(60)
+        return HANG_UP
+
+    with (
+        ScriptedBroker({"DescribeLogDirs": hang_up_together}) as failing,
+        ScriptedBroker({"DescribeLogDirs": DescribeLogDirsResponse()}) as healthy,
+        ScriptedBroker({"Metadata": cluster_of(failing, failing, healthy)}) as bootstrap,
+        admin(bootstrap) as kafka,
+    ):
+        results = kafka.describe_log_dirs(range(5))
+    assert successes(results) == {2: ()}
+    assert [broker for broker in results if isinstance(results[broker], Unreachable)] == [0, 1, 3, 4]
+    assert names(bootstrap) == ["ApiVersions", "Metadata"]
+
+
+@pytest.mark.parametrize("configs", [{}, PLAIN])
+@pytest.mark.parametrize("checks_clients", [False, True])
+def test_a_connection_sends_api_versions_once(configs, checks_clients):
+    with (
+        LogCluster({"t": 2}, nodes=2, checks_clients=checks_clients, session_ms=3_600_000) as cluster,
+        admin(cluster.nodes[0], configs=configs) as kafka,
+    ):
+        kafka.list_offsets({TopicPartition("t", 1): LATEST})
+    assert [names(node).count("ApiVersions") for node in cluster.nodes] == [1, 1]
+
+
+def test_an_older_broker_in_a_newer_cluster_gets_the_first_version_of_api_versions():
+    rejection = bytes.fromhex("0000000a 00000000 0023 00000000")  # UNSUPPORTED_VERSION, in version 0
+    responses = iter([rejection, ApiVersionsResponse(api_keys=[ApiVersion(3, 0, 9)])])
+    with (
+        LogCluster({}, nodes=2, checks_clients=True) as cluster,
+        ScriptedBroker({"ApiVersions": lambda _: next(responses)}) as older,
+        admin(cluster.nodes[0]) as kafka,
+    ):
+        cluster.advertised[1] = older.address
+        assert kafka.api_versions([1]) == {1: {3: (0, 9)}}
+    assert [version for _, version, _ in older.requests] == [5, 0]
