@@ -39,6 +39,10 @@ class Failure(Exception):
         self.command = command
         self.stdout = False  # Kafka prints failures with such a prefix on standard output
 
+    def __reduce__(self) -> tuple[object, ...]:
+        """Let a child process pickle any subclass, whatever the parameters of its constructor are."""
+        return Exception.__new__, (type(self), *self.args), self.__dict__
+
     @property
     def original_message(self) -> str:
         """Return the message that the exception was created with, without any context that callers added later."""

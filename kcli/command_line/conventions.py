@@ -39,6 +39,8 @@ ISO_DURATION_METAVAR = "PnDTnHnMnS"
 SIZE_METAVAR = "BYTES"
 # This option takes records per second: 5000/s, 20k.
 RECORD_RATE = "--throughput"
+# These options take a number of records: 10k, 1.5M.
+RECORD_COUNTS = ("--num-records", "--warmup-records", "--messages")
 # For this option, a duration means that long ago: 1h means -1h.
 SINCE = "--since"
 

@@ -30,6 +30,7 @@ class Positional(NamedTuple):
     action_option    the option whose choices are the command's actions: `leader-election preferred`
     default_action   the action of a line that has only this word: `topics orders`
     is_typed_once    Kafka's tool rejects a repeated option, so it takes several values only as plain words
+    is_list          the option takes several words as a comma-separated list, unless `explain_surplus` has advice
     may_be_action    after an action, another action's name is a value
     explain_surplus  returns advice for several words, if the option takes only one
     """
@@ -41,6 +42,7 @@ class Positional(NamedTuple):
     action_option: str | None = None
     default_action: str | None = None
     is_typed_once: bool = False
+    is_list: bool = False
     may_be_action: bool = False
     explain_surplus: Callable[[Sequence[str]], str | None] | None = None
 

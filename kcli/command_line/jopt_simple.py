@@ -51,12 +51,14 @@ class Parser:
         self.given = GivenOptions(ctx.info_name, args)
         self._command = declared(ctx)
         self._path = ctx.command_path
+        self._is_nested = ctx.parent is not None and ctx.parent.info_name in conventions.NESTED_COMMANDS
         self._by_spelling = options_by_spelling(ctx)
 
     def parse(self) -> list[str]:
         """Return the line in click's unambiguous form, with its default action. Raises Failure."""
         normalized = self.normalize() + self._default_action()
-        if (purpose := self._command.kafka.purpose) and not self.given.arguments and not normalized:
+        is_empty = not (self.given.arguments or normalized or self._is_nested)
+        if (purpose := self._command.kafka.purpose) and is_empty:
             advice = f"Try '{self._path} list', or '{self._path} --help'." if "list" in self._command.actions else None
             raise UsageError(purpose, advice)
         return normalized
@@ -98,6 +100,8 @@ class Parser:
         if spelled in by_spelling:
             return by_spelling[spelled]
         matches = {option for name, option in by_spelling.items() if name.startswith(spelled)}
+        if spelled in self._command.spellings.hints:  # a later option does not take over a spelling that has a hint
+            matches = {option for option in matches if option.opts[0] not in self._command.spellings.later}
         if not (matches and self._command.abbreviations):
             raise UnknownWord(f"{spelled.lstrip('-')} is not a recognized option", None, f"option {spelled}")
         later = {**conventions.LATER_OPTIONS, **self._command.spellings.later}

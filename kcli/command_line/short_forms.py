@@ -118,7 +118,9 @@ def option_values(
         return None
     if words[1:] and not option.multiple:
         hint = positional.explain_surplus(words) if positional.explain_surplus else None
-        advice = f"'{words[0]}' is the value of {name}, which takes only one."
+        if positional.is_list and not hint:
+            return [*values, (option, ",".join(words))]
+        advice = f"'{words[0]}' is the value of {name}{'' if positional.is_list else ', which takes only one'}."
         raise UsageError(f"'{words[1]}' is not a valid argument here", f"{advice} {hint}" if hint else advice)
     return [*values, *((option, word) for word in words)]
 
@@ -145,7 +147,7 @@ def plain_value(option: click.Option, value: str) -> str:
         if conventions.SINCE in option.opts:
             quantities.parse_duration_ms(value)
             return f"-{value}"
-        if conventions.RECORD_RATE in option.opts:
+        if conventions.RECORD_RATE in option.opts or (option.opts[0] in conventions.RECORD_COUNTS and "/" not in value):
             return quantities.plain_record_rate(value)
     except ValueError:
         return value

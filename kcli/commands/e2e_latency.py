@@ -1,6 +1,6 @@
 """kcli e2e-latency: send records one by one, and measure the time until each is read (bin/kafka-e2e-latency.sh)."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import NamedTuple
 
 import click
@@ -9,19 +9,31 @@ from kcli import guard
 from kcli.client.connection import Connection
 from kcli.client.model import NewTopic
 from kcli.client.pipeline.client_configs import FetchConfig, ProducerConfig
-from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
-from kcli.command_line import options, suggestions
+from kcli.client.pipeline.stop_signals import stop_on_signals
+from kcli.command_line import options
 from kcli.command_line.options import INT, GivenOptions
-from kcli.errors import Failure, UsageError
-from kcli.perf import create_topic, disk_check, json_results, limit_options, progress, render
+from kcli.errors import UsageError
+from kcli.perf import (
+    disk_check,
+    json_results,
+    limit_options,
+    progress,
+    render,
+    render_summary,
+    reporting,
+    target_topics,
+)
 from kcli.perf.disk_use import Writing
 from kcli.perf.latency_run import LatencyResult, LatencyRun, RecordShape
 from kcli.perf.limits import Limits, with_checks
+from kcli.perf.payloads import RECORD_BYTES
+from kcli.presentation import Presentation
 from kcli.printing import print_message, print_result
 from kcli.report import Report
 from kcli.waits import Wait
 
 REPORT_INTERVAL = 1000  # records
+RECORDS = 1000
 PARTITIONS = REPLICAS = 1
 NAMES = ("bootstrap-server", "topic", "num-records", "producer-acks", "record-size", "command-config")
 POSITIONAL = (
@@ -29,6 +41,7 @@ POSITIONAL = (
     f"arguments instead: {', '.join(f'--{name}' for name in NAMES)}"
 )
 EXAMPLES = """
+    kcli e2e-latency lat --num-records 10k
     kcli e2e-latency --topic lat --num-records 10000 --producer-acks all --record-size 100
     kcli e2e-latency --topic lat --num-records 1000 --producer-acks 1 --record-size 100 --output json
 """
@@ -47,36 +60,31 @@ class LatencyRequest(NamedTuple):
     record_header_size: int
 
 
-class Tool(options.Tool):
-    """The e2e-latency command, which also accepts Kafka's deprecated positional arguments."""
-
-    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        if args and not args[0].startswith("-"):
-            args = self._to_named_options(args)
-        return super().parse_args(ctx, args)
-
-    def _to_named_options(self, args: Sequence[str]) -> list[str]:
-        words = list(args)
-        first_option = next((index for index, word in enumerate(words) if word.startswith("--")), len(words))
-        words, rest = words[:first_option], words[first_option:]
-        if len(words) not in (len(NAMES) - 1, len(NAMES)):
-            raise UsageError(
-                f"Invalid number of arguments. Expected {len(NAMES) - 1} or {len(NAMES)} positional arguments, but got "
-                f"{len(words)}. Usage: {' '.join(NAMES[:-1])} [optional] {NAMES[-1]}"
-            )
-        if "json" in rest:
-            print_message(POSITIONAL)
-        else:
-            print_result(POSITIONAL)
-        return [part for name, word in zip(NAMES, words, strict=False) for part in (f"--{name}", word)] + rest
+def name_positional_arguments(args: list[str]) -> list[str]:
+    """Rewrite Kafka's deprecated positional arguments as options. One plain word is the topic of a short form."""
+    if not args[1:] or any(word.startswith("-") for word in args[:2]):
+        return args
+    words = list(args)
+    first_option = next((index for index, word in enumerate(words) if word.startswith("--")), len(words))
+    words, rest = words[:first_option], words[first_option:]
+    if len(words) not in (len(NAMES) - 1, len(NAMES)):
+        raise UsageError(
+            f"Invalid number of arguments. Expected {len(NAMES) - 1} or {len(NAMES)} positional arguments, but got "
+            f"{len(words)}. Usage: {' '.join(NAMES[:-1])} [optional] {NAMES[-1]}"
+        )
+    if "json" in rest:
+        print_message(POSITIONAL)
+    else:
+        print_result(POSITIONAL)
+    return [part for name, word in zip(NAMES, words, strict=False) for part in (f"--{name}", word)] + rest
 
 
 def check_options(given_options: GivenOptions) -> None:
     """Check the options against the usage rules of Kafka's tool, in the same order."""
-    given_options.need(
-        "topic", "duration" if given_options.has("duration") else "num-records", "producer-acks", "record-size"
-    )
-    if given_options.values("producer-acks")[-1] not in ("1", "all"):
+    if not given_options.presentation.is_short_form:
+        length = "duration" if given_options.has("duration") else "num-records"
+        given_options.need("topic", length, "producer-acks", "record-size")
+    if not {*given_options.values("producer-acks")} <= {"1", "all"}:
         raise UsageError(
             "Invalid value for --producer-acks. Latency testing requires synchronous acknowledgement. Please use '1' "
             "or 'all'."
@@ -105,29 +113,55 @@ def _number_option(name: str, unit: str, meaning: str) -> Callable[[Callable[...
     return click.option(name, cls=options.OptionalValue, bare="0", type=INT, metavar=unit, default=0, help=meaning)
 
 
-@click.command(cls=Tool, check=check_options, examples=EXAMPLES, kafka=options.KafkaTool(purpose=PURPOSE))
+@click.command(
+    cls=options.Tool,
+    spellings=options.Spellings(rewrite=name_positional_arguments),
+    check=check_options,
+    positional=options.Positional("--topic"),
+    examples=EXAMPLES,
+    kafka=options.KafkaTool(purpose=PURPOSE),
+)
 @click.option(
     "--topic",
     metavar="TOPIC",
     shell_complete=options.topic_names,
-    help="The topic; it is created if it does not exist.",
+    default=target_topics.DEFAULT_TOPIC,
+    help=f"The topic; it is created if it does not exist. Default: {target_topics.DEFAULT_TOPIC}.",
 )
-@click.option("--num-records", type=INT, metavar="N", help="How many records to send.")
+@click.option("--num-records", type=INT, metavar="N", help=f"How many records to send. Default: {RECORDS}.")
 @limit_options.limits("the latency")
-@click.option("--producer-acks", metavar="ACKS", help="1 or all.")
-@click.option("--record-size", type=INT, metavar="BYTES", help="The size of the values.")
+@click.option("--producer-acks", metavar="ACKS", default="all", help="1 or all. Default: all.")
+@click.option(
+    "--record-size",
+    type=INT,
+    metavar="BYTES",
+    default=RECORD_BYTES,
+    help=f"The size of the values. Default: {RECORD_BYTES}.",
+)
 @_number_option("--record-key-size", "BYTES", "The size of the keys. Default: no key.")
 @_number_option("--num-headers", "N", "The number of headers. Default: 0.")
 @_number_option("--record-header-key-size", "BYTES", "The size of each header key.")
 @_number_option("--record-header-size", "BYTES", "The size of each header value; -1: null.")
 @options.connection(opened=False)
+@options.yes
 @options.output
+@options.presented
 @options.gathered(limits=Limits, request=LatencyRequest)
-def command(connection: Connection, producer_acks: str, request: LatencyRequest, limits: Limits) -> Report:
-    """Measure end-to-end latency by producing and consuming one record at a time."""
+def command(
+    connection: Connection,
+    producer_acks: str,
+    request: LatencyRequest,
+    limits: Limits,
+    yes: bool,
+    presentation: Presentation,
+) -> Report:
+    """Measure end-to-end latency by producing and consuming one record at a time.
+
+    In Kafka's syntax, --topic, --num-records, --producer-acks and --record-size have no defaults.
+    """
     _check_numbers(request)
     topic = request.topic
-    num_records = limits.record_count(request.num_records)
+    num_records = limits.record_count(request.num_records, RECORDS)
     configs = dict(connection.configs) | {"acks": producer_acks, "linger.ms": "0", "fetch.max.wait.ms": "0"}
     configs["auto.offset.reset"] = "latest"
     producer = ProducerConfig.of(configs)
@@ -139,21 +173,21 @@ def command(connection: Connection, producer_acks: str, request: LatencyRequest,
         request.record_header_key_size,
         request.record_header_size,
     )
-    text = options.output_format() == "text"
-
-    bar = progress.ProgressBar(num_records)
+    bar = progress.ProgressBar(presentation)
 
     def print_latency(index: int, latency_ns: int) -> None:
-        if text and index % REPORT_INTERVAL == 0:
+        if presentation.is_text and presentation.has_kafka_notices and index % REPORT_INTERVAL == 0:
             print_result(f"{index}\t{render.plain_double(latency_ns / 1000.0 / 1000.0)}")
 
     connection = connection._replace(configs=configs)
+    if presentation.is_terminal_view:
+        target_topics.confirm_test_records(connection, [topic], yes=yes)
     guard.approve_change(connection)
     message = (
         f'Topic "{topic}" does not exist. Will create topic with {PARTITIONS} partition(s) and replication factor '
         f"= {REPLICAS}"
     )
-    create_topic.create_if_missing(
+    target_topics.create_if_missing(
         connection, NewTopic(topic, PARTITIONS, REPLICAS), lambda: print_message(message, on_stdout=True)
     )
     # A run with --duration sends one record at a time, too slowly to need the disk space check.
@@ -165,19 +199,22 @@ def command(connection: Connection, producer_acks: str, request: LatencyRequest,
     with stop_on_signals(), Wait("the records to be produced and consumed"):
         run = LatencyRun(topic, shape, connection, producer, fetch, on_latency=print_latency, notice=bar.warn)
         result = run.run(num_records, limits.duration_ms)
-    return _report(result, request, limits, connection)
+    return _report(result, request, limits, connection, presentation)
 
 
-def _report(run: LatencyResult, request: LatencyRequest, limits: Limits, connection: Connection) -> Report:
+def _report(
+    run: LatencyResult, request: LatencyRequest, limits: Limits, connection: Connection, presentation: Presentation
+) -> Report:
     requested = request.num_records
-    records = run.latencies.records
-    failures = list[str]()
-    if isinstance(run.stopped, Failure):
-        failures.append(suggestions.failure_text(run.stopped))
+    stats = run.stats
+    records = stats.records
+    failures = [*reporting.failures(run.stopped)]
     if run.stopped and requested and records < requested:
         failures.append(f"{requested - records} of {requested} records were not read back.")
-    text = render.latency_summary(run.latencies, run.total_ns) if records else ""
-    code = run.stopped.exit_code if isinstance(run.stopped, Stopped) else 0
-    data = json_results.latency_result(run, request._asdict() | limits.run_data, connection.configs)
-    checks = limits.check(run.latencies, records, records * request.record_size, run.elapsed_ms)
-    return with_checks(Report(text, data, tuple(failures), exit_code=code), checks)
+    if presentation.is_terminal_view:
+        text = render_summary.summary({"Topic": request.topic}, "Read back", stats, None, "end to end")
+    else:
+        text = render.latency_summary(stats.latencies, run.total_ns) if records else ""
+    data = json_results.latency_result(stats, request._asdict() | limits.run_data, connection.configs)
+    checks = limits.check(stats.latencies, records, stats.bytes, stats.elapsed_ms)
+    return with_checks(Report(text, data, tuple(failures), exit_code=reporting.signal_exit_code(run.stopped)), checks)

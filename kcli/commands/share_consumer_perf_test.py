@@ -10,18 +10,20 @@ import click
 from kcli import guard
 from kcli.client.connection import Connection
 from kcli.client.consumer.shares.share_configs import ShareConfig
-from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
+from kcli.client.pipeline.stop_signals import stop_on_signals
 from kcli.clock import wall_clock_ms
-from kcli.command_line import options, suggestions
+from kcli.command_line import options
 from kcli.command_line.options import INT, GivenOptions
-from kcli.errors import Failure, UsageError
-from kcli.perf import json_results, perf_consumers, render, share_consumer_run
+from kcli.errors import UsageError
+from kcli.perf import json_results, perf_consumers, render, render_summary, reporting, share_consumer_run
 from kcli.perf.hints import explain_record_count
 from kcli.perf.java_dates import format_local_time
 from kcli.perf.kafka_metrics import share_metrics
 from kcli.perf.limits import Limits, with_checks
 from kcli.perf.model import StatsWindow
 from kcli.perf.perf_consumers import ConsumerOptions
+from kcli.perf.target_topics import DEFAULT_TOPIC
+from kcli.presentation import Presentation
 from kcli.printing import print_message, print_result
 from kcli.report import Report
 
@@ -39,7 +41,7 @@ PURPOSE = "This tool is used to verify the share consumer performance."
 class SharePerfRequest(NamedTuple):
     """The options of `kcli share-consumer-perf-test`."""
 
-    topic: str
+    topic: str | None
     group: str
     threads: int
     show_consumer_stats: bool
@@ -48,7 +50,8 @@ class SharePerfRequest(NamedTuple):
 
 def check_options(given: GivenOptions) -> None:
     """Apply Kafka's usage checks, in Kafka's order."""
-    given.need("topic")
+    if not given.presentation.is_short_form:
+        given.need("topic")
     perf_consumers.check_records(given)
     perf_consumers.warn_of_deprecated_options(given)
 
@@ -80,8 +83,9 @@ def check_options(given: GivenOptions) -> None:
     "Print the consumers' network metrics.", "Also print a row for each interval of each consumer."
 )
 @options.output
+@options.presented
 @options.gathered(limits=Limits, shared=ConsumerOptions, request=SharePerfRequest)
-def command(request: SharePerfRequest) -> Report:
+def command(request: SharePerfRequest, presentation: Presentation) -> Report:
     """Consume in a share group as fast as possible, and report the throughput."""
     records = perf_consumers.record_count(request.shared)
     _check_numbers(request)
@@ -89,18 +93,18 @@ def command(request: SharePerfRequest) -> Report:
     config = ShareConfig.of(connection.configs, request.group)
     # Report an invalid --date-format before the run.
     format_local_time(wall_clock_ms(), request.shared.date_format)
-    text = options.output_format() == "text"
-    if text and not request.shared.hide_header:
+    if presentation.is_text and not request.shared.hide_header:
         print_result(render.SHARED)
 
     def print_interval(index: int, interval: StatsWindow, count: int, size: int) -> None:
-        if request.shared.show_detailed_stats and text:
-            times = perf_consumers.start_and_end(interval.elapsed_ms, request.shared.date_format)
+        if request.shared.show_detailed_stats and presentation.is_text:
+            start_ms = wall_clock_ms() - interval.elapsed_ms
+            times = perf_consumers.start_and_end(start_ms, interval.elapsed_ms, request.shared.date_format)
             row = render.shared(size, count, interval.elapsed_ms, (size - interval.bytes, count - interval.records))
             print_result(f"{times}, {row} for share consumer {index + 1}")
 
     task = share_consumer_run.ShareConsumerTask(
-        topic=request.topic,
+        topic=DEFAULT_TOPIC if request.topic is None else request.topic,
         records=records,
         timeout_ms=request.shared.timeout,
         interval_ms=request.shared.reporting_interval,
@@ -141,7 +145,7 @@ def _report(
 ) -> Report:
     records, size = (sum(getattr(consumer, name) for consumer in run.consumers) for name in ("records", "bytes"))
     text = ""
-    times = perf_consumers.start_and_end(run.elapsed_ms, request.shared.date_format)
+    times = perf_consumers.start_and_end(run.started_ms, run.elapsed_ms, request.shared.date_format)
     if request.show_consumer_stats:
         for number, consumer in enumerate(run.consumers, 1):
             row = f"{times}, {render.shared(consumer.bytes, consumer.records, run.elapsed_ms)}"
@@ -156,15 +160,25 @@ def _report(
         text += render.metrics(metrics_of_consumer)
         measured |= metrics_of_consumer
     options_used = {
-        "topic": request.topic,
+        "topic": task.topic,
         "group": request.group,
         "threads": request.threads,
         **perf_consumers.run_data(request.shared),
     }
     data = json_results.share_consumer_result(run, options_used, connection.configs) | json_results.metrics(measured)
-    failures = (suggestions.failure_text(run.stopped),) if isinstance(run.stopped, Failure) else ()
-    code = run.stopped.exit_code if isinstance(run.stopped, Stopped) else 0
-    failed = perf_consumers.is_incomplete(request.shared, records, run.elapsed_ms)
-    checks = request.shared.limits.check(run.waits, records, size, run.elapsed_ms)
-    notice = perf_consumers.idle_notice(request.shared, run.last_record_ms, run.elapsed_ms)
-    return with_checks(Report(text, data, failures=failures, failed=failed, exit_code=code, advice=notice), checks)
+    report = Report(
+        text,
+        data,
+        reporting.failures(run.stopped),
+        failed=records < task.records and (run.timed_out or not records),
+        exit_code=reporting.signal_exit_code(run.stopped),
+        advice=_idle_notice(run),
+    )
+    return with_checks(report, request.shared.limits.check(run.waits, records, size, run.elapsed_ms))
+
+
+def _idle_notice(run: share_consumer_run.ShareConsumersResult) -> str | None:
+    if run.idle_ms:
+        return f"The results leave out the last {render_summary.duration(run.idle_ms)}, in which no records arrived."
+    has_waited_in_vain = run.consumers and not (run.waits.records or run.timed_out or run.stopped)
+    return perf_consumers.NO_RECORDS if has_waited_in_vain else None

@@ -45,7 +45,7 @@ def load(
     if allows_stdin and path == "-":
         name = "/dev/stdin"
         # Of the output of `reassign generate`, the last part is the plan.
-        _, _, text = _read_limited(sys.stdin.buffer, name, MAX_BYTES, advice).rpartition(HEADINGS[0].encode())
+        _, _, text = read_limited(sys.stdin.buffer, name, MAX_BYTES, advice).rpartition(HEADINGS[0].encode())
     else:
         name = path
         text = read_bytes(path, MAX_BYTES, advice)
@@ -105,12 +105,12 @@ def read_bytes(path: str, max_bytes: int, advice: str) -> bytes:
     """Read a file of at most `max_bytes` bytes. Raises ConfigurationError if it cannot be read, or is larger."""
     try:
         with open(path, "rb") as file:
-            return _read_limited(file, path, max_bytes, advice)
+            return read_limited(file, path, max_bytes, advice)
     except OSError as error:
         raise ConfigurationError(f"Unable to read file {path}", f"{error.strerror}.") from error
 
 
-def _read_limited(file: BinaryIO, name: str, max_bytes: int, advice: str) -> bytes:
+def read_limited(file: BinaryIO, name: str, max_bytes: int, advice: str) -> bytes:
     data = file.read(max_bytes + 1)
     if len(data) > max_bytes:
         raise ConfigurationError(f"{name} is larger than {max_bytes >> 20} MB", f"Is it the right file? {advice}")

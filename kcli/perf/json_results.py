@@ -7,19 +7,24 @@ import math
 import time
 from collections.abc import Mapping
 from datetime import UTC, datetime
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from kcli.client.connection.properties import HIDDEN, SECRET, hide_url_passwords
 from kcli.perf import hdr_histogram
 from kcli.perf.client_option import KAFKA_PYTHON
-from kcli.perf.consumer_run import ConsumerResult
-from kcli.perf.latency_run import LatencyResult
 from kcli.perf.machine import machine, versions
-from kcli.perf.model import MB, SHARES, Latencies, StatsWindow, per_second
-from kcli.perf.producer_run import ProducerResult
-from kcli.perf.share_consumer_run import ShareConsumersResult
+from kcli.perf.model import MB, SHARES, Latencies, RunStats, StatsWindow, per_second
+
+if TYPE_CHECKING:  # each tool imports only its own client
+    from kcli.perf.share_consumer_run import ShareConsumersResult
 
 SHARE_NAMES = ("p50", "p95", "p99", "p999")
+# The field with the percentiles of each kind of latency, and the field with its histogram.
+LATENCY_FIELDS = {
+    "latency_ms": "histogram",
+    "corrected_latency_ms": "corrected_histogram",
+    "end_to_end_ms": "end_to_end_histogram",
+}
 COUNTS = ("start_ms", "elapsed_ms", "records", "bytes")
 
 
@@ -62,7 +67,22 @@ def rates(records: int, size: int, elapsed_ms: float) -> dict[str, float | int |
 
 
 def histogram(latencies: Latencies) -> dict[str, Any]:
-    return {"unit": "us", "hdr": hdr_histogram.encoded(sorted(latencies.counts.items()))}
+    """Encode all latencies. HdrHistogram has no negative values, so `negative_hdr` has their absolute values."""
+    counts = latencies.counts.items()
+    data = {"unit": "us", "hdr": hdr_histogram.encoded((us, count) for us, count in counts if us >= 0)}
+    if negative := [(-us, count) for us, count in counts if us < 0]:
+        data["negative_hdr"] = hdr_histogram.encoded(negative)
+    return data
+
+
+def period(stats: RunStats) -> dict[str, Any]:
+    """The throughput of a run or of its steady state, and the kinds of latency that it has measured."""
+    data: dict[str, Any] = rates(stats.records, stats.bytes, stats.elapsed_ms)
+    kinds = (stats.latencies, stats.from_due, stats.end_to_end)
+    for (summary_field, histogram_field), latencies in zip(LATENCY_FIELDS.items(), kinds, strict=True):
+        if latencies.records or latencies is stats.latencies:
+            data |= {summary_field: latency_data(latencies), histogram_field: histogram(latencies)}
+    return data
 
 
 def configs(texts: Mapping[str, str]) -> dict[str, str]:
@@ -88,7 +108,7 @@ def machine_data(client: object = None) -> dict[str, Any]:
     }
 
 
-def latency_result(run: LatencyResult, options: Mapping[str, object], client: Mapping[str, str]) -> dict[str, Any]:
+def latency_result(run: RunStats, options: Mapping[str, object], client: Mapping[str, str]) -> dict[str, Any]:
     """The result of e2e-latency."""
     return {
         **machine_data(),
@@ -102,52 +122,8 @@ def latency_result(run: LatencyResult, options: Mapping[str, object], client: Ma
     }
 
 
-def producer_result(run: ProducerResult, options: Mapping[str, object], client: Mapping[str, str]) -> dict[str, Any]:
-    """The result of producer-perf-test, with the options of the run and the configs of its `client`."""
-    stats = run.stats
-    return {
-        "tool": "producer-perf-test",
-        **machine_data(options.get("client")),
-        "run": dict(options),
-        "client": configs(client),
-        "started_ms": run.started_ms,
-        **rates(stats.latencies.records, stats.bytes, run.elapsed_ms),
-        "failed": run.failed,
-        "latency_ms": latency_data(stats.latencies),
-        "corrected_latency_ms": latency_data(run.latencies_from_due) if run.latencies_from_due is not None else None,
-        "steady": None
-        if run.steady is None
-        else {
-            **rates(run.steady.latencies.records, run.steady.bytes, run.steady_elapsed_ms),
-            "latency_ms": latency_data(run.steady.latencies),
-        },
-        "series": series(stats.windows),
-        "histogram": histogram(stats.latencies),
-        "corrected_histogram": histogram(run.latencies_from_due) if run.latencies_from_due is not None else None,
-    }
-
-
-def consumer_result(run: ConsumerResult, options: Mapping[str, object], client: Mapping[str, str]) -> dict[str, Any]:
-    """The result of consumer-perf-test, with the options of the run and the configs of its `client`."""
-    return {
-        "tool": "consumer-perf-test",
-        **machine_data(options.get("client")),
-        "run": dict(options),
-        "client": configs(client),
-        "started_ms": run.started_ms,
-        **rates(run.records, run.bytes, run.elapsed_ms),
-        "batches": run.batches,
-        "measured": "count" if run.count_only else "records",
-        "joined_ms": round(run.joined_ms, 3),
-        "timed_out": run.timed_out,
-        "series": [{name: window[name] for name in COUNTS} for window in series(run.windows)],
-        "latency_ms": latency_data(run.waits),
-        "histogram": histogram(run.waits),
-    }
-
-
 def share_consumer_result(
-    run: ShareConsumersResult, options: Mapping[str, object], client: Mapping[str, str]
+    run: "ShareConsumersResult", options: Mapping[str, object], client: Mapping[str, str]
 ) -> dict[str, Any]:
     """The result of share-consumer-perf-test, with the options of the run and the configs of its `client`."""
     records, size = (

@@ -1,6 +1,5 @@
 """Measures end-to-end latency: each record is read back before the next one is sent."""
 
-import random
 import time
 from collections.abc import Callable
 from math import inf
@@ -8,20 +7,20 @@ from typing import NamedTuple
 
 from kcli.client.connection import Connection
 from kcli.client.consumer.fetcher import Fetcher
-from kcli.client.model import TopicPartition
 from kcli.client.pipeline.client_configs import FetchConfig, NetworkConfig, ProducerConfig
 from kcli.client.pipeline.encoding import Headers
 from kcli.client.pipeline.network import Network
 from kcli.client.producer.producer import Producer
 from kcli.client.producer.sender import FailedRecords
 from kcli.errors import Failure
-from kcli.perf.model import Latencies
+from kcli.perf.log_offsets import fetcher_at_end
+from kcli.perf.model import RunStats
+from kcli.perf.payloads import new_run_id, random_letters
 from kcli.perf.producer_run import wait_for_topics
+from kcli.perf.workers import load_libraries
 from kcli_protocol.records.batch import Record
-from kcli_protocol.special_timestamps import LATEST
 
 READ_TIMEOUT_MS = 60_000.0  # how long to wait for a record
-_LETTERS = bytes(65 + value % 26 for value in range(256))
 
 
 class RecordShape(NamedTuple):
@@ -35,9 +34,8 @@ class RecordShape(NamedTuple):
 
 
 class LatencyResult(NamedTuple):
-    latencies: Latencies
+    stats: RunStats
     total_ns: int
-    elapsed_ms: float
     stopped: BaseException | None
 
 
@@ -62,7 +60,10 @@ class LatencyRun:
         self._fetch = fetch
         self._on_latency = on_latency
         self._notice = notice
-        self._rng = random.Random(0)
+        # With the same letters, two runs on one topic could mistake each other's records for their own.
+        seed = int.from_bytes(new_run_id())
+        sizes = {shape.value, shape.key, shape.header_key, max(shape.header_value, 0)}
+        self._payloads = {size: random_letters(size, seed=seed + size) for size in sizes}
         self._failed: list[str] = []
 
     def run(self, count: int, duration_ms: float = inf) -> LatencyResult:
@@ -70,7 +71,6 @@ class LatencyRun:
 
         Raises Failure if it cannot start; later errors are in the result.
         """
-        latencies = Latencies()
         total_ns = 0
         stopped: BaseException | None = None
         network_configs = NetworkConfig.of(self._connection.configs)
@@ -83,28 +83,21 @@ class LatencyRun:
                 connection_loop.start()
                 wait_for_topics(connection_loop, [self._topic])
             producer = Producer(network, self._configs, failed=self._on_failed)
-            fetcher = Fetcher(reader_network, self._fetch)
-            partitions = [
-                TopicPartition(self._topic, index) for index in reader_network.topology.topics[self._topic].leaders
-            ]
-            fetcher.assign(
-                {
-                    partition: position.offset
-                    for partition, position in fetcher.look_up_offsets(dict.fromkeys(partitions, LATEST)).items()
-                }
-            )
-            start_ms = network.now_ms()
+            fetcher = fetcher_at_end(reader_network, self._fetch, self._topic)
+            load_libraries(encodes=True, decodes=True)
+            stats = RunStats(network.now_ms(), inf)
             try:
                 for index in range(count):
                     latency_ns = self._send_and_read_back(reader_network, producer, fetcher)
                     total_ns += latency_ns
-                    latencies.add(latency_ns / 1e6, 1)
+                    stats.add(latency_ns / 1e6, 1, self._shape.value)
                     self._on_latency(index, latency_ns)
-                    if network.now_ms() - start_ms >= duration_ms:
+                    if network.now_ms() - stats.start_ms >= duration_ms:
                         break
             except (Failure, KeyboardInterrupt) as error:
                 stopped = error
-            return LatencyResult(latencies, total_ns, network.now_ms() - start_ms, stopped)
+            stats.finish(network.now_ms())
+            return LatencyResult(stats, total_ns, stopped)
 
     def _send_and_read_back(self, reader_network: Network, producer: Producer, fetcher: Fetcher) -> int:
         key, value, headers = self._new_record()
@@ -137,7 +130,7 @@ class LatencyRun:
         return self._letters(shape.key) if shape.key else None, self._letters(shape.value), headers
 
     def _letters(self, size: int) -> bytes:
-        return self._rng.randbytes(size).translate(_LETTERS)
+        return self._payloads[size].values(0, 1)[0]
 
     def _check(self, records: list[Record], expected: tuple[bytes | None, bytes, Headers]) -> None:
         record = records[0]

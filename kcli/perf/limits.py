@@ -21,8 +21,8 @@ class Rate(NamedTuple):
     amount: float
     unit: str = RECORDS_PER_S
 
-    def records_per_s(self, record_size: int) -> float:
-        return self.amount / record_size if self.unit == BYTES_PER_S else self.amount
+    def records_per_s(self, record_size: float) -> float:
+        return self.amount / max(record_size, 1) if self.unit == BYTES_PER_S else self.amount
 
 
 class CheckedLimit(NamedTuple):

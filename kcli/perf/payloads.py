@@ -10,6 +10,7 @@ in this way, so they are drawn before the run, for as many records as can be dra
 repeat, and the keys continue with other random numbers.
 """
 
+import os
 import random
 from collections.abc import Callable, Sequence
 from pathlib import Path
@@ -20,7 +21,9 @@ from kcli.errors import ConfigurationError, Failure
 from kcli.perf.java_random import SplittableRandom
 from kcli.perf.plan import split_payloads
 
-POOL_BYTES = 1 << 16
+RECORD_BYTES = 1000
+RUN_ID_BYTES = 4
+POOL_BYTES = 1 << 20
 WIDE_POOL_BYTES = 1 << 24
 # The values that are generated before a run.
 PREPARED_BYTES = 1 << 20
@@ -59,6 +62,11 @@ class Payloads(NamedTuple):
         return RecordChunk(values, keys, [headers] * len(values) if headers else ())
 
 
+def new_run_id() -> bytes:
+    """Return a random id, which tells a run's result and records from those of other runs."""
+    return os.urandom(RUN_ID_BYTES)
+
+
 def random_letters(size: int, largest: int = 0, *, seed: int = 0, wide: bool = False) -> Payloads:
     """Payloads of `size` random letters, or of a uniformly random size from `size` to `largest`.
 
@@ -66,14 +74,13 @@ def random_letters(size: int, largest: int = 0, *, seed: int = 0, wide: bool = F
     """
     rng = random.Random(seed)
     max_size = max(size, largest)
-    size_of_pool = (WIDE_POOL_BYTES if wide else POOL_BYTES) + max_size
+    last_start = (WIDE_POOL_BYTES if wide else POOL_BYTES) - 1
+    size_of_pool = last_start + max_size
     random_bytes = rng.randbytes(min(size_of_pool, WIDE_POOL_BYTES)).translate(_LETTERS)
     pool = (random_bytes * -(-size_of_pool // len(random_bytes)))[:size_of_pool]  # codecs do not look back this far
 
     def starts(count: int) -> Sequence[int]:
-        if wide:
-            return [start & WIDE_POOL_BYTES - 1 for start in memoryview(rng.randbytes(4 * count)).cast("I")]
-        return memoryview(rng.randbytes(2 * count)).cast("H").tolist()
+        return [start & last_start for start in memoryview(rng.randbytes(4 * count)).cast("I")]
 
     def slices(first: int, count: int) -> list[bytes]:
         return [pool[start : start + size] for start in starts(count)]

@@ -6,26 +6,28 @@ from typing import NamedTuple
 import click
 
 from kcli.client.connection import Connection
-from kcli.clock import wall_clock_ms
 from kcli.command_line import options
 from kcli.command_line.options import INT, LONG, Decorator, GivenOptions, together
 from kcli.errors import UsageError
 from kcli.perf import limit_options
 from kcli.perf.java_dates import format_local_time
 from kcli.perf.limits import ENDLESS, Limits
-from kcli.text.units import format_duration
+from kcli.perf.model import INTERVAL_MS
+from kcli.perf.target_topics import DEFAULT_TOPIC
 
 FETCH_BYTES = 1 << 20
 TIMEOUT_MS = 10_000
-INTERVAL_MS = 5000
-# A wait for records at the end of a run is reported if it is longer than both of these.
-IDLE_SHARE = 0.1
-MIN_IDLE_MS = 500.0
+NO_RECORDS = "No records arrived during the run."
 DATE_FORMAT = "yyyy-MM-dd HH:mm:ss:SSS"
 
-topic = click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="The topic to consume from.")
+topic = click.option(
+    "--topic",
+    metavar="TOPIC",
+    shell_complete=options.topic_names,
+    help=f"The topic to consume from. Default in short forms: {DEFAULT_TOPIC}.",
+)
 records = together(
-    click.option("--num-records", type=LONG, metavar="N", help="The number of records to consume."),
+    click.option("--num-records", type=LONG, metavar="N", help="The number of records to consume, such as 10k."),
     click.option("--messages", type=LONG, metavar="N", help="Deprecated: --num-records."),
     limit_options.limits("the poll latency"),
 )
@@ -94,13 +96,13 @@ def reporting_options(metrics: str, details: str) -> Decorator:
     )
 
 
-def check_records(parsed: GivenOptions) -> None:
+def check_records(parsed: GivenOptions, *, is_optional: bool = False) -> None:
     """Raise UsageError unless exactly one of --num-records and --messages is given.
 
-    With --duration, both may be omitted.
+    With --duration or `is_optional`, both may be omitted.
     """
     counts = parsed.has("messages") + parsed.has("num-records")
-    if counts > 1 or not (counts or parsed.has("duration")):
+    if counts > 1 or not (counts or is_optional or parsed.has("duration")):
         advice = None if counts else "Add --num-records N, or --duration 60s."
         raise UsageError("Exactly one of the following arguments is required: [messages], [num-records]", advice)
 
@@ -126,22 +128,7 @@ def check_numbers(shared: ConsumerOptions) -> None:
 
 def record_count(shared: ConsumerOptions) -> int:
     """Return the number of records to consume."""
-    return shared.limits.record_count(shared.messages if shared.num_records is None else shared.num_records)
-
-
-def is_incomplete(shared: ConsumerOptions, records: int, elapsed_ms: float) -> bool:
-    """Whether the run consumed fewer records than requested, and either ended before --duration or consumed none."""
-    return records < record_count(shared) and (elapsed_ms < shared.limits.duration_ms or not records)
-
-
-def idle_notice(shared: ConsumerOptions, last_record_ms: float, elapsed_ms: float) -> str | None:
-    """Return a notice if the run spent the end of its --duration waiting for records, which lowers its rate."""
-    if not last_record_ms and elapsed_ms >= shared.limits.duration_ms:
-        return "No records arrived during the run."
-    idle_ms = elapsed_ms - last_record_ms
-    if elapsed_ms < shared.limits.duration_ms or idle_ms < max(IDLE_SHARE * elapsed_ms, MIN_IDLE_MS):
-        return None
-    return f"No records arrived in the last {format_duration(idle_ms / 1000)} of the run. The results include it."
+    return shared.limits.record_count(shared.messages if shared.num_records is None else shared.num_records, ENDLESS)
 
 
 def run_data(shared: ConsumerOptions) -> dict[str, float | None]:
@@ -161,10 +148,8 @@ def with_buffer_size(configs: Mapping[str, str], size: int | None) -> dict[str, 
     return dict(configs) if size is None else {**configs, "receive.buffer.bytes": str(size)}
 
 
-def start_and_end(elapsed_ms: float, date_format: str) -> str:
-    """Format the start and end times of an interval that lasted `elapsed_ms` and ends now."""
-    end_ms = wall_clock_ms()
-    return f"{format_local_time(end_ms - elapsed_ms, date_format)}, {format_local_time(end_ms, date_format)}"
+def start_and_end(start_ms: float, elapsed_ms: float, date_format: str) -> str:
+    return f"{format_local_time(start_ms, date_format)}, {format_local_time(start_ms + elapsed_ms, date_format)}"
 
 
 def timeout_warning(timeout_ms: int) -> str:

@@ -1,7 +1,8 @@
 """Performance tests: the pace of a producer, payloads from a file, and the share of each of several producers."""
 
-import re
 from math import ceil, inf
+
+from kcli.text.patterns import compile_pattern
 
 MIN_PAUSE_MS = 2.0  # of a throttled producer, as in Kafka's tool
 
@@ -42,7 +43,7 @@ class Pace:
 
 def split_payloads(text: str, delimiter: str) -> list[str]:
     """Split `text` as Java's Scanner does, which ignores delimiters at the start and at the end. Raises re.error."""
-    pattern, payloads, position = re.compile(delimiter), list[str](), 0
+    pattern, payloads, position = compile_pattern(delimiter), list[str](), 0
     while True:
         if skipped := pattern.match(text, position):
             position = skipped.end()

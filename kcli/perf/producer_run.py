@@ -4,30 +4,29 @@ The latency of a record is the time from passing it to the producer until its ba
 At a fixed rate it is also measured from the time at which the record was due, which shows a run that cannot keep up.
 """
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from math import inf
 from typing import NamedTuple
 
 from kcli.client.connection import Connection
-from kcli.client.pipeline.client_configs import NetworkConfig, ProducerConfig
+from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.pipeline.encoding import RECORD_OVERHEAD, Batch, Headers, MarkedRecords, merge_marks
-from kcli.client.pipeline.meter import CLIENT, Measurements, Meter, timing
+from kcli.client.pipeline.meter import CLIENT, Measurements, timing
 from kcli.client.pipeline.network import FOREVER_MS, Network
 from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.client.producer.partition_queue import ABANDONED
-from kcli.client.producer.producer import Producer
 from kcli.client.producer.sender import FailedRecords
 from kcli.client.producer.txn.periodic_transactions import PeriodicTransactions
 from kcli.clock import wall_clock_ms
-from kcli.command_line.kafka_scripts import is_script_call
-from kcli.errors import BrokerError, Failure, error_message, exception_class
-from kcli.perf.model import Latencies, RunStats, SentRecords, StatsWindow
+from kcli.errors import BrokerError, Failure, error_message
+from kcli.perf.model import Interval, RunListener, RunStats, Schedule, SentRecords
 from kcli.perf.payloads import Payloads
 from kcli.perf.plan import Pace
+from kcli.perf.workers import RunResult, Worker, load_libraries
 from kcli_protocol.errors import ErrorCode
-from kcli_protocol.records.batch import HEADER_SIZE, crc32c
+from kcli_protocol.records.batch import HEADER_SIZE
 
-OWN_TOPIC = "perf-test"  # the topic of runs without one; created if it is missing
+CLIENT_ID = "perf-producer-client"
 NEW_TOPIC_MS = 2_000.0  # how long a new topic may take to be in all brokers' metadata
 # How much is passed to the producer at a time: each call has a cost.
 MAX_CHUNK = 4096
@@ -44,101 +43,101 @@ class ProducerLoad(NamedTuple):
     topics: Sequence[str]
     records: int
     payloads: Payloads
+    schedule: Schedule
     throughput: float = -1.0
-    warmup: int = 0
-    interval_ms: float = 5_000
+    warmup_records: int = 0
     headers: Headers = ()
     transactional_id: str | None = None
     transaction_ms: float = 0.0  # the duration of each transaction
-    duration_ms: float = inf
+    is_metered: bool = False
 
 
 class ProducerResult(NamedTuple):
-    """The throughput and latency measured by a producer benchmark.
+    """The result of a producer benchmark.
 
-    steady           the records after the warm-up
-    steady_from_due  their latencies from the time at which they were due
-    stopped          why it ended early, if it did
-    batch_bytes      the size of the delivered batches, after compression; 0 if the client does not report it
-    client_metrics   the metrics that the client itself reports, if any; they replace `measurements`
+    sent              the records that were passed to the producer
+    failed            those that it gave up
+    unconfirmed       the records without an acknowledgement that the brokers may have stored
+    batch_bytes       the size of the delivered batches, after compression; 0 if the client does not report it
+    missing_from_log  with acks=0: the records that were counted, but by which the end offsets have not grown
     """
 
-    stats: RunStats
-    elapsed_ms: float
-    steady: RunStats | None
-    steady_elapsed_ms: float
-    latencies_from_due: Latencies | None
-    steady_from_due: Latencies
+    run: RunResult
     sent: int
     failed: int
-    started_ms: int  # since 1970
-    measurements: Measurements  # empty unless the run was metered
-    stopped: BaseException | None
-    batch_bytes: int = 0
-    client_metrics: Mapping[str, float] | None = None
+    unconfirmed: int
+    batch_bytes: int
+    missing_from_log: int = 0
+
+    @classmethod
+    def merged(cls, results: Sequence["ProducerResult"], interruption: KeyboardInterrupt | None) -> "ProducerResult":
+        return cls(
+            RunResult.merged([result.run for result in results], interruption),
+            sent=sum(result.sent for result in results),
+            failed=sum(result.failed for result in results),
+            unconfirmed=sum(result.unconfirmed for result in results),
+            batch_bytes=sum(result.batch_bytes for result in results),
+        )
 
 
 class ProducerStats:
-    """Collects the record counts and latencies of a producer benchmark, for any client library.
+    """Collects the record counts and latencies of a producer benchmark, for any client library."""
 
-    `on_window` is called with each reporting interval's statistics, and whether it is the first after the warm-up.
-    """
-
-    def __init__(
-        self,
-        load: ProducerLoad,
-        start_ms: float,
-        *,
-        on_window: Callable[[StatsWindow, bool], None],
-        notice: Callable[[str], None],
-        on_progress: Callable[[int, int, float], None] | None,
-    ) -> None:
-        self.start_ms = start_ms
+    def __init__(self, load: ProducerLoad, listener: RunListener) -> None:
         self.sent = 0
-        self.failed = 0
-        self._started_ms = wall_clock_ms()
+        self.unconfirmed = 0
+        self.batch_bytes = 0
+        self._failed = 0
         self._load = load
-        self._on_window = on_window
-        self._notice = notice
-        self._on_progress = on_progress
+        self._listener = listener
         self._pace = Pace(load.throughput)
-        self._total = RunStats(start_ms, load.interval_ms)
+        self._started_ms = 0
+        self._late_ms = 0
+        self._total = RunStats(0.0, load.schedule.interval_ms)
         self._steady: RunStats | None = None
-        self._due = Latencies() if self._pace.limited else None
-        self._steady_due = Latencies()
+        self._first_steady_record = 0
         self._reasons: set[str] = set()
         self._has_unreported_reasons = False
 
+    @property
+    def start_ms(self) -> float:
+        return self._total.start_ms
+
+    def start(self, now_ms: float, late_ms: int) -> None:
+        self._total = RunStats(now_ms, self._load.schedule.interval_ms)
+        self._started_ms = wall_clock_ms()
+        self._late_ms = late_ms
+
     def before_send(self, now_ms: float) -> None:
-        """Begin the steady state if all records of the warm-up have been sent."""
-        if self._steady is None and 0 < self._load.warmup <= self.sent:
-            self._steady = RunStats(now_ms, self._load.interval_ms)
+        """Begin the steady state if the warm-up is over."""
+        schedule = self._load.schedule
+        is_warm = 0 < self._load.warmup_records <= self.sent or now_ms - self.start_ms >= (schedule.warmup_ms or inf)
+        if is_warm and self._steady is None:
+            self._steady = RunStats(now_ms, schedule.interval_ms)
+            self._first_steady_record = self.sent
 
     def add_acknowledged(self, chunk: SentRecords, indexes: Sequence[int], time_ms: float) -> None:
         """Count the records of `chunk` that have these ascending indexes."""
-        latency = time_ms - chunk.sent_ms
         size = chunk.bytes(indexes)
-        self._total.add(latency, len(indexes), size)
-        steady = self._steady if chunk.first >= self._load.warmup else None
-        if steady:
-            steady.add(latency, len(indexes), size)
-        if self._due is not None:
-            from_due_ms = time_ms - self.start_ms - self._pace.moment_ms(chunk.first)
-            self._due.add_paced(from_due_ms, self._pace.moment_ms(1), indexes)
-            if steady:
-                self._steady_due.add_paced(from_due_ms, self._pace.moment_ms(1), indexes)
+        steady = self._steady if chunk.first >= self._first_steady_record else None
+        for stats in filter(None, (self._total, steady)):
+            stats.add(time_ms - chunk.sent_ms, len(indexes), size)
+            if self._pace.limited:
+                from_due_ms = time_ms - self.start_ms - self._pace.moment_ms(chunk.first)
+                stats.from_due.add_paced(from_due_ms, self._pace.moment_ms(1), indexes)
 
-    def add_failed(self, reason: str | None) -> None:
-        """Count a failed record, and report each distinct reason once. `reason` is None if the run was aborted."""
-        self.failed += 1
+    def add_failed(self, reason: str | None, error: int | None = None, *, may_be_in_log: bool) -> None:
+        """Count a failed record, and report each distinct reason once. `reason` is None if the run is ending anyway."""
+        self._failed += 1
+        self.unconfirmed += may_be_in_log
         if reason is None or reason in self._reasons:
             return
         if len(self._reasons) < MAX_REASONS:
             self._reasons.add(reason)
-            self._notice(reason)
+            self._listener.warn(reason, error)
         elif not self._has_unreported_reasons:
             self._has_unreported_reasons = True
-            self._notice("Further failures are not reported.")
+            self._listener.warn("Further failures are not reported.")
 
     def report(self, now_ms: float) -> None:
         """Report the progress and any completed interval.
@@ -147,140 +146,118 @@ class ProducerStats:
         """
         steady = self._steady
         is_first = steady is not None and not steady.windows
-        steady_window = steady.close_if_due(now_ms) if steady and steady.latencies.records else None
+        steady_window = steady.close_if_due(now_ms) if steady and steady.records else None
         window = self._total.close_if_due(now_ms)
         if steady_window:
-            self._on_window(steady_window, is_first)
+            self._listener.on_interval(Interval(steady_window, begins_steady_state=is_first))
         elif window and steady is None:
-            self._on_window(window, False)
-        if self._on_progress:
-            self._on_progress(self._total.latencies.records, self._total.bytes, now_ms - self.start_ms)
+            self._listener.on_interval(Interval(window))
+        self._listener.on_progress(self._total.records, self._total.bytes, now_ms - self.start_ms)
 
-    def finish(self, end_ms: float, stopped: BaseException | None) -> ProducerResult:
-        for stats in filter(None, (self._total, self._steady)):
-            stats.close(end_ms)
-        return ProducerResult(
-            stats=self._total,
-            elapsed_ms=end_ms - self.start_ms,
-            steady=self._steady,
-            steady_elapsed_ms=end_ms - self._steady.start_ms if self._steady else 0.0,
-            latencies_from_due=self._due,
-            steady_from_due=self._steady_due,
-            sent=self.sent,
-            failed=self.failed,
-            started_ms=self._started_ms,
-            measurements={},
-            stopped=stopped,
-        )
-
-
-class ProducerRun:
-    """A producer benchmark that uses kcli's built-in producer. See `ProducerStats` for the callbacks."""
-
-    def __init__(
+    def finish(
         self,
-        load: ProducerLoad,
-        connection: Connection,
-        config: ProducerConfig,
-        *,
-        on_window: Callable[[StatsWindow, bool], None],
-        notice: Callable[[str], None],
-        on_progress: Callable[[int, int, float], None] | None = None,
-        metered: bool = False,
-    ) -> None:
-        self._on_progress = on_progress
-        self._metered = metered
+        end_ms: float,
+        stopped: BaseException | None,
+        measurements: Measurements,
+        client_metrics: Mapping[str, float] | None = None,
+    ) -> ProducerResult:
+        for stats in filter(None, (self._total, self._steady)):
+            stats.finish(end_ms)
+        run = RunResult(
+            self._total, self._steady, self._started_ms, self._late_ms, stopped, measurements, client_metrics
+        )
+        return ProducerResult(run, self.sent, self._failed, self.unconfirmed, self.batch_bytes)
+
+
+def run_producer(
+    connection: Connection, config: ProducerConfig, load: ProducerLoad, worker: Worker, listener: RunListener
+) -> ProducerResult:
+    """Measure kcli's producer. Raises Failure if the run cannot start; later errors are in the result."""
+    with Network(connection, notice=listener.warn, metered=load.is_metered) as network:
+        network.start()
+        with timing(network.meter, "metadata wait"):
+            wait_for_topics(network, load.topics, create=True)
+        load_libraries(encodes=bool(load.payloads.keys or load.headers))
+        return _ProducerRun(network, config, load, listener).run(worker)
+
+
+class _ProducerRun:
+    def __init__(self, network: Network, config: ProducerConfig, load: ProducerLoad, listener: RunListener) -> None:
+        self._network = network
+        self._now = network.now_ms
+        self._meter = network.meter
         self._load = load
-        self._connection = connection
         self._config = config._replace(transactional_id=load.transactional_id)
-        self._on_window = on_window
-        self._notice = notice
-        self._pace = Pace(load.throughput)
+        self._stats = ProducerStats(load, listener)
         records_per_chunk = max(config.batch_size, CHUNK_BYTES) // (load.payloads.largest + RECORD_OVERHEAD)
         self._chunk = max(1, min(MAX_CHUNK, records_per_chunk))
-        self._batch_bytes = 0
         self._is_aborting = False
-        self._meter: Meter | None = None
         self._brokers_failure: Failure | None = None  # set when the brokers have stopped accepting records
         self._acknowledged: list[MarkedRecords] = []  # acknowledged records that have not been counted yet
-        self._acknowledged_ms = self._moment_end_ms = 0.0
+        self._acknowledged_ms = 0.0
+        self._moment_end_ms = 0.0
+        self._transactions = PeriodicTransactions(
+            network, self._config, load.transaction_ms, failed=self._on_failed, delivered=self._on_delivered
+        )
+        self._producer = self._transactions.producer
 
-    def run(self) -> ProducerResult:
-        """Run the producer benchmark and return its measurements.
-
-        Raises Failure if the benchmark cannot start; later errors are in the result.
-        """
+    def run(self, worker: Worker) -> ProducerResult:
+        late_ms = worker.wait_for_start(self._load.schedule.start_at_ms, self._network.poll)
+        self._stats.start(self._now(), late_ms)
         stopped: BaseException | None = None
-        network_configs = NetworkConfig.of(self._connection.configs)
-        with Network(self._connection, network_configs, notice=self._notice, metered=self._metered) as self._network:
-            self._network.start()
-            self._now = self._network.now_ms
-            self._meter = self._network.meter
-            with timing(self._network.meter, "metadata wait"):
-                wait_for_topics(self._network, self._load.topics, create=True)
-            crc32c(b"")  # importing it must not be measured
-            transactions = PeriodicTransactions(
-                self._network,
-                self._config,
-                self._load.transaction_ms,
-                failed=self._on_failed,
-                delivered=self._on_delivered,
-            )
-            self._stats = ProducerStats(
-                self._load, self._now(), on_window=self._on_window, notice=self._notice, on_progress=self._on_progress
-            )
-            self._last_accepted_ms = self._stats.start_ms
-            try:
-                with DeferredStop(self._network.wake) as transactions.producer.hold:
-                    self._send(transactions)
-                    sent_ms = self._now()
-                    transactions.finish()
-                if self._meter:
-                    self._meter.add(CLIENT, "flush", self._now() - sent_ms)
-            except (Failure, KeyboardInterrupt) as error:
-                stopped = error
-                transactions.producer.hold = None
-                self._is_aborting = True
-                if abort_message := transactions.abort():
-                    self._notice(abort_message)
-                self._network.wait_for_responses(STOP_TIMEOUT_MS)
-            self._count_acknowledged()
-            end_ms = self._now()
-            self._measure_end_state(transactions.producer, end_ms)
-        result = self._stats.finish(end_ms, stopped or self._brokers_failure)
-        return result._replace(measurements=self._meter.rows if self._meter else {}, batch_bytes=self._batch_bytes)
+        try:
+            with DeferredStop(self._network.wake) as stop:
+                self._producer.hold = stop
+                self._send(stop)
+                with timing(self._meter, "flush"):
+                    self._transactions.finish()
+        except (Failure, KeyboardInterrupt) as error:
+            stopped = error
+            self._abort()
+        self._count_acknowledged()
+        end_ms = self._now()
+        self._measure_end_state(end_ms)
+        return self._stats.finish(end_ms, stopped or self._brokers_failure, self._meter.rows if self._meter else {})
 
-    def _measure_end_state(self, producer: Producer, now_ms: float) -> None:
+    def _abort(self) -> None:
+        """Abort the open transaction, and wait briefly for the responses to the batches that were sent."""
+        self._producer.hold = None
+        self._is_aborting = True
+        if abort_message := self._transactions.abort():
+            self._network.notice(abort_message)
+        self._network.wait_for_responses(STOP_TIMEOUT_MS)
+        self._stats.unconfirmed += self._producer.unconfirmed_count
+
+    def _measure_end_state(self, now_ms: float) -> None:
         """Record the final buffer, connection and metadata metrics, if the run is metered."""
         if self._meter:
             buffer_memory = self._config.buffer_memory
             network = self._network
             self._meter.close()
             self._meter.add(CLIENT, "buffer-total", buffer_memory)
-            self._meter.add(CLIENT, "buffer-available", buffer_memory - producer.held_bytes)
+            self._meter.add(CLIENT, "buffer-available", buffer_memory - self._producer.held_bytes)
             self._meter.add(CLIENT, "connections", network.connection_count)
             self._meter.add(CLIENT, "in-flight", network.in_flight)
             self._meter.add(CLIENT, "metadata-age", (now_ms - network.metadata_at) / 1000)
 
     # --- sending
 
-    def _send(self, transactions: PeriodicTransactions) -> None:
+    def _send(self, stop: DeferredStop) -> None:
         load = self._load
-        pace = self._pace
+        pace = Pace(load.throughput)
         topic_index = 0
         next_ms = 0.0
-        producer = transactions.producer
-        records = pace.records_in(load.duration_ms, load.records)
-        end_ms = self._stats.start_ms + load.duration_ms
+        producer = self._producer
+        records = pace.records_in(load.schedule.duration_ms, load.records)
+        end_ms = self._stats.start_ms + load.schedule.duration_ms
         while self._stats.sent < records:
             if self._brokers_failure:
                 raise self._brokers_failure
-            if producer.hold:
-                producer.hold.check()
+            stop.check()
             now_ms = self._now()
             sent = self._stats.sent
             self._stats.before_send(now_ms)
-            limit = min(load.warmup, records) if sent < load.warmup else records
+            limit = min(load.warmup_records, records) if sent < load.warmup_records else records
             count = min(self._chunk, limit - sent)
             if pace.limited:
                 elapsed = now_ms - self._stats.start_ms
@@ -295,13 +272,13 @@ class ProducerRun:
             values = load.payloads.values(sent, count)
             sizes = list(map(len, values)) if load.payloads.size is None else load.payloads.size
             chunk = load.payloads.chunk(sent, values, load.headers)
-            transactions.before_send(now_ms)
+            self._transactions.before_send(now_ms)
             topic = load.topics[topic_index % len(load.topics)]
             producer.send_chunk(topic, chunk, mark=SentRecords(now_ms, sent, sizes))
             self._stats.sent += count
             if not pace.limited:
                 producer.reduce_backlog()
-            transactions.after_send(now_ms)
+            self._transactions.after_send(now_ms)
             topic_index += 1
             if now_ms >= end_ms:
                 return
@@ -312,8 +289,8 @@ class ProducerRun:
     # --- results
 
     def _on_delivered(self, topic: str, partition: int, batch: Batch) -> None:
-        now_ms = self._last_accepted_ms = self._now()
-        self._batch_bytes += batch.size
+        now_ms = self._now()
+        self._stats.batch_bytes += batch.size
         if self._meter:
             self._meter.delivered(topic, batch.count, batch.size, HEADER_SIZE + batch.plain_size)
         if now_ms >= self._moment_end_ms:
@@ -334,13 +311,11 @@ class ProducerRun:
     def _on_failed(self, failed: FailedRecords) -> None:
         if self._meter:
             self._meter.failed(failed.topic, len(failed.records))
-        if self._brokers_failure:
-            self._stats.failed += len(failed.records)
-            return
-        self._brokers_failure = brokers_failure(failed, self._now() - self._last_accepted_ms, self._config.delivery_ms)
-        prefix = f"{exception_class(failed.error)}: " if is_script_call() else ""
         for _, _, reason in failed.records:
-            self._stats.add_failed(None if self._is_aborting and reason == ABANDONED else prefix + reason)
+            is_expected = self._brokers_failure or (self._is_aborting and reason == ABANDONED)
+            self._stats.add_failed(None if is_expected else reason, failed.error, may_be_in_log=failed.may_be_in_log)
+        stalled_ms = self._now() - (self._acknowledged_ms or self._stats.start_ms)
+        self._brokers_failure = self._brokers_failure or brokers_failure(failed, stalled_ms, self._config.delivery_ms)
 
 
 def brokers_failure(failed: FailedRecords, stalled_ms: float, limit_ms: int) -> Failure | None:

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from decimal import ROUND_HALF_UP, Decimal
 
-from kcli.perf.model import MB, Latencies, StatsWindow, per_second
+from kcli.perf.model import MB, Latencies, RunStats, StatsWindow, per_second
 from kcli.text.units import format_size
 
 CONSUMED = (
@@ -87,6 +87,12 @@ def consumed(size: int, records: int, elapsed_ms: float, joining_ms: int) -> str
     return ", ".join(columns)
 
 
+def steady_consumed(stats: RunStats) -> str:
+    rate = decimal(per_second(stats.records, stats.elapsed_ms), 4)
+    speed = decimal(per_second(stats.bytes / MB, stats.elapsed_ms), 2)
+    return f"{stats.records} steady state records consumed, {rate} records/sec ({speed} MB/sec)."
+
+
 SHARED = "start.time, end.time, data.consumed.in.MB, MB.sec, nMsg.sec, data.consumed.in.nMsg, fetch.time.ms"
 
 
@@ -139,13 +145,21 @@ def latency_summary(latencies: Latencies, total_ns: int) -> str:
     return f"Avg latency: {decimal(average, 4)} ms\nPercentiles: 50th = {p50}, 99th = {p99}, 99.9th = {p999}\n"
 
 
-def end_to_end(latencies: Latencies) -> str:
-    """Format the summary of end-to-end latencies, for a test that both produces and consumes."""
+def end_to_end(latencies: Latencies, *, steady: bool = False) -> str:
+    """Format the summary of end-to-end latencies, in the style of the producer's."""
     p50, p95, p99, p999 = latencies.percentiles()
     return (
-        f"{latencies.records} records read end to end, {decimal(latencies.average_ms, 2)} ms avg latency, "
+        f"{latencies.records}{' steady state' if steady else ''} records read end to end, "
+        f"{decimal(latencies.average_ms, 2)} ms avg latency, "
         f"{decimal(latencies.max_us / 1000, 2)} ms max latency, {decimal(p50, 2)} ms 50th, {decimal(p95, 2)} ms 95th, "
         f"{decimal(p99, 2)} ms 99th, {decimal(p999, 2)} ms 99.9th."
+    )
+
+
+def negative_latencies(latencies: Latencies) -> str:
+    return (
+        f"{latencies.negative_count:,} of {latencies.records:,} end-to-end latencies are negative, down to "
+        f"{min(latencies.counts) / 1000:,.0f} ms. Synchronize the clocks."
     )
 
 
@@ -157,3 +171,9 @@ def compression_notice(counted_bytes: int, batch_bytes: int) -> str | None:
         f"Compression reduced the records to {batch_bytes / counted_bytes:.1%}: the brokers got only "
         f"{format_size(batch_bytes)} of {format_size(counted_bytes)}. Real records are likely to be more varied."
     )
+
+
+def missing_records(planned: int, acknowledged: int, unconfirmed: int) -> list[str]:
+    """Say how many records of a producer may be in the log without an acknowledgement, and how many are not."""
+    counts = {"not confirmed, and may have been stored": unconfirmed, "not sent": planned - acknowledged - unconfirmed}
+    return [f"{count} of {planned} records were {outcome}." for outcome, count in counts.items() if count]

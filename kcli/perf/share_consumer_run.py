@@ -18,7 +18,7 @@ from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.stop_signals import CHECK_MS
 from kcli.clock import wall_clock_ms
 from kcli.errors import Failure
-from kcli.perf.model import Latencies, StatsWindow
+from kcli.perf.model import IDLE_SHARE, Latencies, StatsWindow
 
 POLL_MS = 100.0
 JOIN_MS = 5_000.0  # the minimum time for joining the group, whatever the task's timeout is
@@ -50,6 +50,7 @@ class ShareConsumersResult(NamedTuple):
     timed_out  whether the wait for records exceeded the timeout
     stopped    what ended the run early
     waits      for each record, the time from requesting more records until it arrived
+    idle_ms    the wait after the last record, if the records ran out; it is not part of `elapsed_ms`
     """
 
     consumers: tuple[ShareConsumerResult, ...]
@@ -58,7 +59,7 @@ class ShareConsumersResult(NamedTuple):
     started_ms: int  # since 1970
     stopped: BaseException | None
     waits: Latencies
-    last_record_ms: float = 0.0
+    idle_ms: float = 0.0
 
 
 OnWindow = Callable[[int, StatsWindow, int, int], None]  # index of the consumer, interval, its records and bytes so far
@@ -89,7 +90,9 @@ class ShareConsumerRun:
         self._stop = threading.Event()
         self._timed_out = False
         self._failure: Failure | None = None
-        self._end_s = self._last_record_ms = 0.0
+        self._end_s = 0.0
+        self._last_record_s = inf
+        self._was_throttled = False
 
     def run(self) -> ShareConsumersResult:
         """Run the share consumers. An error that ends the run early is returned in the result."""
@@ -110,18 +113,21 @@ class ShareConsumerRun:
                 stopped = stopped or error
                 self._stop.set()
         elapsed = ((self._end_s or time.monotonic()) - start_s) * 1000
+        waited_ms = max(self._end_s - self._last_record_s, 0) * 1000
+        may_be_idle = sum(self._records) < self._task.records and not self._was_throttled
+        idle_ms = waited_ms if may_be_idle and (self._timed_out or waited_ms > IDLE_SHARE * elapsed) else 0.0
         results = tuple(self._results[index] for index in sorted(self._results))
         waits = Latencies()
         for consumer_waits in self._waits:
             waits.join(consumer_waits)
         return ShareConsumersResult(
             consumers=results,
-            elapsed_ms=elapsed,
+            elapsed_ms=elapsed - idle_ms,
             timed_out=self._timed_out,
             started_ms=started_ms,
             stopped=stopped or self._failure,
             waits=waits,
-            last_record_ms=self._last_record_ms,
+            idle_ms=idle_ms,
         )
 
     def _run_consumer(self, index: int) -> None:
@@ -139,6 +145,7 @@ class ShareConsumerRun:
                     bytes_read = self._read(index, reader, network)
                 finally:
                     self._end_s = max(self._end_s, time.monotonic())
+                    self._was_throttled |= network.throttled
                     reader.close()
                 if network.meter:
                     network.meter.set(CLIENT, "connections", network.connection_count)
@@ -191,7 +198,7 @@ class ShareConsumerRun:
                 last_window = (records, bytes_read)
             if deliveries:
                 last_record_ms = now_ms
-                self._last_record_ms = now_ms - start_ms
+                self._last_record_s = time.monotonic()
             elif last_record_ms + timeout_ms < now_ms < end_ms:
                 self._timed_out = True
                 break

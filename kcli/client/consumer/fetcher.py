@@ -59,6 +59,7 @@ class _PartitionState:
         "end_before_lookup",
         "epoch_starts",
         "fetched_epoch",
+        "is_at_end",
         "leader_epoch",
         "misses",
         "next_fetch",
@@ -77,6 +78,7 @@ class _PartitionState:
         self.position = start  # after the last returned record
         self.next_fetch = start  # after the data that has been fetched but not returned
         self.wait_until_ms = 0.0  # not requested before this time
+        self.is_at_end = False  # whether the last response had no records to offer
         self.misses = 0  # failures in a row
         self.reported_error = 0  # the error that has been reported to the user
         self.preferred_replica = NO_REPLICA  # the replica that the leader suggested, valid until `preferred_until_ms`
@@ -165,6 +167,15 @@ class Fetcher:
     def has_positions(self) -> bool:
         """Whether the offset to fetch from is known for at least one assigned partition."""
         return any(state.next_fetch >= 0 for state in self._partitions.values())
+
+    @property
+    def positions(self) -> dict[TopicPartition, int]:
+        return {partition: state.position for partition, state in self._partitions.items()}
+
+    @property
+    def is_at_end(self) -> bool:
+        """Whether there are assigned partitions, and the last fetch of each began at its high watermark."""
+        return bool(self._partitions) and all(state.is_at_end for state in self._partitions.values())
 
     def leaderless(self) -> list[TopicPartition]:
         """The partitions that cannot be read now, since they have no leader."""
@@ -526,6 +537,7 @@ class Fetcher:
                 continue
             state.misses = state.reported_error = 0
             state.leader_epoch = request.epoch
+            state.is_at_end = request.offset >= data.high_watermark
             if data.preferred_replica not in (NO_REPLICA, node):
                 configs = self._network.configs
                 # A fetcher that returned to the leader earlier would be sent away again, and never read anything.

@@ -3,11 +3,11 @@
 import click
 
 from kcli.command_line import options
-from kcli.commands.perf import compare_plot, max_rate, merge, sweep_mixed
+from kcli.commands.perf import compare_plot, max_rate, merge, mixed, sweep
 
 EXAMPLES = """
-    kcli perf produce first --num-records 5000000
-    kcli perf consume first --num-records 5000000
+    kcli perf produce first --num-records 10k --throughput 1MB/s
+    kcli perf consume first
     kcli perf max --p99 50ms
     kcli perf produce --num-records 5000000 --json > run1.json
     kcli perf compare run1.json run2.json
@@ -31,7 +31,7 @@ for _subcommand in (
     merge.merge,
     compare_plot.compare,
     compare_plot.plot,
-    sweep_mixed.sweep,
-    sweep_mixed.mixed,
+    sweep.sweep,
+    mixed.mixed,
 ):
     command.add_command(_subcommand)

@@ -1,11 +1,13 @@
 """kcli perf merge: one result for runs that several machines made at the same time."""
 
+import sys
+
 import click
 import orjson
 
 from kcli.command_line import options
 from kcli.commands.perf import merging
-from kcli.commands.perf.stored_results import load_result
+from kcli.commands.perf.stored_results import STDIN, load_results
 from kcli.errors import UsageError
 from kcli.report import Report
 
@@ -21,10 +23,13 @@ EXAMPLES = """
 def merge(files: tuple[str, ...]) -> Report:
     """Merge concurrent runs from several machines into one JSON result.
 
-    The files are results of producer-perf-test or consumer-perf-test. The machines' clocks must be synchronized.
+    The files are results of producer-perf-test or consumer-perf-test, which may be concatenated. Without a file, or
+    for -, it reads standard input. The machines' clocks must be synchronized.
     """
-    if len(files) < 2:
-        raise UsageError("Specify at least two result files.")
-    result = merging.merge_runs([(path, load_result(path)) for path in files])
+    paths = files or (() if sys.stdin.isatty() else (STDIN,))
+    runs = [run for path in paths for run in load_results(path)]
+    if len(runs) < 2:
+        raise UsageError("Specify at least two results, in files or on standard input.")
+    result = merging.merge_runs(runs)
     text = orjson.dumps(result, option=orjson.OPT_INDENT_2 | orjson.OPT_APPEND_NEWLINE).decode()
     return Report(text, result, advice=merging.summary(result))

@@ -12,9 +12,11 @@ from math import ceil
 from typing import Any, NamedTuple
 
 from kcli.commands.perf import render
+from kcli.commands.perf.plan import is_complete
 from kcli.errors import ConfigurationError, few_of
 from kcli.perf import hdr_histogram, json_results
 from kcli.perf.model import Latencies, StatsWindow
+from kcli.perf.render import negative_latencies
 from kcli.text.quantities import MAX_LONG
 from kcli.text.units import format_duration
 
@@ -34,11 +36,16 @@ OWN_OPTIONS = (
     "transactional.id",
     "transactional_id",
 )
+LATENCY_NAMES = {
+    "latency_ms": "latencies",
+    "corrected_latency_ms": "corrected latencies",
+    "end_to_end_ms": "end-to-end latencies",
+}
 MAX_INTERVALS = 10_000
 # The user is warned if the runs overlap for less than this fraction of the total time.
 MIN_OVERLAP = 0.8
 # The options of the runs whose values are added.
-ADDED_OPTIONS = ("num_records", "throughput", "producers", "warmup_records")
+ADDED_OPTIONS = ("num_records", "throughput", "producers", "consumers", "warmup_records")
 
 
 class _SingleRun(NamedTuple):
@@ -53,10 +60,23 @@ class _SingleRun(NamedTuple):
     elapsed_ms: float
     records: int
     bytes: int
+    run_id: str | None
+    late_ms: int
+    complete: bool
 
     @property
-    def identity(self) -> tuple[float, ...]:
-        return self.started_ms, self.elapsed_ms, self.records, self.bytes
+    def identity(self) -> tuple[object, ...]:
+        return self.run_id, self.started_ms, self.elapsed_ms, self.records, self.bytes
+
+    def data(self, first_started_ms: int) -> dict[str, Any]:
+        return {
+            "file": self.file,
+            "start_ms": self.started_ms - first_started_ms,
+            **json_results.rates(self.records, self.bytes, self.elapsed_ms),
+            "run_id": self.run_id,
+            "late_ms": self.late_ms,
+            "complete": self.complete,
+        }
 
 
 def merge_runs(runs: Sequence[NamedResult]) -> dict[str, Any]:
@@ -73,7 +93,6 @@ def merge_runs(runs: Sequence[NamedResult]) -> dict[str, Any]:
     if max(offsets_ms) < min(ends_ms):
         _, shared, _ = _regrouped(windows, [0.0, max(offsets_ms), min(ends_ms), max(ends_ms)])
         overlap = {"start_ms": shared.start_ms, **json_results.rates(shared.records, shared.bytes, shared.elapsed_ms)}
-    latencies = _joined_latencies(runs, "latency_ms", "histogram")
     merged = {
         "tool": results[0]["tool"],
         "at": max(result["at"] for result in results),
@@ -86,15 +105,16 @@ def merge_runs(runs: Sequence[NamedResult]) -> dict[str, Any]:
         "client": _common_fields([result["client"] for result in results]),
         "started_ms": started_ms,
         **json_results.rates(_total(results, "records"), _total(results, "bytes"), max(ends_ms)),
+        "late_ms": max(run.late_ms for run in single_runs),
+        "complete": all(run.complete for run in single_runs),
+        **_latency_fields(runs),
+        "steady": _steady_state(runs, started_ms),
     }
-    if latencies:
-        merged |= {"latency_ms": json_results.latency_data(latencies), "histogram": json_results.histogram(latencies)}
-    merged |= _producer_fields(runs, series) if merged["tool"] == PRODUCER else _consumer_fields(results, series)
-    entries = [
-        {"file": run.file, "start_ms": offset_ms, **json_results.rates(run.records, run.bytes, run.elapsed_ms)}
-        for run, offset_ms in zip(single_runs, offsets_ms, strict=True)
-    ]
-    cautions = _cautions(runs, merged, overlap)
+    merged |= (
+        _producer_fields(results, merged, series) if merged["tool"] == PRODUCER else _consumer_fields(results, series)
+    )
+    entries = [run.data(started_ms) for run in single_runs]
+    cautions = [*_worker_cautions(single_runs), *_cautions(runs, merged, overlap)]
     return merged | {"merged": {"runs": entries, "overlap": overlap, "cautions": cautions}}
 
 
@@ -104,6 +124,8 @@ def summary(merged: Result) -> str:
     text = f"{len(runs)} runs: {render.number(merged['records_per_s'])} records/s in {_seconds(merged)}"
     if overlap:
         text += f"; {render.number(overlap['records_per_s'])} in the {_seconds(overlap)} in which all were active"
+    if steady := merged["steady"]:
+        text += f"; {render.number(steady['records_per_s'])} after the warm-up"
     return "\n".join([f"{text}.", *(f"Warning: {caution}" for caution in cautions)])
 
 
@@ -135,7 +157,7 @@ def _single_runs(runs: Sequence[NamedResult]) -> list[_SingleRun]:
 
     Raises ConfigurationError for a duplicate run.
     """
-    by_identity: dict[tuple[float, ...], _SingleRun] = {}
+    by_identity: dict[tuple[object, ...], _SingleRun] = {}
     for name, result in runs:
         for entry in result.get("merged", {}).get("runs") or [{**result, "file": name, "start_ms": 0}]:
             started_ms = _started_ms(name, result) + round(entry["start_ms"])
@@ -146,6 +168,9 @@ def _single_runs(runs: Sequence[NamedResult]) -> list[_SingleRun]:
                 elapsed_ms=entry["elapsed_ms"],
                 records=entry["records"],
                 bytes=entry["bytes"],
+                run_id=entry.get("run_id"),
+                late_ms=entry.get("late_ms", 0),
+                complete=entry.get("complete", is_complete(result)),
             )
             if previous := by_identity.get(run.identity):
                 raise ConfigurationError(
@@ -169,7 +194,7 @@ def _started_ms(name: str, result: Result) -> int:
 
 
 def _total(results: Sequence[Result], field: str) -> int:
-    return sum(int(result[field]) for result in results)
+    return sum(int(result.get(field, 0)) for result in results)
 
 
 def _common_fields(sections: Sequence[Result]) -> dict[str, Any]:
@@ -229,17 +254,44 @@ def _regrouped(windows: Sequence[StatsWindow], edges_ms: Sequence[float]) -> lis
     return intervals
 
 
+def _steady_state(runs: Sequence[NamedResult], started_ms: int) -> dict[str, Any] | None:
+    """Merge the steady states, from the first start to the last end. Return None if a run with records has none."""
+    runs = [(name, result) for name, result in runs if result["records"]]
+    states = [result["steady"] for _, result in runs if result.get("steady")]
+    if not states or len(states) < len(runs):
+        return None
+    ends_ms = [_started_ms(name, result) - started_ms + result["elapsed_ms"] for name, result in runs]
+    start_ms = min(end_ms - state["elapsed_ms"] for end_ms, state in zip(ends_ms, states, strict=True))
+    return {
+        **json_results.rates(_total(states, "records"), _total(states, "bytes"), max(ends_ms) - start_ms),
+        "latency_ms": json_results.latency_data(Latencies()),
+        **_latency_fields([(name, result["steady"]) for name, result in runs]),
+    }
+
+
+def _latency_fields(runs: Sequence[NamedResult]) -> dict[str, Any]:
+    """Return the percentiles and the histogram of each kind of latency that can be merged."""
+    fields: dict[str, Any] = {}
+    for summary_field, histogram_field in json_results.LATENCY_FIELDS.items():
+        if latencies := _joined_latencies(runs, summary_field, histogram_field):
+            fields[summary_field] = json_results.latency_data(latencies)
+            fields[histogram_field] = json_results.histogram(latencies)
+    return fields
+
+
 def _joined_latencies(runs: Sequence[NamedResult], summary_field: str, histogram_field: str) -> Latencies | None:
     """Merge the runs' latency histograms.
 
-    Return None if a run has no histogram, since percentiles cannot be merged without one.
+    Return None if a run with records has no histogram, since percentiles cannot be merged without one.
     """
     joined = Latencies()
-    for name, result in runs:
+    for name, result in [(name, result) for name, result in runs if result["records"]] or runs:
         if not result.get(histogram_field):
             return None
         try:
             counts = hdr_histogram.decoded(result[histogram_field]["hdr"])
+            if negative := result[histogram_field].get("negative_hdr"):
+                counts += [(-us, count) for us, count in hdr_histogram.decoded(negative)]
         except ValueError as error:
             raise ConfigurationError(f"The histogram of {name} cannot be read: {error}") from error
         # The histogram rounds its values, while the average and the maximum are exact.
@@ -250,13 +302,14 @@ def _joined_latencies(runs: Sequence[NamedResult], summary_field: str, histogram
     return joined
 
 
-def _producer_fields(runs: Sequence[NamedResult], series: Sequence[Result]) -> dict[str, Any]:
-    corrected = _joined_latencies(runs, "corrected_latency_ms", "corrected_histogram")
+def _producer_fields(results: Sequence[Result], merged: Result, series: Sequence[Result]) -> dict[str, Any]:
+    # Earlier releases did not count unconfirmed records, which only an incomplete run can have.
+    is_counted = all("unconfirmed" in result or is_complete(result) for result in results)
     return {
-        "failed": _total([result for _, result in runs], "failed"),
-        "corrected_latency_ms": corrected and json_results.latency_data(corrected),
-        "corrected_histogram": corrected and json_results.histogram(corrected),
-        "steady": None,
+        "failed": _total(results, "failed"),
+        **({"unconfirmed": _total(results, "unconfirmed")} if is_counted else {}),
+        "corrected_latency_ms": merged.get("corrected_latency_ms"),
+        "corrected_histogram": merged.get("corrected_histogram"),
         "series": series,
     }
 
@@ -282,6 +335,13 @@ def _differing_options(results: Sequence[Result]) -> str:
     return ", ".join(descriptions)
 
 
+def _worker_cautions(runs: Sequence[_SingleRun]) -> list[str]:
+    cautions = []
+    if failed := [run.file for run in runs if not run.complete]:
+        cautions.append(f"The result is incomplete: {', '.join(failed)} failed or ended early.")
+    return cautions + [f"{run.file} started {format_duration(run.late_ms / 1000)} late." for run in runs if run.late_ms]
+
+
 def _cautions(runs: Sequence[NamedResult], merged: Result, overlap: Result | None) -> list[str]:
     cautions = []
     if overlap is None:
@@ -292,17 +352,26 @@ def _cautions(runs: Sequence[NamedResult], merged: Result, overlap: Result | Non
     elif overlap["elapsed_ms"] < MIN_OVERLAP * merged["elapsed_ms"]:
         cautions.append(
             f"The runs overlapped for only {overlap['elapsed_ms'] / merged['elapsed_ms']:.0%} of the time. Start them "
-            "together, with the same --duration."
+            "together, with the same --start-at and --duration."
         )
     if differing := _differing_options([result for _, result in runs]):
         cautions.append(f"The runs have different options or client configs: {differing}.")
     if old_names := [name for name, result in runs if "started_ms" not in result]:
         cautions.append(f"An earlier release wrote {', '.join(old_names)}: the start is known only to the second.")
-    for field, subject in (("latency_ms", "latencies"), ("corrected_latency_ms", "corrected latencies")):
+    for field, subject in LATENCY_NAMES.items():
         if not merged.get(field) and any(result.get(field) for _, result in runs):
             cautions.append(f"The {subject} are left out, since not every run has a histogram of them.")
     if failed_names := [name for name, result in runs if result.get("failed")]:
-        cautions.append(f"Some records of {', '.join(failed_names)} were not accepted; the latencies leave them out.")
-    if any(result.get("steady") for _, result in runs):
-        cautions.append("The result includes the records of the warm-up.")
+        cautions.append(
+            f"Some records of {', '.join(failed_names)} were not acknowledged; the latencies leave them out."
+        )
+    if not merged["steady"] and any(result.get("steady") for _, result in runs):
+        cautions.append("The steady state is left out, since not every run has one.")
+    elif merged["steady"] and "histogram" not in merged["steady"]:
+        cautions.append(
+            "The latencies of the steady state are unknown, since an earlier release stored no histogram of them."
+        )
+    end_to_end = _joined_latencies(runs, "end_to_end_ms", "end_to_end_histogram")
+    if end_to_end and end_to_end.negative_count:
+        cautions.append(negative_latencies(end_to_end))
     return cautions

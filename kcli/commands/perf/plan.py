@@ -13,6 +13,7 @@ from kcli.commands.perf.max_rate.render import CAUSES, curve_steps, is_lower_bou
 
 RATES = {"records_per_s": "records/s", "mb_per_s": "MB/s"}
 LATENCIES = {"avg": "avg", "p50": "50th", "p95": "95th", "p99": "99th", "p999": "99.9th", "max": "max"}
+LATENCY_KINDS = {"latency_ms": "latency", "corrected_latency_ms": "corrected latency", "end_to_end_ms": "end to end"}
 MIN_LATENCY_RATIO = 1.5  # below it, latencies count as equal
 MAX_SPEED_DIFFERENCE = 0.15  # the largest relative difference of the machines' CRC-32C speeds that causes no warning
 
@@ -40,12 +41,25 @@ class Comparison(NamedTuple):
     cautions: tuple[str, ...]
 
 
+def is_complete(result: Mapping[str, Any]) -> bool:
+    """Whether a run ended as planned. Results up to release 0.6 do not say, so their counts decide."""
+    planned = None if "duration_ms" in result["run"] else result["run"].get("num_records")
+    is_short = isinstance(planned, int) and result["records"] < planned
+    return bool(result.get("complete", not (is_short or result.get("failed") or result.get("timed_out"))))
+
+
 def compare_runs(first: Mapping[str, Any], second: Mapping[str, Any]) -> Comparison:
     """Compare two results of producer-perf-test or consumer-perf-test."""
     noises = [_noise(run["series"]) for run in (first, second)]
     noise = sqrt(sum(value * value for value in noises if value is not None)) if None not in noises else None
     rows = [_rate(name, first.get(field), second.get(field), noise) for field, name in RATES.items()]
-    rows += _latency_rows(first, second, {"latency_ms": "latency", "corrected_latency_ms": "corrected latency"})
+    rows += _latency_rows(first, second, LATENCY_KINDS)
+    if first.get("steady") and second.get("steady"):
+        rows.append(
+            _rate("steady records/s", first["steady"]["records_per_s"], second["steady"]["records_per_s"], noise)
+        )
+        steady_kinds = {field: f"steady {label}" for field, label in LATENCY_KINDS.items()}
+        rows += _latency_rows(first["steady"], second["steady"], steady_kinds)
     return Comparison(tuple(rows), tuple(_differences(first, second)), tuple(_cautions(first, second, noises)))
 
 
@@ -55,7 +69,7 @@ def compare_searches(first: Mapping[str, Any], second: Mapping[str, Any]) -> Com
     noise = sum(margins) if len(margins) == 2 else None
     highest = _rate("highest records/s", first["records_per_second"], second["records_per_second"], noise)
     rows = [highest._replace(verdict="") if noise is None else highest]
-    rows += _latency_rows(first, second, {"latency_ms": "latency", "end_to_end_ms": "end to end"})
+    rows += _latency_rows(first, second, LATENCY_KINDS)
     curves = [
         {step["records_per_second"]: step for step in curve_steps(search) if not is_lower_bound(step)}
         for search in (first, second)
@@ -128,7 +142,7 @@ def _latency_verdict(ratio: float | None) -> str:
 
 
 def _ratio(first: float | None, second: float | None) -> float | None:
-    return second / first if first and second is not None else None
+    return second / first if first and second is not None and min(first, second) >= 0 else None
 
 
 def _noise(series: Sequence[Mapping[str, Any]]) -> float | None:
@@ -175,5 +189,7 @@ def _cautions(first: Mapping[str, Any], second: Mapping[str, Any], noises: Seque
         cautions.append("Longer runs, or a shorter --reporting-interval, would show how much is noise.")
     for name, run in (("first", first), ("second", second)):
         if run.get("failed"):
-            cautions.append(f"In the {name} run {run['failed']} records were not sent.")
+            cautions.append(f"In the {name} run {run['failed']} records were not acknowledged.")
+        elif not is_complete(run):
+            cautions.append(f"The {name} run failed or ended early.")
     return cautions

@@ -1,5 +1,7 @@
 """Reads the results that performance tools have printed with --output json."""
 
+import json
+import sys
 from collections.abc import Iterator
 from typing import Any
 
@@ -7,6 +9,7 @@ from kcli.errors import ConfigurationError
 from kcli.files import documents
 from kcli.perf.client_option import KCLI
 
+STDIN = "-"
 MAX_TOOL = "perf max"
 TOOLS_WITH_CLIENT = ("producer-perf-test", "consumer-perf-test")
 # No count or time of a run is larger, and sums of such numbers still fit into the 64 bits of a JSON integer.
@@ -18,7 +21,40 @@ OPTION_SECTIONS = ("run", "client")
 
 def load_result(path: str) -> dict[str, Any]:
     """Read the result of a run or of a search. Raises ConfigurationError."""
-    result: dict[str, Any] = documents.load(path, "perf-result")
+    return _checked(documents.load(path, "perf-result"), path)
+
+
+def load_results(path: str) -> list[tuple[str, dict[str, Any]]]:
+    """Read the concatenated results in a file or in standard input, each with a name. Raises ConfigurationError."""
+    source = "standard input" if path == STDIN else path
+    advice = "The result of a run has a few kB."
+    if path == STDIN:
+        data = documents.read_limited(sys.stdin.buffer, source, documents.MAX_BYTES, advice)
+    else:
+        data = documents.read_bytes(path, documents.MAX_BYTES, advice)
+    parts = _split_documents(data)
+    names = [f"result {number} of {source}" for number in range(1, len(parts) + 1)] if parts[1:] else [source]
+    return [
+        (name, _checked(documents.parse(part, "perf-result", name), name))
+        for name, part in zip(names, parts, strict=True)
+    ]
+
+
+def _split_documents(data: bytes) -> list[bytes]:
+    """Split concatenated JSON documents. An invalid rest is the last part, so that parsing it explains the mistake."""
+    parts = []
+    rest = data.decode(errors="surrogateescape").lstrip()
+    while rest:
+        try:
+            _, end = json.JSONDecoder().raw_decode(rest)
+        except (ValueError, RecursionError):
+            end = len(rest)
+        parts.append(rest[:end].encode(errors="surrogateescape"))
+        rest = rest[end:].lstrip()
+    return parts or [data]
+
+
+def _checked(result: dict[str, Any], path: str) -> dict[str, Any]:
     documents.check(result, "output/perf" if result["tool"] == MAX_TOOL else f"output/{result['tool']}", path)
     for section, content in result.items():
         limit = MAX_OPTION if section in OPTION_SECTIONS else MAX_MEASURED
@@ -29,6 +65,8 @@ def load_result(path: str) -> dict[str, Any]:
                 )
     if result["tool"] in TOOLS_WITH_CLIENT:
         result["run"].setdefault("client", KCLI)  # releases up to 0.5 had no --client
+    if result["tool"] == "consumer-perf-test":  # up to 0.6, each run had one consumer
+        result["run"].setdefault("consumers", len(result["merged"]["runs"]) if "merged" in result else 1)
     return result
 
 

@@ -1,6 +1,5 @@
 """Helpers that kafka-python's producer run and consumer run share."""
 
-import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 
@@ -12,10 +11,6 @@ from kcli.client.pipeline.client_configs import NetworkConfig
 from kcli.client.pipeline.network import Network
 from kcli.errors import Failure
 from kcli.perf.producer_run import wait_for_topics
-
-
-def now_ms() -> float:
-    return time.perf_counter() * 1000
 
 
 def check_cluster(

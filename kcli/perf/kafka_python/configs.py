@@ -29,8 +29,8 @@ TEXT_CONFIGS = frozenset(
         "isolation.level", "transactional.id",
     }
 )  # fmt: skip
-# Its values are Java classes, which kafka-python cannot load.
-ASSIGNORS = "partition.assignment.strategy"
+# kafka-python has arguments with these names, but they take Python objects.
+OBJECT_CONFIGS = ("partition.assignment.strategy", "partitioner")
 
 
 def producer_arguments(connection: Connection) -> Arguments:
@@ -62,7 +62,7 @@ def _arguments(connection: Connection, client_configs: Collection[str], defaults
         for name in sorted(configs.keys() - known_configs.NO_EFFECT - AT_DEFAULT)
         if name == ROUTES or (name in client_configs and not name.startswith(CONNECTION_PREFIXES))
     }
-    if unsupported := [name for name, keyword in names.items() if keyword not in defaults or name == ASSIGNORS]:
+    if unsupported := [name for name, keyword in names.items() if keyword not in defaults or name in OBJECT_CONFIGS]:
         raise _unsupported(", ".join(unsupported))
     typed = TypedConfigs(configs)
     arguments = {keyword: _value(typed, name, defaults[keyword]) for name, keyword in names.items()}

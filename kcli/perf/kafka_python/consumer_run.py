@@ -1,90 +1,104 @@
 """A measured run of kafka-python's consumer."""
 
 import re
-from collections.abc import Callable
+from collections import Counter
+from collections.abc import Mapping
+from itertools import chain
 
+import kafka
 from kafka import ConsumerRebalanceListener, KafkaConsumer
 
 from kcli.client.connection import Connection
 from kcli.client.kafka_python import call_in_thread
-from kcli.client.pipeline.stop_signals import DeferredStop
+from kcli.client.model import TopicPartition
 from kcli.errors import Failure
-from kcli.perf.consumer_run import ConsumerResult, ConsumerStats, ConsumerTask
-from kcli.perf.kafka_python.common import check_cluster, client_metrics, errors_as_failures, now_ms
+from kcli.perf.consumer_stats import ConsumerResult, ConsumerTask, Poll, measure
+from kcli.perf.kafka_python.common import check_cluster, client_metrics, errors_as_failures
 from kcli.perf.kafka_python.configs import Arguments
-from kcli.perf.model import StatsWindow
+from kcli.perf.model import RunListener
+from kcli.perf.workers import Worker
+from kcli.text.patterns import compile_pattern
 
 CLOSE_TIMEOUT_S = 10
 LEADING_FLAGS = re.compile(r"^(\(\?[a-zA-Z]+\))+")
 
 
-class _AssignmentListener(ConsumerRebalanceListener):  # type: ignore[misc]
-    def __init__(self, stats: ConsumerStats) -> None:
-        self._stats = stats
-
-    def on_partitions_assigned(self, assigned: set[object]) -> None:
-        if assigned:
-            self._stats.on_assigned()
-
-    def on_partitions_revoked(self, revoked: set[object]) -> None:
-        """Do nothing: kafka-python commits the offsets of revoked partitions itself."""
-
-
 def run_consumer(
-    task: ConsumerTask,
-    connection: Connection,
-    arguments: Arguments,
-    *,
-    on_window: Callable[[StatsWindow, int, int, int], None],
-    notice: Callable[[str], None],
-    on_progress: Callable[[int, int, float], None],
-    metered: bool,
+    connection: Connection, arguments: Arguments, task: ConsumerTask, worker: Worker, listener: RunListener
 ) -> ConsumerResult:
     """Measure kafka-python's consumer. Raises Failure if the run cannot start; later errors are in the result."""
     selection = task.selection
     # The topic must exist, because kafka-python would let the brokers create it.
-    check_cluster(connection, [selection.topic] if selection.topic else [], create=selection.create, notice=notice)
+    check_cluster(
+        connection, [selection.topic] if selection.topic else [], create=selection.create, notice=listener.warn
+    )
     with errors_as_failures():
         consumer = KafkaConsumer(**arguments)
-    stats = ConsumerStats(task, now_ms, on_window=on_window, on_progress=on_progress)
-    stopped: BaseException | None = None
-    try:
-        with DeferredStop(wake=lambda: None) as stop, errors_as_failures():
-            _subscribe(consumer, task, stats)
-            while not stats.is_over:
-                stop.check()
-                _poll(consumer, stats)
-    except (Failure, KeyboardInterrupt) as error:
-        stopped = error
-    result = stats.finish(now_ms(), stopped)._replace(client_metrics=client_metrics(consumer) if metered else None)
-    try:
-        _commit_and_close(consumer)
-    except Failure as failure:
-        return result._replace(stopped=stopped or failure)
-    return result
+        try:
+            result = measure(_Consumer(consumer, task), task, connection, worker, listener)
+            metrics = client_metrics(consumer) if task.is_metered else None
+        finally:
+            failure = _commit_and_close(consumer)
+    return result._replace(run=result.run._replace(stopped=result.run.stopped or failure, client_metrics=metrics))
 
 
-def _subscribe(consumer: KafkaConsumer, task: ConsumerTask, stats: ConsumerStats) -> None:
-    listener = _AssignmentListener(stats)
-    if include := task.selection.include:
-        # kafka-python also accepts a topic if only the start of its name matches.
-        pattern = re.compile(f"(?:{LEADING_FLAGS.sub('', include.pattern)})$", include.flags)
-        consumer.subscribe(pattern=pattern, listener=listener)
-    else:
-        consumer.subscribe([task.selection.topic], listener=listener)
+class _Consumer(ConsumerRebalanceListener):  # type: ignore[misc]
+    """kafka-python's consumer as a MeasuredConsumer."""
+
+    def __init__(self, consumer: KafkaConsumer, task: ConsumerTask) -> None:
+        self._consumer = consumer
+        self._task = task
+        self._has_joined = False
+        if task.partitions is not None:
+            consumer.assign([kafka.TopicPartition(*partition) for partition in task.partitions])
+        elif include := task.selection.include:
+            # kafka-python also accepts a topic if only the start of its name matches.
+            pattern = compile_pattern(f"(?:{LEADING_FLAGS.sub('', include.pattern)})$", include.flags)
+            consumer.subscribe(pattern=pattern, listener=self)
+        else:
+            consumer.subscribe([task.selection.topic], listener=self)
+
+    def on_partitions_assigned(self, assigned: set[object]) -> None:
+        self._has_joined = True
+
+    def on_partitions_revoked(self, revoked: set[object]) -> None:
+        self._has_joined = False
+
+    def prepare(self, wait_ms: float) -> None:
+        """Poll, since nothing else lets kafka-python join, and put back the records that this returns."""
+        for partition, records in self._consumer.poll(timeout_ms=wait_ms).items():
+            self._consumer.seek(partition, records[0].offset)
+            self._consumer.pause(partition)
+
+    def poll(self, wait_ms: float, missing_records: int) -> Poll:
+        with errors_as_failures():
+            self._consumer.resume(*self._consumer.paused())
+            records = [*chain.from_iterable(self._consumer.poll(timeout_ms=wait_ms).values())]
+        size = sum(len(record.key or b"") + len(record.value or b"") for record in records)
+        timestamps = [record.timestamp for record in records] if self._task.measures_end_to_end else []
+        return Poll(len(records), size, Counter(timestamps))
+
+    def has_assignment(self) -> bool:
+        return self._has_joined or bool(self._consumer.assignment())
+
+    def positions(self) -> Mapping[TopicPartition, int]:
+        consumer = self._consumer
+        # Before a partition's first fetch, position() could block.
+        return {
+            TopicPartition(*partition): -1 if consumer.highwater(partition) is None else consumer.position(partition)
+            for partition in consumer.assignment()
+        }
+
+    def is_at_end(self) -> bool:
+        positions = self.positions()
+        return bool(positions) and all(
+            position == self._consumer.highwater(kafka.TopicPartition(*partition))
+            for partition, position in positions.items()
+        )
 
 
-def _poll(consumer: KafkaConsumer, stats: ConsumerStats) -> None:
-    count = 0
-    size = 0
-    for records in consumer.poll(timeout_ms=stats.wait_ms).values():
-        count += len(records)
-        size += sum(len(record.key or b"") + len(record.value or b"") for record in records)
-    stats.add_poll(count, size)
-
-
-def _commit_and_close(consumer: KafkaConsumer) -> None:
-    """Commit offsets and close the consumer. Raises Failure if the commit fails, which `close` would only log."""
+def _commit_and_close(consumer: KafkaConsumer) -> Failure | None:
+    """Commit offsets and close the consumer. Returns the failure of the commit, which `close` would only log."""
 
     def close() -> None:
         try:
@@ -96,5 +110,8 @@ def _commit_and_close(consumer: KafkaConsumer) -> None:
     try:
         with errors_as_failures():
             call_in_thread(close).result(timeout=CLOSE_TIMEOUT_S)
-    except TimeoutError as error:
-        raise Failure(f"kafka-python could not commit and leave the group in {CLOSE_TIMEOUT_S} s") from error
+    except TimeoutError:
+        return Failure(f"kafka-python could not commit and leave the group in {CLOSE_TIMEOUT_S} s")
+    except Failure as failure:
+        return failure
+    return None

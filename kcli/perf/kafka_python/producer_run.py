@@ -4,19 +4,19 @@ import time
 from collections import deque
 from collections.abc import Callable, Iterator
 from concurrent.futures import wait
-from functools import partial
 
-from kafka.errors import KafkaError, MessageSizeTooLargeError
+from kafka.errors import BrokerResponseError, KafkaError, MessageSizeTooLargeError
 
 from kcli.client.connection import Connection
 from kcli.client.kafka_python import KafkaProducer, call_in_thread
+from kcli.client.model.uncertain_errors import UNCERTAIN
 from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.client.producer.txn.periodic_transactions import ABORTED
 from kcli.errors import Failure
-from kcli.perf.kafka_python.common import check_cluster, client_metrics, error_text, errors_as_failures, now_ms
+from kcli.perf.kafka_python.common import check_cluster, client_metrics, error_text, errors_as_failures
 from kcli.perf.kafka_python.configs import Arguments
-from kcli.perf.model import SentRecords, StatsWindow
+from kcli.perf.model import RunListener, SentRecords
 from kcli.perf.plan import MIN_PAUSE_MS, Pace
 from kcli.perf.producer_run import (
     CHUNK_BYTES,
@@ -27,34 +27,46 @@ from kcli.perf.producer_run import (
     ProducerStats,
     delivery_timeout_failure,
 )
+from kcli.perf.workers import Worker, now_ms
 
 # Since 2.2, kafka-python has no buffer.memory. The run applies that limit, and counts this much for a record's future.
 FUTURE_BYTES = 1024
 CHECK_MS = 50.0  # how often a waiting run counts responses and checks for signals
 
 
-class KafkaPythonProducerRun:
-    """A producer benchmark that sends its records with kafka-python. See `ProducerStats` for the callbacks."""
+def run_producer(
+    connection: Connection,
+    config: ProducerConfig,
+    arguments: Arguments,
+    load: ProducerLoad,
+    worker: Worker,
+    listener: RunListener,
+) -> ProducerResult:
+    """Measure kafka-python's producer. Raises Failure if the run cannot start; later errors are in the result."""
+    check_cluster(connection, load.topics, create=True, notice=listener.warn)
+    if load.transactional_id:
+        arguments = arguments | {"transactional_id": load.transactional_id}
+    with errors_as_failures():
+        producer = KafkaProducer(**arguments)
+        try:
+            for topic in load.topics:
+                producer.partitions_for(topic)
+            if load.transactional_id:
+                producer.init_transactions()
+            return _ProducerRun(producer, config, load, listener).run(worker)
+        finally:
+            producer.close(timeout=0)
 
+
+class _ProducerRun:
     def __init__(
-        self,
-        load: ProducerLoad,
-        connection: Connection,
-        config: ProducerConfig,
-        arguments: Arguments,
-        *,
-        on_window: Callable[[StatsWindow, bool], None],
-        notice: Callable[[str], None],
-        on_progress: Callable[[int, int, float], None],
-        metered: bool,
+        self, producer: KafkaProducer, config: ProducerConfig, load: ProducerLoad, listener: RunListener
     ) -> None:
+        self._producer = producer
         self._load = load
         self._headers = list(load.headers)
-        self._connection = connection
-        self._arguments = arguments | ({"transactional_id": load.transactional_id} if load.transactional_id else {})
-        self._new_stats = partial(ProducerStats, load, on_window=on_window, notice=notice, on_progress=on_progress)
-        self._notice = notice
-        self._metered = metered
+        self._stats = ProducerStats(load, listener)
+        self._notice = listener.warn
         self._delivery_ms = config.delivery_ms
         self._max_pending = max(1, config.buffer_memory // (load.payloads.largest + FUTURE_BYTES))
         self._pending = 0
@@ -64,22 +76,9 @@ class KafkaPythonProducerRun:
         self._transaction_start_ms: float | None = None
         self._stop = DeferredStop(wake=lambda: None)
 
-    def run(self) -> ProducerResult:
-        """Run the measurement. Raises Failure if the run cannot start; later errors are in the result."""
-        check_cluster(self._connection, self._load.topics, create=True, notice=self._notice)
-        with errors_as_failures():
-            self._producer = KafkaProducer(**self._arguments)
-            try:
-                for topic in self._load.topics:
-                    self._producer.partitions_for(topic)
-                if self._load.transactional_id:
-                    self._producer.init_transactions()
-                return self._measure()
-            finally:
-                self._producer.close(timeout=0)
-
-    def _measure(self) -> ProducerResult:
-        self._stats = self._new_stats(now_ms())
+    def run(self, worker: Worker) -> ProducerResult:
+        late_ms = worker.wait_for_start(self._load.schedule.start_at_ms, lambda wait_ms: time.sleep(wait_ms / 1000))
+        self._stats.start(now_ms(), late_ms)
         stopped: BaseException | None = None
         try:
             with self._stop, errors_as_failures():
@@ -89,8 +88,9 @@ class KafkaPythonProducerRun:
             stopped = error
             self._abort()
         self._count_responses()
-        result = self._stats.finish(now_ms(), stopped)
-        return result._replace(client_metrics=client_metrics(self._producer) if self._metered else None)
+        self._stats.unconfirmed += self._pending
+        metrics = client_metrics(self._producer) if self._load.is_metered else None
+        return self._stats.finish(now_ms(), stopped, measurements={}, client_metrics=metrics)
 
     def _records(self, total: int) -> Iterator[tuple[bytes | None, bytes]]:
         """The keys and values, which are generated in chunks."""
@@ -105,8 +105,8 @@ class KafkaPythonProducerRun:
         load = self._load
         stats = self._stats
         pace = Pace(load.throughput)
-        total = pace.records_in(load.duration_ms, load.records)
-        end_ms = stats.start_ms + load.duration_ms
+        total = pace.records_in(load.schedule.duration_ms, load.records)
+        end_ms = stats.start_ms + load.schedule.duration_ms
         for index, (key, value) in enumerate(self._records(total)):
             self._wait_until(stats.start_ms + pace.moment_ms(index) if pace.limited else 0.0)
             sent_ms = now_ms()
@@ -128,7 +128,7 @@ class KafkaPythonProducerRun:
         try:
             future = self._producer.send(topics[record.first % len(topics)], value, key, self._headers)
         except MessageSizeTooLargeError as error:
-            self._stats.add_failed(error_text(error))
+            self._stats.add_failed(error_text(error), may_be_in_log=False)
             return
         future.add_both(self._on_response, record)
         self._pending += 1
@@ -144,7 +144,8 @@ class KafkaPythonProducerRun:
             record, time_ms, outcome = self._responses.popleft()
             self._pending -= 1
             if isinstance(outcome, BaseException):
-                self._stats.add_failed(error_text(outcome))
+                is_rejected = isinstance(outcome, BrokerResponseError) and outcome.errno not in UNCERTAIN
+                self._stats.add_failed(error_text(outcome), may_be_in_log=not is_rejected)
             else:
                 self._stats.add_acknowledged(record, (0,), time_ms)
                 self._waiting_since_ms = time_ms if self._pending else None
@@ -169,7 +170,12 @@ class KafkaPythonProducerRun:
             self._check_progress()
 
     def _flush_and_commit(self) -> None:
-        self._wait_for(self._producer.flush)
+        # In kafka-python 3.0, flush() fails if a batch is split, although the parts are still sent. So the call only
+        # ends the lingering, and the callbacks tell the outcome.
+        call_in_thread(self._producer.flush)
+        while self._pending:
+            time.sleep(MIN_PAUSE_MS / 1000)
+            self._check_progress()
         if self._transaction_start_ms is not None:
             self._waiting_since_ms = now_ms()
             self._wait_for(self._producer.commit_transaction)

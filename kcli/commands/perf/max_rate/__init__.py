@@ -11,7 +11,7 @@ from kcli.client.admin import Admin
 from kcli.client.connection import Connection
 from kcli.client.pipeline.client_configs import FetchConfig, ProducerConfig
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
-from kcli.command_line import confirmation, invocation, options
+from kcli.command_line import confirmation, options
 from kcli.command_line.options import INT, GivenOptions
 from kcli.commands.perf.max_rate import render
 from kcli.commands.perf.max_rate.clients import Workload
@@ -23,20 +23,21 @@ from kcli.commands.perf.max_rate.steps import StepRunner
 from kcli.commands.perf.max_rate.topic import PARTITIONS_PER_BROKER, SearchTopic
 from kcli.commands.perf.stored_results import MAX_TOOL
 from kcli.errors import ConfigurationError, Failure, UsageError
-from kcli.perf import disk_check, json_results, limit_options, payloads, plot, record_options
+from kcli.perf import disk_check, json_results, limit_options, payloads, plot, record_options, target_topics
 from kcli.perf.limit_options import DURATION, LATENCY, RATE, RATE_HELP
 from kcli.perf.limits import MISSED, Limits, Rate, format_amount, with_checks
 from kcli.perf.model import Latencies
-from kcli.perf.payloads import Payloads
+from kcli.perf.payloads import RECORD_BYTES, Payloads
+from kcli.perf.producer_run import CLIENT_ID
 from kcli.perf.progress import ProgressBar
+from kcli.perf.workers import MAX_WORKERS
+from kcli.presentation import Presentation
 from kcli.printing import print_message, terminal_columns
 from kcli.report import Report
 from kcli.text.units import count_of
 
-CLIENT_ID = "perf-producer-client"
-RECORD_BYTES = 1000
+RUN_ID_HEADER = "run"
 HEADER_FRAME_BYTES = 4  # at most this many bytes encode the lengths of a header's name and value
-MAX_PRODUCERS = 64
 MAX_GROUPS = 16
 MAX_PARTITIONS = 10_000
 MAX_REPLICAS = 100
@@ -82,6 +83,7 @@ class MaxRequest(NamedTuple):
     max_rate: Rate | None
     min_rate: Rate | None
     png: str | None
+    yes: bool
 
 
 def check_options(given: GivenOptions) -> None:
@@ -89,7 +91,9 @@ def check_options(given: GivenOptions) -> None:
     given.forbid("payload-file", "record-size")
 
 
-@click.command("max", cls=options.Tool, check=check_options, examples=EXAMPLES)
+@click.command(
+    "max", cls=options.Tool, check=check_options, positional=options.Positional("--topic"), examples=EXAMPLES
+)
 @LATENCY.option("--p99", "--max-p99", default="50ms", help="The limit for the p99 latency. Default: 50ms.")
 @click.option(
     "--groups",
@@ -119,9 +123,11 @@ def check_options(given: GivenOptions) -> None:
 @limit_options.min_rate
 @click.option("--png", metavar="FILE", help="Also save the curve to this file. Requires matplotlib.")
 @options.connection(opened=False, defaults={"client.id": CLIENT_ID})
+@options.yes
 @options.output
+@options.presented
 @options.gathered(request=MaxRequest)
-def command(connection: Connection, request: MaxRequest) -> Report:
+def command(connection: Connection, request: MaxRequest, presentation: Presentation) -> Report:
     """Find the maximum throughput within a latency limit, and report the bottleneck.
 
     This loads the cluster to its limit for a few minutes. Latency is measured from a record's scheduled send time to
@@ -135,9 +141,11 @@ def command(connection: Connection, request: MaxRequest) -> Report:
     workload = _workload(connection, request, values)
     if request.png is not None:
         plot.check_can_plot(request.png)
+    if request.topic and presentation.is_terminal:
+        target_topics.confirm_test_records(connection, [request.topic], yes=request.yes)
     guard.approve_change(connection)
     stopped: BaseException | None = None
-    with stop_on_signals(), options.open_admin(connection) as admin, ProgressBar(0) as line:
+    with stop_on_signals(), options.open_admin(connection) as admin, ProgressBar(presentation) as line:
         topic = SearchTopic(
             admin,
             connection,
@@ -146,7 +154,7 @@ def command(connection: Connection, request: MaxRequest) -> Report:
             partitions=request.partitions,
             replication_factor=request.replication_factor,
         )
-        _confirm_loss(topic)
+        _confirm_loss(topic, yes=request.yes)
         topic.report_other_searches()
         with topic:
             runner = StepRunner(workload, topic, line)
@@ -170,7 +178,7 @@ def _check_values(request: MaxRequest) -> None:
         ("record-size", 1, request.record_size, payloads.MAX_RECORD_BYTES),
         ("partitions", 1, request.partitions, MAX_PARTITIONS),
         ("replication-factor", 1, request.replication_factor, MAX_REPLICAS),
-        ("producers", 1, request.producers, MAX_PRODUCERS),
+        ("producers", 1, request.producers, MAX_WORKERS),
     ):
         if number is not None and not low <= number <= high:
             raise UsageError(f"--{name} must be a number from {low} to {high}.")
@@ -211,6 +219,9 @@ def _workload(connection: Connection, request: MaxRequest, values: Payloads) -> 
         )
     values = record_options.with_keys(values, request)
     headers = record_options.make_headers(request)
+    run_id = payloads.new_run_id() if request.topic and request.groups else None
+    if run_id:
+        headers = [*headers, (RUN_ID_HEADER, run_id)]
     key_bytes = record_options.MAX_KEY_BYTES if values.keys else 0
     header_bytes = sum(len(name) + len(value or b"") + HEADER_FRAME_BYTES for name, value in headers)
     return Workload(
@@ -222,11 +233,12 @@ def _workload(connection: Connection, request: MaxRequest, values: Payloads) -> 
         record_bytes=request.record_size + key_bytes + header_bytes,
         transaction_ms=request.transaction_duration_ms or record_options.TRANSACTION_MS,
         groups=request.groups,
+        run_id=run_id,
         limits_end_to_end=request.end_to_end_p99 is not None,
     )
 
 
-def _confirm_loss(topic: SearchTopic) -> None:
+def _confirm_loss(topic: SearchTopic, *, yes: bool) -> None:
     """Prompt for confirmation if the search could push records out of the user's topic by retention.bytes.
 
     Raises Failure.
@@ -235,7 +247,7 @@ def _confirm_loss(topic: SearchTopic) -> None:
         confirmation.require_confirmation(
             [f"Topic {topic.name} has retention.bytes, so new records can cause existing ones to be deleted."],
             "Produce to it anyway?",
-            yes=invocation.current().given.has("yes"),
+            yes=yes,
         )
 
 
@@ -249,7 +261,7 @@ def _goal(admin: Admin, request: MaxRequest, topic: SearchTopic, record_bytes: i
         confirm_ms=request.duration,
         first_rate=max(min(FIRST_RECORDS, FIRST_BYTES // request.record_size), 1),
         min_producers=request.producers or 1,
-        max_producers=request.producers or min(PRODUCERS_PER_PROCESSOR * cpu_count(), MAX_PRODUCERS),
+        max_producers=request.producers or min(PRODUCERS_PER_PROCESSOR * cpu_count(), MAX_WORKERS),
         quota_window_ms=1000 * windows * window_s,
         max_rate=request.max_rate.records_per_s(request.record_size) if request.max_rate else inf,
         max_records=inf if room_bytes is None else room_bytes / record_bytes,

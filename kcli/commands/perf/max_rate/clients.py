@@ -9,8 +9,6 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from kcli.client.connection import Connection
-from kcli.client.consumer.fetcher import Fetcher
-from kcli.client.model import TopicPartition
 from kcli.client.pipeline.client_configs import FetchConfig, ProducerConfig
 from kcli.client.pipeline.encoding import RECORD_OVERHEAD, Batch, Headers
 from kcli.client.pipeline.network import Network
@@ -21,11 +19,11 @@ from kcli.commands.perf.max_rate.model import StepPlan
 from kcli.commands.perf.max_rate.plan.timeline import Arrivals, ConsumerReport, ProducerReport, Timeline, add_end_to_end
 from kcli.commands.perf.max_rate.probes import ConnectionProbe, CpuProbe
 from kcli.errors import Failure
+from kcli.perf.log_offsets import fetcher_at_end
 from kcli.perf.model import Latencies
 from kcli.perf.payloads import Payloads
 from kcli.perf.producer_run import CHUNK_BYTES, MAX_CHUNK
 from kcli_protocol.records.batch import APPEND_TIME
-from kcli_protocol.special_timestamps import LATEST
 
 LOOK_MS = 50.0
 # A producer that wakes up late by less than this does not count as paused.
@@ -43,6 +41,7 @@ class Workload(NamedTuple):
 
     record_bytes       the average size of a record's key, value and headers
     limits_end_to_end  whether the search has a limit on the end-to-end latency, and so must measure it
+    run_id             the value of the last header, if consumers may also find the records of other producers
     """
 
     connection: Connection
@@ -54,6 +53,7 @@ class Workload(NamedTuple):
     transaction_ms: float
     groups: int
     limits_end_to_end: bool
+    run_id: bytes | None
 
 
 class _StepProducer:
@@ -235,18 +235,8 @@ def consume(
 
     Partitions are assigned without a group coordinator, so that no rebalance disturbs the measurement.
     """
-    fetcher = Fetcher(network, workload.fetch)
+    fetcher = fetcher_at_end(network, workload.fetch, topic, slice(member, None, plan.producers))
     arrivals = Arrivals(plan)
-    partitions = [
-        TopicPartition(topic, index)
-        for index in sorted(network.topology.topics[topic].leaders)[member :: plan.producers]
-    ]
-    fetcher.assign(
-        {
-            partition: listed.offset
-            for partition, listed in fetcher.look_up_offsets(dict.fromkeys(partitions, LATEST)).items()
-        }
-    )
     start_ms = wait_for_start()
     processors = CpuProbe()
     end_to_end = Latencies()
@@ -254,6 +244,8 @@ def consume(
         while (remaining_ms := start_ms + plan.writing_ms - network.now_ms()) > 0 and not network.throttled:
             stop.check()
             batches, _ = fetcher.poll(remaining_ms)
+            if run_id := workload.run_id:  # a batch has one producer, and ends with the last header of a record
+                batches = [batch for batch in batches if batch.decompressed()[-len(run_id) :] == run_id]
             elapsed_ms = network.now_ms() - start_ms
             arrivals.add(sum(batch.count for batch in batches), elapsed_ms)
             read_ms = _wall_clock_ms()

@@ -18,9 +18,9 @@ from kcli.commands.perf.max_rate.clients import DRAIN_MS, WaitForStart, Workload
 from kcli.commands.perf.max_rate.model import Measurement, StepPlan
 from kcli.commands.perf.max_rate.plan.timeline import ConsumerReport, ProducerReport, join_reports
 from kcli.errors import Failure
-from kcli.perf.parallel_producers import signals_of_a_child
 from kcli.perf.producer_run import wait_for_topics
-from kcli_protocol.records.batch import crc32c
+from kcli.perf.worker_processes import signals_of_a_child
+from kcli.perf.workers import load_libraries
 
 TICK_S = 0.2
 
@@ -45,8 +45,7 @@ def measure(
     clients: list[Client] = [partial(produce, number=number) for number in range(plan.producers)]
     clients += [partial(consume, group=group, member=member) for group in range(workload.groups) for member in members]
     children: dict[Pipe, BaseProcess] = {}
-    # The first call imports a library, which would otherwise delay every client in the measured time.
-    crc32c(b"")
+    load_libraries(encodes=True)
     try:
         with signals_blocked():
             for client in clients:

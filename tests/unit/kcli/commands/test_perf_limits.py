@@ -82,14 +82,14 @@ def test_a_tool_ends_after_its_duration_and_checks_its_limits(kcli: Kcli, tool: 
     (result,) = document.get("runs", [document])
     assert [(limit["option"], limit["met"]) for limit in result["limits"]] == [("max-p99", True), ("min-rate", False)]
     assert (document["run"]["duration_ms"], result["records"] > 0) == (300, True)
-    assert err.endswith("below --min-rate 1.0 TB/s.\n")
+    assert "below --min-rate 1.0 TB/s.\n" in err
     assert code == 2
 
 
 def test_consumer_perf_test_reports_idle_time_at_the_end_of_the_topic(kcli: Kcli) -> None:
     fill(kcli.cluster, *numbers(5))
-    _, err, code = kcli("consumer-perf-test --topic t --duration 2s")
-    assert (err.startswith("No records arrived in the last "), code) == (True, 0)
+    _, err, code = kcli("consumer-perf-test --topic t --duration 500ms")
+    assert (err.startswith("The topic ran out after 5 records."), code) == (True, 0)
 
 
 def test_a_consumer_that_reads_nothing_fails_and_says_why(kcli: Kcli) -> None:

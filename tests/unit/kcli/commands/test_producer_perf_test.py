@@ -83,11 +83,10 @@ def test_a_run_ends_with_its_results_if_the_brokers_disappear(kcli: Kcli) -> Non
         out, err = process.communicate(timeout=SECONDS)
     sent = int(LINE.match(out.decode())[1])  # type: ignore[index]
     assert sent >= 100
-    assert err.decode().splitlines()[-3:] == [
-        "No broker has accepted a record for 2000 ms (delivery.timeout.ms): the run ends here",
-        "Are the brokers running? Try 'kcli cluster status'.",
-        f"{100_000 - sent} of 100000 records were not sent.",
-    ]
+    assert "No broker has accepted a record for 2000 ms (delivery.timeout.ms): the run ends here" in err.decode()
+    missing = {outcome: int(count) for count, outcome in re.findall(rb"(\d+) of 100000 records were not (\w+)", err)}
+    assert sent + sum(missing.values()) == 100_000
+    assert sent <= len(kcli.cluster.values()) <= 100_000 - missing[b"sent"]
     assert process.returncode == 1
 
 
@@ -98,7 +97,7 @@ def test_a_signal_ends_the_run_with_its_results(kcli: Kcli) -> None:
         out, err = process.communicate(timeout=SECONDS)
     sent = len(kcli.cluster.values())
     assert LINE.match(out.decode())[1] == str(sent)  # type: ignore[index]
-    assert err.decode().splitlines()[1:] == [f"{100_000 - sent} of 100000 records were not sent."]
+    assert err.decode().splitlines()[:-1] == [f"{100_000 - sent} of 100000 records were not sent."]
     assert process.returncode == 130
 
 
@@ -138,7 +137,7 @@ def test_a_signal_ends_several_producers_with_their_results(kcli: Kcli, number: 
         out, err = process.communicate(timeout=SECONDS)
     sent = len(kcli.cluster.values())
     assert LINE.match(out.decode())[1] == str(sent)  # type: ignore[index]
-    assert err.decode().splitlines()[1:] == [f"{100_000 - sent} of 100000 records were not sent."]
+    assert err.decode().splitlines()[:-1] == [f"{100_000 - sent} of 100000 records were not sent."]
     assert process.returncode == code
 
 

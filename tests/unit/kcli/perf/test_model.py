@@ -47,10 +47,10 @@ def test_two_histograms_can_be_added() -> None:
     assert vars(first) == vars(both)
 
 
-def test_a_clock_that_is_set_back_gives_no_negative_latency() -> None:
+def test_a_negative_latency_is_kept() -> None:
     latencies = Latencies()
     latencies.add(-3.0, 1)
-    assert latencies.counts == {0: 1}
+    assert (latencies.counts, latencies.max_ms, latencies.negative_count) == ({-3000: 1}, -3, 1)
 
 
 def test_reporting_windows_are_consecutive_and_sum_to_the_total() -> None:

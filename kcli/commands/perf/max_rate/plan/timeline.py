@@ -126,7 +126,7 @@ def add_end_to_end(latencies: Latencies, batch: Header, read_ms: float) -> None:
     if span_ms > 0 and batch.count > 1:
         latencies.add_paced(read_ms - batch.base_timestamp, span_ms / (batch.count - 1), range(batch.count))
     else:
-        latencies.add(read_ms - batch.base_timestamp, batch.count)
+        latencies.add(max(read_ms - batch.base_timestamp, 0), batch.count)
 
 
 def join_reports(producers: Sequence[ProducerReport], consumers: Sequence[ConsumerReport]) -> Measurement:

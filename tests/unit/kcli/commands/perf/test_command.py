@@ -154,9 +154,9 @@ def test_a_terminal_shows_the_progress(kcli: Kcli, line: str) -> None:
         out, _ = process.communicate(timeout=SECONDS)
     shown = os.read(ours, 1 << 16)
     os.close(ours)
-    assert re.match(rb"\r\x1b\[K\[[#.]{30}\] +\d+%  [\d.]+ MB/sec\r", shown)
+    assert re.match(rb"\r\x1b\[K\[[#.]{12}\] +\d+%  \d+ records, [\d,.]+ records/s, [\d.]+ \w+/s\r", shown)
     assert shown.endswith(b"\r\x1b[K")  # the progress line is erased at the end
-    assert (b"MB/sec\x1b" in out, process.returncode) == (False, 0)
+    assert (b"\x1b" in out, process.returncode) == (False, 0)
 
 
 @pytest.mark.parametrize(
@@ -167,8 +167,8 @@ def test_a_terminal_shows_the_progress(kcli: Kcli, line: str) -> None:
         ("sweep --topic t --batch-sizes 1x", "--batch-sizes: '1x' is not a number of bytes."),
         ("sweep --topic t --num-records 0", "--num-records should be greater than zero."),
         ("sweep --topic t --record-size 2000000000", "--record-size is above 1073741824."),
-        ("mixed --topic t --throughput inf", "--throughput is a number of records per second; -1: no limit."),
-        ("mixed --topic t --throughput 0", "--throughput is a number of records per second; -1: no limit."),
+        ("mixed --topic t --throughput inf", "Cannot parse argument 'inf' of option throughput"),
+        ("mixed --topic t --throughput 0", "--throughput 0 would never send a record. Use -1 for no limit."),
         ("mixed --topic t --record-size 7", "--record-size must be at least 8"),
         ("mixed --topic absent --num-records 5", "Topic absent does not exist"),
     ],

@@ -9,11 +9,15 @@ import pytest
 from kcli.commands.perf.merging import merge_runs, summary
 from kcli.errors import ConfigurationError
 from kcli.perf import json_results
-from kcli.perf.model import Latencies, StatsWindow
+from kcli.perf.model import Latencies, RunStats, StatsWindow
+from tests.support import ROOT
 from tests.support.fake_admin.world import run
 from tests.support.project.schemas import validate
+from tests.support.running import in_process
 from tests.support.running.consoles import SCHEMAS, Kcli, fill, numbers
 
+# Each file has one result of every release.
+RELEASED = ROOT / "tests/fixtures/perf"
 NOON_MS = 1_767_268_800_000
 
 
@@ -66,7 +70,8 @@ def test_merged_series_adds_rates_on_a_common_time_axis() -> None:
     ]
     assert summary(joined).splitlines() == [
         "3 runs: 660.00 records/s in 5 s; 1,100 in the 1 s in which all were active.",
-        "Warning: The runs overlapped for only 20% of the time. Start them together, with the same --duration.",
+        "Warning: The runs overlapped for only 20% of the time. Start them together, with the same --start-at and "
+        "--duration.",
     ]
 
 
@@ -105,6 +110,57 @@ def test_merge_rejects_a_run_that_a_merged_result_already_contains() -> None:
         merged(merged(*runs), runs[1])
 
 
+def test_steady_states_are_merged_from_the_first_start_to_the_last_end() -> None:
+    def with_warmup(start_ms: int, latency_us: int) -> dict[str, Any]:
+        steady = RunStats(0, 1000)
+        steady.add(latency_us / 1000, 300, 3000)
+        steady.finish(3000)
+        return result(start_ms, 5, 100, 50_000) | {"steady": json_results.period(steady)}
+
+    steady = merged(with_warmup(0, 1000), with_warmup(1000, 3000))["steady"]
+    assert (steady["records_per_s"], steady["latency_ms"]["avg"], steady["latency_ms"]["p99"]) == (150, 2, 3)
+
+
+def test_a_failed_or_late_worker_is_still_named_after_a_second_merge() -> None:
+    partial = merged(result(0, 9, 100) | {"complete": False}, result(500, 9, 50) | {"late_ms": 500})
+    joined = merged(partial, result(2, 9, 10))
+    assert (joined["complete"], joined["merged"]["cautions"]) == (
+        False,
+        ["The result is incomplete: host1.json failed or ended early.", "host2.json started 0.5 s late."],
+    )
+
+
+def test_workers_with_equal_figures_differ_by_their_run_ids() -> None:
+    assert merged(result(0, 1, 5) | {"run_id": "a"}, result(0, 1, 5) | {"run_id": "b"})["records"] == 10
+
+
+def test_negative_end_to_end_latencies_survive_a_merge() -> None:
+    runs = [json.loads(line) for line in (RELEASED / "consumer-perf-test.jsonl").read_text().splitlines()[-2:]]
+    for document, latency_us in zip(runs, (-7000, 3000), strict=True):
+        document["end_to_end_histogram"] = json_results.histogram(Latencies([(latency_us, 10)]))
+    joined = merge_runs([("host.json", document) for document in runs])
+    assert joined["end_to_end_ms"]["avg"] == -2
+    assert "10 of 20 end-to-end latencies are negative, down to -7 ms." in summary(joined)
+
+
+@pytest.mark.parametrize("tool", ["producer-perf-test", "consumer-perf-test"])
+def test_results_of_all_releases_can_be_merged_from_standard_input_and_compared(tool: str, tmp_path: Path) -> None:
+    lines = (RELEASED / f"{tool}.jsonl").read_bytes().splitlines()
+    decoded = [line for line in lines if tool.startswith("producer") or b'"measured"' in line]
+    merge = in_process.kcli(["perf", "merge"], b"".join(decoded), tmp_path)
+    joined = json.loads(merge.stdout)
+    assert (joined["records"], joined["complete"]) == (sum(json.loads(line)["records"] for line in decoded), True)
+    (tmp_path / "merged.json").write_bytes(merge.stdout)
+    for line in lines:
+        (tmp_path / "released.json").write_bytes(line)
+        assert run(["perf", "compare", "released.json", "merged.json"], None, tmp_path)[1:] == ("", 0)
+
+
+def test_a_cut_off_result_among_concatenated_ones_is_rejected(tmp_path: Path) -> None:
+    merge = in_process.kcli(["perf", "merge", "-"], (RELEASED / "producer-perf-test.jsonl").read_bytes()[:-9], tmp_path)
+    assert (merge.stderr.startswith(b"result 6 of standard input is not JSON"), merge.returncode) == (True, 1)
+
+
 def test_options_and_configs_that_differ_are_listed() -> None:
     first = result(0, 3, 100) | {"client": {"acks": "all", "client.id": "host1"}}
     second = result(1, 3, 50) | {"client": {"acks": "0", "client.id": "host2"}}
@@ -116,7 +172,8 @@ def test_options_and_configs_that_differ_are_listed() -> None:
 
 def test_merge_adds_a_caution_for_a_run_with_failed_records() -> None:
     assert merged(result(0, 3, 100), result(1, 3, 50) | {"failed": 7})["merged"]["cautions"] == [
-        "Some records of host2.json were not accepted; the latencies leave them out."
+        "The result is incomplete: host2.json failed or ended early.",
+        "Some records of host2.json were not acknowledged; the latencies leave them out.",
     ]
 
 

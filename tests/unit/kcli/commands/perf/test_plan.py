@@ -57,7 +57,7 @@ def test_different_options_are_listed_with_warnings() -> None:
     assert comparison.differences == (("acks", "1", "all"),)
     assert [caution.split(":")[0] for caution in comparison.cautions] == [
         "The machines differ",
-        "In the second run 3 records were not sent.",
+        "In the second run 3 records were not acknowledged.",
     ]
     assert len(comparison.rows) == 2
 

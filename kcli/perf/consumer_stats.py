@@ -1,0 +1,238 @@
+"""What a consumer benchmark measures and when it ends, for any client library."""
+
+from collections import Counter
+from collections.abc import Callable, Mapping, Sequence
+from math import inf
+from typing import NamedTuple, Protocol
+
+from kcli.client.connection import Connection
+from kcli.client.consumer.group.group_configs import GroupConfig
+from kcli.client.consumer.topic_subscription import TopicSelection
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.stop_signals import DeferredStop
+from kcli.clock import wall_clock_ms
+from kcli.errors import Failure
+from kcli.perf.log_offsets import has_reached_ends, read_offsets
+from kcli.perf.model import IDLE_SHARE, Interval, RunListener, RunStats, Schedule
+from kcli.perf.workers import RunResult, Worker, now_ms
+
+MAX_WAIT_MS = 100.0
+JOIN_MS = 5_000.0  # the minimum time for joining the group, whatever the task's timeout is
+# Records without a timestamp have -1. A number with more than 13 digits is not in milliseconds.
+VALID_TIMESTAMPS = range(10**13)
+
+
+class ConsumerTask(NamedTuple):
+    """What one consumer of a benchmark reads.
+
+    records     the number at which all consumers together stop
+    timeout_ms  the longest wait for records
+    partitions  its share of the selection, if several consumers read without a group
+    backlog     if set, the run ends when these offsets have been read
+    """
+
+    selection: TopicSelection
+    records: int
+    timeout_ms: float
+    schedule: Schedule
+    from_latest: bool = False
+    group: GroupConfig | None = None
+    count_only: bool = False
+    measures_end_to_end: bool = False
+    is_metered: bool = False
+    partitions: Sequence[TopicPartition] | None = None
+    backlog: Mapping[TopicPartition, range] | None = None
+
+
+class ConsumerResult(NamedTuple):
+    """The result of a consumer benchmark.
+
+    joined_ms  the measured time until the consumer had partitions
+    timed_out  whether no records came for too long
+    idle_ms    the wait at the end of the topics, which is not measured; 0 if the records did not run out
+    batches    None if the client does not report them
+    """
+
+    run: RunResult
+    joined_ms: float
+    timed_out: bool
+    idle_ms: float
+    batches: int | None = None
+
+    @classmethod
+    def merged(cls, results: Sequence["ConsumerResult"], interruption: KeyboardInterrupt | None) -> "ConsumerResult":
+        batches = [result.batches for result in results if result.batches is not None]
+        return cls(
+            RunResult.merged([result.run for result in results], interruption),
+            joined_ms=min(result.joined_ms for result in results),
+            timed_out=any(result.timed_out for result in results),
+            idle_ms=min(result.idle_ms for result in results),
+            batches=sum(batches) if batches else None,
+        )
+
+
+class Poll(NamedTuple):
+    """The records of one poll. `timestamps` counts them by timestamp, if the task measures the end-to-end latency."""
+
+    records: int
+    bytes: int
+    timestamps: Counter[int | None]
+
+
+class MeasuredConsumer(Protocol):
+    """A client library's consumer."""
+
+    def prepare(self, wait_ms: float) -> None:
+        """Join the group and find the start offsets, but return no records."""
+
+    def poll(self, wait_ms: float, missing_records: int) -> Poll: ...
+
+    def has_assignment(self) -> bool:
+        """Whether it knows its partitions, of which a group may give it none."""
+
+    def positions(self) -> Mapping[TopicPartition, int]:
+        """The next offset of each assigned partition; negative if it is not known yet."""
+
+    def is_at_end(self) -> bool:
+        """Whether the brokers have reported that its partitions have no further records."""
+
+
+def measure(
+    consumer: MeasuredConsumer, task: ConsumerTask, connection: Connection, worker: Worker, listener: RunListener
+) -> ConsumerResult:
+    """Consume until the task ends. Raises Failure if the run cannot start; later errors are in the result."""
+
+    def prepare(wait_ms: float) -> None:
+        with stop:
+            consumer.prepare(wait_ms)
+
+    def is_ready() -> bool:
+        has_positions = consumer.has_assignment() and min(consumer.positions().values(), default=0) >= 0
+        return has_positions or now_ms() >= ready_deadline_ms
+
+    def has_run_out() -> bool:
+        try:
+            return has_reached_ends(consumer.positions(), read_offsets(connection, task.selection))
+        except Failure as failure:
+            listener.warn(f"It is unknown whether more records were waiting: {failure.message}")
+            return False
+
+    stop = DeferredStop(wake=lambda: None)  # polls are short
+    ready_deadline_ms = now_ms() + max(task.timeout_ms, JOIN_MS)
+    late_ms = worker.wait_for_start(task.schedule.start_at_ms, prepare, is_ready)
+    stats = ConsumerStats(consumer, task, worker, listener)
+    stopped: BaseException | None = None
+    try:
+        with stop:
+            while not stats.is_over:
+                stop.check()
+                stats.poll()
+    except (Failure, KeyboardInterrupt) as error:
+        stopped = error
+    worker.done[worker.number] = True
+    return stats.finish(late_ms, stopped, has_run_out)
+
+
+class ConsumerStats:
+    """Polls a consumer, collects the statistics, and decides when the run ends. Timing starts at construction."""
+
+    def __init__(
+        self,
+        consumer: MeasuredConsumer,
+        task: ConsumerTask,
+        worker: Worker,
+        listener: RunListener,
+        clock: Callable[[], float] = now_ms,
+    ) -> None:
+        self._consumer = consumer
+        self._task = task
+        self._worker = worker
+        self._listener = listener
+        self._clock = clock
+        start_ms = clock()
+        self._epoch_offset_ms = wall_clock_ms() - start_ms
+        self._total = RunStats(start_ms, task.schedule.interval_ms)
+        self._steady: RunStats | None = None
+        self._end_ms = start_ms + task.schedule.duration_ms
+        # Joining a group does not count as a wait for records.
+        self._deadline_ms = start_ms + (max(task.timeout_ms, JOIN_MS) if task.group else task.timeout_ms)
+        self._assigned_ms: float | None = None
+        self._waiting_since_ms = start_ms
+        self._records_of_all = 0
+        self._timed_out = False
+
+    @property
+    def is_over(self) -> bool:
+        return self._is_complete or self._timed_out or self._clock() >= self._end_ms
+
+    @property
+    def _is_complete(self) -> bool:
+        # A member that has read its backlog waits for the others, because leaving would rebalance their group.
+        has_read_backlog = self._task.backlog is not None and all(self._worker.done)
+        return has_read_backlog or self._records_of_all >= self._task.records
+
+    @property
+    def _joined_ms(self) -> float:
+        return 0.0 if self._assigned_ms is None else max(self._assigned_ms - self._total.start_ms, 0.0)
+
+    def poll(self) -> None:
+        consumer = self._consumer
+        time_ms = self._clock()
+        if self._assigned_ms is None and consumer.has_assignment():
+            self._assigned_ms = self._waiting_since_ms = time_ms
+            self._deadline_ms = time_ms + self._task.timeout_ms
+        wait_ms = max(min(min(self._deadline_ms, self._end_ms) - time_ms, MAX_WAIT_MS), 0)
+        polled = consumer.poll(wait_ms, self._task.records - self._records_of_all)
+        time_ms = self._clock()
+        if polled.records:
+            self._add(polled, time_ms)
+        elif not self._records_of_all and consumer.is_at_end():
+            # The producers have not begun.
+            self._total = RunStats(time_ms, self._task.schedule.interval_ms)
+            self._waiting_since_ms = time_ms
+        if (backlog := self._task.backlog) is not None:
+            positions = consumer.positions()
+            # The first assignment of a group may be empty, so a member without partitions relies on the others.
+            has_begun = consumer.has_assignment() and bool(positions or self._records_of_all)
+            self._worker.done[self._worker.number] = has_begun and has_reached_ends(positions, backlog)
+        self._check_progress(time_ms)
+
+    def _add(self, polled: Poll, time_ms: float) -> None:
+        schedule = self._task.schedule
+        steady_start_ms = self._total.start_ms + (schedule.warmup_ms or inf)
+        if self._steady is None and time_ms > steady_start_ms:
+            self._steady = RunStats(steady_start_ms, schedule.interval_ms)
+        received_ms = wall_clock_ms()
+        for stats in filter(None, (self._total, self._steady)):
+            stats.add(time_ms - self._waiting_since_ms, polled.records, polled.bytes)
+            for timestamp, count in polled.timestamps.items():
+                if timestamp is not None and timestamp in VALID_TIMESTAMPS:
+                    stats.end_to_end.add(received_ms - timestamp, count)
+        self._waiting_since_ms = time_ms
+        self._worker.record_counts[self._worker.number] = self._total.records
+
+    def _check_progress(self, time_ms: float) -> None:
+        """Report if any consumer of the run has received records, or else check the timeout."""
+        total = self._total
+        records_of_all = sum(self._worker.record_counts)
+        if records_of_all == self._records_of_all:
+            self._timed_out = self._deadline_ms <= time_ms < self._end_ms and not self._is_complete
+            return
+        self._records_of_all = records_of_all
+        if window := total.close_if_due(time_ms):
+            self._listener.on_interval(Interval(window, joining_ms=0 if window.start_ms else int(self._joined_ms)))
+        self._listener.on_progress(total.records, total.bytes, time_ms - total.start_ms)
+        self._deadline_ms = self._clock() + self._task.timeout_ms
+
+    def finish(self, late_ms: int, stopped: BaseException | None, has_run_out: Callable[[], bool]) -> ConsumerResult:
+        """End the measurement. `has_run_out` asks the brokers whether a long last wait was for a lack of records."""
+        time_ms = self._clock()
+        waited_ms = time_ms - self._waiting_since_ms
+        was_waiting = self._timed_out or waited_ms > IDLE_SHARE * (time_ms - self._total.start_ms)
+        was_idle = was_waiting and self._records_of_all and not self._is_complete and has_run_out()
+        ends_with_last_record = self._total.records and (was_idle or self._is_complete)
+        for stats in filter(None, (self._total, self._steady)):
+            stats.finish(self._waiting_since_ms if ends_with_last_record else time_ms)
+        started_ms = round(self._epoch_offset_ms + self._total.start_ms)
+        run = RunResult(self._total, self._steady, started_ms, late_ms, stopped, measurements={})
+        return ConsumerResult(run, self._joined_ms, self._timed_out, idle_ms=waited_ms if was_idle else 0.0)

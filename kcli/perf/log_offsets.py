@@ -1,0 +1,86 @@
+"""Reads the offsets of a benchmark's topics before or after the run."""
+
+import re
+from collections.abc import Callable, Mapping, Sequence
+
+from kcli.client.connection import Connection
+from kcli.client.consumer.fetcher import Fetcher
+from kcli.client.consumer.topic_subscription import Subscription, TopicSelection
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.client_configs import FetchConfig
+from kcli.client.pipeline.network import Network
+from kcli.errors import Failure
+from kcli.polling import Polling
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
+
+TIMEOUT_MS = 10_000.0
+# Logs that have not grown for this long have received and replicated all records that will arrive.
+SETTLED_S = 2.0
+CHECK_INTERVAL_S = 0.2
+
+
+def select_topics(names: Sequence[str]) -> TopicSelection:
+    """Select those of the topics that exist."""
+    return TopicSelection(include=re.compile("|".join(map(re.escape, names))), internal=True)
+
+
+def read_offsets(connection: Connection, selection: TopicSelection) -> dict[TopicPartition, range]:
+    """Return the readable offsets of each selected partition. Raises Failure, also if `selection.topic` is missing."""
+    with Network(connection) as network:
+        network.start()
+        fetcher = Fetcher(network, FetchConfig.of(connection.configs))
+        subscription = Subscription(network, fetcher, selection, lambda partitions: {}, waits_for_topic=False)
+        deadline_ms = network.now_ms() + TIMEOUT_MS
+        while not subscription.known:
+            if network.now_ms() >= deadline_ms:
+                raise Failure(f"The brokers sent no metadata within {TIMEOUT_MS:g} ms.")
+            network.poll(network.configs.retry_backoff_ms)
+            subscription.discover()
+        starts = fetcher.look_up_offsets(dict.fromkeys(subscription.seen, EARLIEST), TIMEOUT_MS)
+        ends = fetcher.look_up_offsets(dict.fromkeys(subscription.seen, LATEST), TIMEOUT_MS)
+    return {partition: range(starts[partition].offset, ends[partition].offset) for partition in sorted(ends)}
+
+
+def fetcher_at_end(network: Network, config: FetchConfig, topic: str, share: slice = slice(None)) -> Fetcher:
+    """Return a fetcher of the records that arrive from now on, in this `share` of a known topic's partitions."""
+    fetcher = Fetcher(network, config)
+    partitions = [TopicPartition(topic, index) for index in sorted(network.topology.topics[topic].leaders)[share]]
+    ends = fetcher.look_up_offsets(dict.fromkeys(partitions, LATEST))
+    fetcher.assign({partition: end.offset for partition, end in ends.items()})
+    return fetcher
+
+
+def has_reached_ends(positions: Mapping[TopicPartition, int], offsets: Mapping[TopicPartition, range]) -> bool:
+    """Whether a consumer at these positions has read all `offsets` of its partitions."""
+    return all(
+        position >= offsets[partition].stop for partition, position in positions.items() if offsets.get(partition)
+    )
+
+
+class LogGrowth:
+    """Counts the offsets that are appended to some topics from now on. If it cannot, it calls `warn`."""
+
+    def __init__(self, connection: Connection, topics: Sequence[str], warn: Callable[[str], None]) -> None:
+        self._connection = connection
+        self._selection = select_topics(topics)
+        self._warn = warn
+        self._initial = self._sum_of_ends()
+
+    def shortfall(self, records: int) -> int:
+        """Wait while the logs grow, and return how many of `records` are known to be missing."""
+        missing = records
+        polling = Polling(SETTLED_S, CHECK_INTERVAL_S)
+        while self._initial is not None and (ends := self._sum_of_ends()) is not None:
+            if (remaining := max(self._initial + records - ends, 0)) < missing:
+                missing = remaining
+                polling = Polling(SETTLED_S, CHECK_INTERVAL_S)
+            if not (missing and polling.pause()):
+                return missing
+        return 0
+
+    def _sum_of_ends(self) -> int | None:
+        try:
+            return sum(offsets.stop for offsets in read_offsets(self._connection, self._selection).values())
+        except Failure as failure:
+            self._warn(f"With acks=0, it is unknown whether the records are stored: {failure.message}")
+            return None

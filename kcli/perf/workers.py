@@ -1,0 +1,139 @@
+"""The workers of a benchmark: how they start together, and what each of them reports.
+
+A worker is one producer or consumer. It uses a whole core, so several workers run in separate processes.
+"""
+
+import mmap
+import time
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
+from typing import NamedTuple, TypeVar
+
+from kcli.client.connection import Connection
+from kcli.client.pipeline import fast_builder
+from kcli.client.pipeline.meter import Measurements, Series
+from kcli.client.pipeline.stop_signals import stop_on_signals
+from kcli.clock import wall_clock_ms
+from kcli.perf.model import RunListener, RunStats
+from kcli_protocol.records import fast_reader
+from kcli_protocol.records.batch import crc32c
+
+MAX_WORKERS = 64
+READY_CHECK_MS = 2  # how often a worker checks whether the others are ready
+CLOCK_CHECK_MS = 100  # how often it checks the wall clock before --start-at
+ON_TIME_MS = 100  # a start within this time of --start-at is not late
+LONG_BYTES = 8
+
+Result = TypeVar("Result")
+
+
+class RunResult(NamedTuple):
+    """What both producers and consumers measure.
+
+    steady          the part after the warm-up; None if there was no warm-up, or the run ended in it
+    started_ms      the start of `total`, since 1970
+    late_ms         how long after --start-at the run started
+    stopped         the failure or signal that ended it early
+    measurements    for --print-metrics
+    client_metrics  the client library's own metrics, if it has any, instead of `measurements`
+    """
+
+    total: RunStats
+    steady: RunStats | None
+    started_ms: int
+    late_ms: int
+    stopped: BaseException | None
+    measurements: Measurements
+    client_metrics: Mapping[str, float] | None = None
+
+    @classmethod
+    def merged(cls, runs: Sequence["RunResult"], interruption: KeyboardInterrupt | None) -> "RunResult":
+        """Merge the results of all workers. A worker without records does not extend the measured window."""
+        measurements: dict[tuple[str, str], Series] = {}
+        for run in runs:
+            for name, series in run.measurements.items():
+                measurements[name] = measurements[name].plus(series) if name in measurements else series
+        active = [run for run in runs if run.total.records] or runs
+        steady = [run.steady for run in runs if run.steady]
+        return cls(
+            total=_joined([run.total for run in active]),
+            steady=_joined(steady) if steady else None,
+            started_ms=min(run.started_ms for run in active),
+            late_ms=max(run.late_ms for run in runs),
+            stopped=interruption or next((run.stopped for run in runs if run.stopped), None),
+            measurements=measurements,
+            client_metrics=runs[0].client_metrics,
+        )
+
+
+def _joined(all_stats: Sequence[RunStats]) -> RunStats:
+    first, *others = all_stats
+    for stats in others:
+        first.join(stats)
+    return first
+
+
+class Worker(NamedTuple):
+    """A worker's view of the others. The arrays are in shared memory, and it writes only the items at `number`."""
+
+    number: int
+    ready: memoryview
+    done: memoryview
+    record_counts: memoryview
+
+    def wait_for_start(
+        self, start_at_ms: int | None, poll: Callable[[float], object], is_ready: Callable[[], bool] = lambda: True
+    ) -> int:
+        """Wait for all workers and for the start time, and return how many ms too late that was.
+
+        poll  keeps the client's connections and group membership alive, for at most the given ms
+        """
+        if start_at_ms is None and len(self.ready) == 1:
+            return 0
+        while not is_ready():
+            poll(READY_CHECK_MS)
+        self.ready[self.number] = True
+        while not all(self.ready):
+            poll(READY_CHECK_MS)
+        if start_at_ms is None:
+            return 0
+        while (late_ms := wall_clock_ms() - start_at_ms) < 0:
+            poll(min(-late_ms, CLOCK_CHECK_MS))
+        return late_ms if late_ms > ON_TIME_MS else 0
+
+
+def new_workers(count: int) -> list[Worker]:
+    ready, done, record_counts = (memoryview(mmap.mmap(-1, LONG_BYTES * count)).cast("q") for _ in range(3))
+    return [Worker(number, ready, done, record_counts) for number in range(count)]
+
+
+def load_libraries(*, encodes: bool = False, decodes: bool = False) -> None:
+    """Import the libraries that kcli's client loads on first use, so that their import time is not measured."""
+    crc32c(b"")
+    fast_reader.postpone_rest_of_aiokafka()
+    if encodes:
+        fast_builder.load()
+    if decodes:
+        fast_reader.batch_reader()
+
+
+def now_ms() -> float:
+    """The clock of all measurements, which the processes of a machine share."""
+    return time.monotonic() * 1000
+
+
+def run_workers(
+    runs: Sequence[Callable[[Worker, RunListener], Result]], connection: Connection, listener: RunListener
+) -> tuple[list[Result], KeyboardInterrupt | None]:
+    """Call all `runs` at the same time. Raises Failure if one cannot start.
+
+    Returns their results, and the user's signal if the workers did not get it themselves.
+    """
+    jobs = [partial(run, worker) for run, worker in zip(runs, new_workers(len(runs)), strict=True)]
+    with stop_on_signals():
+        if len(jobs) == 1:
+            return [jobs[0](listener)], None
+        # Importing multiprocessing would slow down a short run.
+        from kcli.perf.worker_processes import run_in_processes
+
+        return run_in_processes(jobs, connection, listener)

@@ -1,0 +1,76 @@
+"""The measured window of a consumer benchmark, with a scripted consumer and its clock."""
+
+from collections import Counter
+
+import pytest
+
+from kcli.client.consumer.topic_subscription import TopicSelection
+from kcli.client.model import TopicPartition
+from kcli.perf.consumer_stats import ConsumerStats, ConsumerTask, Poll
+from kcli.perf.limits import ENDLESS
+from kcli.perf.model import Schedule
+from kcli.perf.progress import ProgressBar
+from kcli.perf.workers import new_workers
+from kcli.presentation import Presentation
+
+PARTITION = TopicPartition("orders", 0)
+TASK = ConsumerTask(TopicSelection("orders"), ENDLESS, timeout_ms=10_000, schedule=Schedule(5000, interval_ms=150))
+
+
+class ScriptedConsumer:
+    """Each poll takes 100 ms, and returns the next of `counts`. With `is_idle`, empty polls are at the log's end."""
+
+    def __init__(self, counts, is_idle):
+        self.time_ms = 0
+        self._counts = iter(counts)
+        self._position = 0
+        self._is_idle = is_idle
+
+    def poll(self, wait_ms, missing_records):
+        count = next(self._counts, 0)
+        self.time_ms += 100
+        self._position += count
+        return Poll(count, 10 * count, Counter())
+
+    def has_assignment(self):
+        return True
+
+    def positions(self):
+        return {PARTITION: self._position}
+
+    def is_at_end(self):
+        return self._is_idle
+
+
+def measure(counts, task=TASK, *, is_idle=True):
+    consumer = ScriptedConsumer(counts, is_idle)
+    stats = ConsumerStats(consumer, task, *new_workers(1), ProgressBar(Presentation()), lambda: consumer.time_ms)
+    while not stats.is_over:
+        stats.poll()
+    return stats.finish(0, None, has_run_out=consumer.is_at_end)
+
+
+def test_idle_time_before_the_first_record_and_after_the_last_is_left_out():
+    result = measure([0, 0, 0, 5, 0, 5, 5])
+    total = result.run.total
+    assert (total.records, total.elapsed_ms, result.idle_ms) == (15, 400, 4300)
+    assert [(window.start_ms, window.elapsed_ms, window.records) for window in total.windows] == [
+        (0, 300, 10),
+        (300, 100, 5),
+    ]
+
+
+def test_waiting_for_a_slow_cluster_is_measured():
+    result = measure([0, 0, 0, 5, 0, 5, 5], is_idle=False)
+    assert (result.run.total.elapsed_ms, result.idle_ms) == (5000, 0)
+
+
+@pytest.mark.parametrize("end", [{"records": 10}, {"backlog": {PARTITION: range(10)}}])
+def test_a_run_ends_at_its_count_or_end_offset_although_more_records_arrive(end):
+    result = measure([5] * 20, TASK._replace(**end))
+    assert (result.run.total.records, result.run.total.elapsed_ms, result.timed_out) == (10, 200, False)
+
+
+def test_the_steady_state_begins_after_the_warmup():
+    steady = measure([1, 1, 50, 50, 50], TASK._replace(schedule=Schedule(500, warmup_ms=200))).run.steady
+    assert (steady.records, steady.elapsed_ms) == (150, 300)
