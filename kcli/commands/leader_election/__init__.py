@@ -75,7 +75,7 @@ def check_options(given: GivenOptions) -> None:
     cls=options.Tool,
     check=check_options,
     examples=EXAMPLES,
-    positional=options.Positional("--topic", action_option="--election-type"),
+    positional=options.Positional("--topic", action_option="--election-type", is_typed_once=True),
     spellings=SPELLINGS,
     kafka=options.KafkaTool(
         purpose="This tool attempts to elect a new leader for a set of topic partitions. The type of elections "

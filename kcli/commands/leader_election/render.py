@@ -53,7 +53,7 @@ def summary(
     lines = []
     if preview and preview.changes and request.dry_run:
         # The partitions of an unclean election are in the table of `losses`.
-        partitions = () if request.is_unclean else sorted(preview.changes, key=internal_last)
+        partitions = [] if request.is_unclean else sorted(preview.changes, key=internal_last)
         lines += few_lines([_change_line(partition, preview.changes[partition]) for partition in partitions], MAX_ROWS)
         lines.append(f"{count_of(len(preview.changes), 'leader')} would change in {election}.")
     if elected := _elected(results):

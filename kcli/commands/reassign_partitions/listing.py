@@ -8,7 +8,7 @@ from kcli.client.model import Reassignment
 from kcli.commands.reassign_partitions.progress import POLL_S, MovesProgress
 from kcli.commands.reassign_partitions.request import ReassignRequest
 from kcli.presentation import Presentation
-from kcli.printing import print_message, print_result
+from kcli.printing import print_message, print_stream
 from kcli.reassignments import render
 from kcli.reassignments.plans.partition_status import replicas_if_cancelled
 from kcli.reassignments.runs.output import ProgressBar
@@ -48,7 +48,7 @@ def _watch(admin: Admin, moves: Sequence[Reassignment], request: ReassignRequest
 
 def _show(moves: Sequence[Reassignment], presentation: Presentation) -> None:
     if presentation.is_text:
-        print_result(_table(moves) if moves and presentation.is_terminal_view else render.listed(moves), nl=False)
+        print_stream(_table(moves) if moves and presentation.is_terminal_view else render.listed(moves), nl=False)
 
 
 def _table(moves: Sequence[Reassignment]) -> str:
