@@ -115,8 +115,8 @@ def execute_change(change: Change[Key, Value], prompt: Prompt | NoPrompt) -> Err
         options.report_journal_entry(recorder.entry)
         if recorder.is_empty and delivery.possibly_made - previous.keys():
             print_message("The previous values could not be read, so this change cannot be undone.")
-        elif recorder.is_empty and delivery.outcome == DONE and not change.undoes and options.is_short_form():
-            print_message(NO_ENTRY_NOTE)
+        elif recorder.is_empty and delivery.outcome == DONE and not change.undoes:
+            options.report_journal_entry(None, NO_ENTRY_NOTE)
     return {**skipped, **delivery.results()}
 
 

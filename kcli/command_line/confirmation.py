@@ -16,9 +16,8 @@ from kcli.client.admin import Admin
 from kcli.command_line import cluster_names, prompts, protection
 from kcli.command_line.conventions import NOTHING_CHANGED
 from kcli.command_line.kafka_scripts import is_script_call
-from kcli.command_line.options import output_format
 from kcli.errors import ConfigurationError, Failure
-from kcli.printing import format_message, print_message
+from kcli.printing import format_message, is_text_output, print_message
 
 # Longer plans are cut to this many lines.
 MAX_SHOWN = 40
@@ -58,7 +57,7 @@ class Subject(NamedTuple):
 
 def is_interactive() -> bool:
     """Return whether a user at a terminal reads text output, so that plans and prompts are shown."""
-    return prompts.can_prompt() and output_format() == "text"
+    return prompts.can_prompt() and is_text_output()
 
 
 def show_plan(lines: Sequence[str], *, is_whole: bool = False) -> None:
@@ -139,7 +138,7 @@ def prompt_as_kafka(question: str) -> bool:
             with prompts.on_terminal():
                 print_message(f"At {cluster_names.current()}:")
                 print_message(question, on_stdout=True)
-                if output_format() == "text" and not sys.stdout.isatty():
+                if is_text_output() and not sys.stdout.isatty():
                     print_message(question)
         return sys.stdin.readline().strip().lower() == "y"
 
@@ -170,3 +169,16 @@ def changed_meanwhile(change: str) -> ConfigurationError:
     """Return the error for a resource that changed on the cluster between planning a change and sending it."""
     moment = "while the prompt was open" if prompts.was_confirmed() else "after this command read it"
     return ConfigurationError(f"{change} {moment}", f"{NOTHING_CHANGED} Run the command again.")
+
+
+def show_as_result(text: str, *, yes: bool) -> None:
+    """Print a plan that is part of the result, and to the user if a prompt follows. Raises Failure."""
+    try:
+        if is_text_output() or not yes:
+            print_message(text, on_stdout=True, required=not yes)
+        if is_text_output() and not yes and sys.stdin.isatty() and not sys.stdout.isatty():
+            # The user should not confirm a plan that only went into a file.
+            print_message(text, required=True)
+    except BrokenPipeError:
+        # Nobody can confirm a plan that was not shown.
+        raise Failure("The plan cannot be shown: the output is closed", "Nothing was changed.") from None

@@ -18,7 +18,8 @@ import click
 
 from kcli import KAFKA_VERSION
 from kcli.command_line.given_options import GivenOptions
-from kcli.errors import Failure
+from kcli.errors import Failure, UsageError
+from kcli.presentation import Presentation
 
 
 class Positional(NamedTuple):
@@ -110,6 +111,12 @@ class KafkaTool(NamedTuple):
     wait_option: str | None = None
     reword_usage: Callable[[Failure, GivenOptions], None] | None = None
     reword: Callable[[Failure, GivenOptions], None] | None = None
+
+    def add_envelope(self, failure: Failure, presentation: Presentation) -> None:
+        if self.envelope and failure.framed and presentation.has_kafka_notices and not isinstance(failure, UsageError):
+            failure.message = f"{self.envelope}{failure.message}"
+            failure.stdout = presentation.is_text
+            failure.framed = False
 
 
 class DeclaredCommand(click.Command):

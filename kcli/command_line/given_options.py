@@ -10,9 +10,9 @@ from kcli.printing import print_message, print_result
 class GivenOptions:
     """The options of one command line as they were typed: usage rules check them before any value is converted."""
 
-    def __init__(self, command_word: str | None = None, arguments: Sequence[str] = ()) -> None:
-        # The name or alias that selected the command, and the words after it.
-        self.command_word = command_word
+    def __init__(self, command_path: str = "kcli", arguments: Sequence[str] = ()) -> None:
+        # The words that selected the command, and the words after them.
+        self.command_path = command_path
         self.arguments = tuple(arguments)
         self._values: dict[str, list[str]] = {}
         # The names and values, in the order of the line.

@@ -3,6 +3,8 @@
 The commands that one command runs, such as a subcommand, share its Invocation.
 """
 
+from typing import Any
+
 import click
 
 from kcli.command_line.given_options import GivenOptions
@@ -25,9 +27,10 @@ class Invocation:
         self.implied_options: tuple[str, ...] | None = None
         # The name of the cluster in prompts.
         self.cluster_name: str | None = None
-        # Whether the command has planned a change for the journal, and the id that `kcli undo` takes.
+        # Whether the command has planned a change for the journal, the id that `kcli undo` takes, or why it has none.
         self.is_journaled = False
         self.journal_entry: str | None = None
+        self.journal_note: str | None = None
 
 
 def click_context() -> click.Context | None:
@@ -52,3 +55,8 @@ def running_context() -> click.Context:
     ctx = click_context()
     assert ctx is not None, "No command is running"
     return ctx
+
+
+def value_of(parameter: str, ctx: click.Context | None = None) -> Any:
+    """Return the value of a parameter of the running command, or of the unfinished line that a completer has got."""
+    return (ctx or running_context()).params.get(parameter)

@@ -48,7 +48,7 @@ class Parser:
     """Reads one command line into `given`. `argparse4j` has the subclass for Kafka's other syntax."""
 
     def __init__(self, ctx: click.Context, args: Sequence[str]) -> None:
-        self.given = GivenOptions(ctx.info_name, args)
+        self.given = GivenOptions(ctx.command_path, args)
         self._command = declared(ctx)
         self._path = ctx.command_path
         self._is_nested = ctx.parent is not None and ctx.parent.info_name in conventions.NESTED_COMMANDS

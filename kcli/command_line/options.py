@@ -39,6 +39,7 @@ from kcli.command_line.given_options import GivenOptions
 from kcli.command_line.option_types import INT, LONG, OptionalValue, long_name
 from kcli.command_line.tool import Tool, ToolGroup
 from kcli.errors import FAILED, SUCCESS, ConfigurationError
+from kcli.presentation import Presentation
 from kcli.printing import print_message, print_result
 from kcli.report import Report, printable_json
 
@@ -76,19 +77,15 @@ __all__ = [
     "output",
     "output_format",
     "presented",
+    "report_of",
     "run_command",
-    "run_for_report",
+    "run_line",
     "shows_terminal_view",
     "together",
     "topic_names",
     "warn_of_ignored_configs",
     "yes",
 ]
-
-# The key in click's context for the reports that are returned instead of printed.
-REPORTS = "kcli.reports"
-# A command that is run for its report gets these options as they were typed.
-PASSED_ON = ("bootstrap-server", "command-config", "output")
 
 
 # The parser supplies the help of these two options, and adds --yes to a command that has only --dry-run.
@@ -100,41 +97,51 @@ def output(body: Callable[..., Report]) -> Body:
     """Add --output; print the body's Report. The exit code is 1 if an item of it failed."""
 
     @functools.wraps(body)
-    def print_report(output: str, **arguments: Any) -> int:
+    def with_output(output: str | None, **arguments: Any) -> Report | int:
+        presentation = invocation.current().given.presentation
         report = body(**arguments)
-        context = invocation.running_context()
-        call = invocation.current()
-        if (reports := context.meta.get(REPORTS)) is not None:
-            reports.append(report)
-            return SUCCESS
-        if output == "text" and call.is_dry_run and sys.stdout.isatty():
-            # Only dry runs need this.
-            from kcli.command_line import dry_runs
-
-            print_result(dry_runs.with_closing(report.text), nl=False)
-        elif output == "text":
-            print_result(report.text, nl=False, alarms=report.alarms)
-        else:
-            data = report.data
-            if call.is_journaled and isinstance(data, dict):
-                data = {**data, "journal": call.journal_entry}
-            text = _serialize(data, output)
-            print_result(printable_json(text) if output == "json" and sys.stdout.isatty() else text, nl=False)
-        for line in (*(() if output == "text" else report.text_warnings), *report.failures):
-            print_message(line)
-        if report.advice:
-            print_message(report.advice)
+        if output is None:  # see report_of
+            return report
+        _print_report(report, presentation)
         return report.exit_code or (FAILED if report.failures or report.failed else SUCCESS)
 
     choice = click.Choice(["text", "json", "yaml"])
     option = click.option("--output", type=choice, default="text", help="The output format. Default: text.")
-    return option(print_report)
+    return option(with_output)
 
 
-def report_journal_entry(entry: str | None) -> None:
-    """Add the id that `kcli undo` takes to the command's JSON output, as `journal`; None if there is no id."""
+def _print_report(report: Report, presentation: Presentation) -> None:
+    call = invocation.current()
+    if call.journal_note and presentation.is_short_form:
+        print_message(call.journal_note)
+    if not presentation.is_text:
+        data = report.data
+        if call.is_journaled and isinstance(data, dict):
+            data = {**data, "journal": call.journal_entry}
+        text = _serialize(data, presentation.output)
+        is_escaped = presentation.output == "json" and presentation.is_terminal
+        print_result(printable_json(text) if is_escaped else text, nl=False)
+    elif call.is_dry_run and presentation.is_terminal:
+        # Only dry runs need this.
+        from kcli.command_line import dry_runs
+
+        print_result(dry_runs.with_closing(report.text), nl=False)
+    else:
+        print_result(report.text, nl=False, alarms=report.alarms)
+    for line in (*(() if presentation.is_text else report.text_warnings), *report.failures):
+        print_message(line)
+    if report.advice:
+        print_message(report.advice)
+
+
+def report_journal_entry(entry: str | None, note: str | None = None) -> None:
+    """Add the id that `kcli undo` takes to the command's JSON output, as `journal`; None if there is no id.
+
+    A short form prints `note`, which says why there is none.
+    """
     call = invocation.current()
     call.is_journaled = True
+    call.journal_note = note
     call.journal_entry = entry or call.journal_entry
 
 
@@ -146,19 +153,20 @@ def run_command(command: click.Command, name: str, words: Sequence[str]) -> int:
     return exit_code or 0
 
 
-def run_for_report(command: click.Command, name: str, words: Sequence[str]) -> Report:
-    """Run another command on the cluster of this call, and return its Report instead of printing it."""
+def report_of(command: click.Command, **values: object) -> Report:
+    """Call another command with these parameter values, on the cluster of this call, and return its Report."""
     context = invocation.running_context()
-    values = [(option, context.params[option.replace("-", "_")]) for option in PASSED_ON]
-    values += [("command-property", pair) for pair in context.params["command_property"]]
-    passed_on = [f"--{option}={value}" for option, value in values if value is not None]
-    reports = context.meta[REPORTS] = list[Report]()
-    try:
-        with command.make_context(name, [*words, *passed_on], context.parent) as other_context:
-            other_context.command.invoke(other_context)
-    finally:
-        del context.meta[REPORTS]
-    return reports[0]
+    cluster = {name: context.params[name] for name in ("bootstrap_server", "command_config", "command_property")}
+    report: Report = context.invoke(command, output=None, **cluster, **values)
+    return report
+
+
+def run_line(words: Sequence[str]) -> int:
+    """Run a whole command line as if it had been typed, and return its exit code. Raises Failure."""
+    root = invocation.running_context().find_root()
+    with root.command.make_context("kcli", [*words], obj=root.obj) as context:
+        exit_code: int | None = root.command.invoke(context)
+    return exit_code or SUCCESS
 
 
 def output_format() -> str:

@@ -108,10 +108,7 @@ class Tool(DeclaredCommand):
             action = given.action(self.actions)
             path = f"{ctx.command_path} {action}" if action in given.action_words else ctx.command_path
             failure.advice = failure.advice or f"Try '{path} --help'."
-        elif self.kafka.envelope and failure.framed and given.presentation.has_kafka_notices:
-            failure.message = f"{self.kafka.envelope}{failure.message}"
-            failure.stdout = given.presentation.is_text
-            failure.framed = False
+        self.kafka.add_envelope(failure, given.presentation)
 
 
 class ToolGroup(Tool, click.Group):

@@ -81,8 +81,7 @@ def command(shell: str) -> None:
     """Print a shell completion script. Load it from your shell's startup file."""
     if shell not in SHELLS:
         raise UsageError(f"kcli has no completion for '{shell}'", f"Choose from {', '.join(SHELLS)}.")
-    program = click.get_current_context().find_root().command
-    zsh_script = ZSH_BEGIN + ZshComplete(program, {}, "kcli", "_KCLI_COMPLETE").source()
+    zsh_script = ZSH_BEGIN + ZshComplete(click.Command("kcli"), {}, "kcli", "_KCLI_COMPLETE").source()
     print_result({"bash": BASH_SCRIPT, "zsh": zsh_script, "fish": FISH_SCRIPT}[shell])
     before = "--command " if shell == "fish" else ""
     scripts = (f"{before}{name}{suffix}" for name in kafka_scripts.SCRIPTS for suffix in (".sh", ""))

@@ -8,7 +8,6 @@ is 2 if a group exceeds a limit, and 1 if that cannot be determined for some gro
 import itertools
 import json
 import shutil
-import sys
 import time
 from collections import deque
 from collections.abc import Mapping, Sequence
@@ -26,6 +25,7 @@ from kcli.groups.plan import lag as plan
 from kcli.groups.plan.stuck import StuckPartition
 from kcli.groups.render import lag as render
 from kcli.groups.render import stuck as stuck_render
+from kcli.presentation import Presentation
 from kcli.printing import print_message, print_stream, terminal_columns
 from kcli.report import Report
 from kcli.topics.plan.selection import topic_matcher
@@ -98,7 +98,9 @@ def check_options(given: GivenOptions) -> None:
 )
 @options.connection
 @options.output
+@options.presented
 def command(
+    presentation: Presentation,
     admin: Admin,
     group: Sequence[str],
     topic: str | None,
@@ -136,7 +138,7 @@ def command(
         exceeded = plan.exceeded_limits(lags, max_lag, max_lag_seconds)
         uncertain = plan.unknown_lags(lags, max_lag, max_lag_seconds)
         failures = (*exceeded, *unknown.error_lines(polled.failed), *unknown.lines_by_reason(uncertain))
-        window = _window(watch)
+        window = _window(watch, presentation)
         if window and window.lines:
             failures, window = render.footer(failures, window)
         text = render.partitions(lags, _utc, window) if partitions else render.groups(lags, window)
@@ -146,14 +148,14 @@ def command(
             data,
             failures,
             exit_code=EXCEEDED if exceeded else 0,
-            advice=render.unreadable_topics(lags, polled.failed) if options.output_format() == "text" else None,
+            advice=render.unreadable_topics(lags, polled.failed) if presentation.is_text else None,
             alarms=(render.NEVER,),
         )
         if explains:
-            return _with_causes(report, [stuck[lag.group] for lag in lags if lag.group in stuck], data)
+            return _with_causes(report, [stuck[lag.group] for lag in lags if lag.group in stuck], data, presentation)
         if not watch or number == times:
             return report
-        _print_table(report)
+        _print_table(report, presentation)
         _add_sample(history, polled.offsets)
         time.sleep(interval)
     raise AssertionError("the count does not end")
@@ -165,7 +167,9 @@ def _never_catching_up(lag: GroupLag, partitions: Sequence[StuckPartition]) -> G
     return lag._replace(is_losing=True) if is_stuck else lag
 
 
-def _with_causes(report: Report, groups: Sequence[Sequence[StuckPartition]], data: Mapping[str, object]) -> Report:
+def _with_causes(
+    report: Report, groups: Sequence[Sequence[StuckPartition]], data: Mapping[str, object], presentation: Presentation
+) -> Report:
     """Add to the lag report why partitions are stuck.
 
     Text output prints the causes on stderr, since scripts parse the table; other formats get a `stuck` field.
@@ -173,7 +177,7 @@ def _with_causes(report: Report, groups: Sequence[Sequence[StuckPartition]], dat
     if not groups:
         return report
     cluster = suggestions.cluster_options()
-    if options.output_format() != "text":
+    if not presentation.is_text:
         entries = [stuck_render.data(stuck, cluster) for partitions in groups for stuck in partitions]
         return report._replace(data={**data, "stuck": entries})
     columns = terminal_columns()
@@ -197,18 +201,18 @@ def _utc(ms: int) -> str:
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(ms / 1000))
 
 
-def _window(watch: bool) -> render.Window | None:
+def _window(watch: bool, presentation: Presentation) -> render.Window | None:
     """The size of the terminal; None if the output is not a terminal."""
-    if not sys.stdout.isatty():
+    if not presentation.is_terminal:
         return None
     columns, lines = shutil.get_terminal_size()
     return render.Window(columns, lines - 1 if watch else None)  # the cursor takes a line
 
 
-def _print_table(report: Report) -> None:
+def _print_table(report: Report, presentation: Presentation) -> None:
     """Print one --watch update: a table, or one line of JSON."""
-    if options.output_format() == "text":
-        is_terminal = sys.stdout.isatty()
+    if presentation.is_text:
+        is_terminal = presentation.is_terminal
         click.echo(CLEAR if is_terminal else "", nl=False)  # noqa: TID251 - a control sequence of our own
         print_stream(report.text, nl=not is_terminal)
     else:

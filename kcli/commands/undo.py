@@ -36,10 +36,8 @@ def command(connection: Connection, entry: str | None, dry_run: bool, yes: bool)
     if entry is None and change_history.is_finished_undo(change.entry) and _explain_undone(change):
         return Report(change_history.NOTHING_CHANGED, {"tool": None, "id": None, "result": None})
     print_message(f"Change {change.id}, by kcli {change.tool}: {change.summary}")
-    flags = [flag for flag, is_set in (("--dry-run", dry_run), ("--yes", yes)) if is_set]
     # Without an id, a tool also resumes an interrupted undo.
-    arguments = [*([] if entry is None else [entry]), *flags]
-    report = options.run_for_report(all_changes.subcommand(change.tool, UNDO), f"{change.tool} {UNDO}", arguments)
+    report = options.report_of(all_changes.subcommand(change.tool, UNDO), entry=entry, dry_run=dry_run, yes=yes)
     return report._replace(data={"tool": change.tool, "id": change.id, "result": report.data})
 
 

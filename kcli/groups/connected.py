@@ -1,12 +1,14 @@
 """The connection of the commands for groups, with --timeout."""
 
 import functools
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from typing import TypeVar
 
 from kcli.command_line import options
 from kcli.command_line.options import Body
 from kcli.errors import BrokerError, Failure, exception_class
+from kcli.presentation import Presentation
 
 Result = TypeVar("Result")
 TIMEOUT_MS = 30_000
@@ -17,18 +19,22 @@ own_connection = options.connection(timeout_ms=TIMEOUT_MS)
 
 
 def group_connection(body: Callable[..., Result]) -> Body:
-    """Decorate a group command such as consumer-groups so that it receives a cluster connection.
-
-    As in Kafka's tools, broker errors are prefixed with the Java exception's class name.
-    """
+    """Decorate a group command such as consumer-groups so that it receives `admin` and `presentation`."""
 
     @functools.wraps(body)
-    def with_exception_class(**arguments: object) -> Result:
-        try:
-            return body(**arguments)
-        except BrokerError as error:
-            if options.shows_terminal_view():
-                raise
-            raise Failure(f"{exception_class(error.code)}: {error.message}", error.advice) from error
+    def with_exception_class(presentation: Presentation, **arguments: object) -> Result:
+        with java_exceptions(presentation):
+            return body(presentation=presentation, **arguments)
 
-    return own_connection(with_exception_class)
+    return own_connection(options.presented(with_exception_class))
+
+
+@contextmanager
+def java_exceptions(presentation: Presentation) -> Iterator[None]:
+    """Prefix broker errors with the class of Java's exception, as Kafka's tools do."""
+    try:
+        yield
+    except BrokerError as error:
+        if presentation.is_terminal_view:
+            raise
+        raise Failure(f"{exception_class(error.code)}: {error.message}", error.advice) from error

@@ -13,7 +13,6 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset, FailedItem, Group, GroupLag
 from kcli.client.model.offsets import LogPosition
 from kcli.clock import wall_clock_ms
-from kcli.command_line import options
 from kcli.errors import BrokerError, Failure
 from kcli.groups import stuck, unread_records
 from kcli.groups.plan import groups as groups_plan
@@ -124,7 +123,7 @@ def _describe_groups(admin: Admin, names: Sequence[str], failed: Failed) -> dict
             failed[name] = description
         elif names:
             suggestion = did_you_mean(name, [group.id for group in admin.list_groups()])
-            if options.is_short_form_on_terminal() and admin.describe_topics([name]):
+            if any(topic.name == name for topic in admin.list_topics()):
                 raise Failure(
                     description.message, "That is a topic, not a group. To see its groups:", command=("lag", "-t", name)
                 ) from description

@@ -30,24 +30,26 @@ OPTIONS_BY_ACTION = {
 
 
 class GroupsRequest(NamedTuple):
-    """The options that consumer-groups, share-groups and streams-groups have in common.
+    """The options of consumer-groups, share-groups and streams-groups.
 
     topic  the values of --topic or --input-topic
     state  the states to list; empty if --state was given without a value, and None without this option
     """
 
     group: tuple[str, ...]
-    all_groups: bool
-    topic: tuple[str, ...]
-    all_topics: bool
-    members: bool
-    state: str | None
-    verbose: bool
-    execute: bool
-    export: bool
-    scenario: ScenarioOptions
-    dry_run: bool
-    yes: bool
+    all_groups: bool = False
+    topic: tuple[str, ...] = ()
+    all_topics: bool = False
+    members: bool = False
+    state: str | None = None
+    verbose: bool = False
+    execute: bool = False
+    export: bool = False
+    scenario: ScenarioOptions = ScenarioOptions()
+    dry_run: bool = False
+    yes: bool = False
+    delete_internal_topic: tuple[str, ...] = ()
+    delete_all_internal_topics: bool = False
 
 
 gathered = options.gathered(scenario=ScenarioOptions, request=GroupsRequest)

@@ -14,12 +14,13 @@ from kcli.client.model.groups import (
     ShareStart,
 )
 from kcli.client.model.streams import StreamsGroup
-from kcli.command_line import options, unknown
+from kcli.command_line import unknown
 from kcli.errors import BrokerError
 from kcli.groups import lookup
 from kcli.groups.options import GroupsRequest
 from kcli.groups.render import overview as render
 from kcli.groups.render.overview import GroupOverview, PartitionRow
+from kcli.presentation import Presentation
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import LATEST
@@ -29,9 +30,9 @@ MEMBERS = "members"
 STATE = "state"
 
 
-def is_shown(request: GroupsRequest) -> bool:
+def is_shown(request: GroupsRequest, presentation: Presentation) -> bool:
     """Return whether kcli's overview replaces Kafka's tables. Only Kafka's tables have the --verbose columns."""
-    return options.shows_terminal_view() and not request.verbose
+    return presentation.is_terminal_view and not request.verbose
 
 
 def describe_as_requested(admin: Admin, request: GroupsRequest, kind: lookup.GroupKind | None = None) -> Report:

@@ -6,7 +6,7 @@ from kcli.changes.optional_reads import may_hide_topics
 from kcli.changes.resources import topic_ids
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
-from kcli.command_line import options, unknown
+from kcli.command_line import unknown
 from kcli.errors import Failure, few_of
 from kcli.groups import lookup
 from kcli.groups.options import GroupsRequest
@@ -36,11 +36,8 @@ class PinnedTopics:
 
 
 def require_visible_offsets(admin: Admin, committed: Mapping[str, Collection[TopicPartition]]) -> None:
-    """Raise Failure if an --all-topics reset finds no offsets and ACLs may be hiding them.
-
-    This applies only to kcli's short commands; with Kafka's option syntax the reset succeeds, as in Kafka.
-    """
-    if options.is_short_form() and committed and not any(committed.values()) and may_hide_topics(admin):
+    """Raise Failure if an --all-topics reset finds no offsets and ACLs may be hiding them."""
+    if committed and not any(committed.values()) and may_hide_topics(admin):
         raise Failure(
             f"This user can see no offsets of {few_of(committed)}, so nothing was reset",
             "Brokers hide the offsets in topics for which the Describe permission is missing.",
@@ -48,7 +45,7 @@ def require_visible_offsets(admin: Admin, committed: Mapping[str, Collection[Top
 
 
 def partitions_of_topics(admin: Admin, texts: Iterable[str]) -> tuple[TopicPartition, ...]:
-    """Resolve scopes such as `orders` and `orders:0,1`. Raises Failure with Kafka's message for an unknown topic."""
+    """Resolve scopes such as `orders` and `orders:0,1`. Raises Failure with Kafka's message if one is missing."""
     scopes = plan.parse_scopes(texts)
     topics = lookup.topics_of_scopes(admin, scopes)
     missing = sorted({topic for topic, numbers in scopes if numbers is None} - {topic.name for topic in topics})
@@ -56,7 +53,13 @@ def partitions_of_topics(admin: Admin, texts: Iterable[str]) -> tuple[TopicParti
         suggestion = did_you_mean(missing[0], [topic.name for topic in admin.list_topics()])
         advice = " ".join(filter(None, (f"There is no topic {few_of(missing)}.", suggestion)))
         raise Failure("This server does not host this topic-partition.", advice)
-    return plan.partitions_in(scopes, topics)
+    partitions = plan.partitions_in(scopes, topics)
+    require_partitions(admin, partitions)
+    return partitions
+
+
+def all_partitions(by_group: Mapping[str, Collection[TopicPartition]]) -> set[TopicPartition]:
+    return {partition for partitions in by_group.values() for partition in partitions}
 
 
 def require_partitions(admin: Admin, partitions: Collection[TopicPartition]) -> None:

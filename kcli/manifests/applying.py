@@ -1,7 +1,6 @@
 """Apply a manifest, or the plan of an undo: show the plan, prompt for confirmation, execute it, and report."""
 
 import os
-import sys
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import NamedTuple
@@ -12,7 +11,7 @@ from kcli.client.connection import Connection, sasl
 from kcli.client.model import ConfigResource
 from kcli.cluster.security_configs import NODE
 from kcli.command_line import confirmation, suggestions
-from kcli.errors import BrokerError, Failure
+from kcli.errors import BrokerError
 from kcli.manifests import files, journal, kinds, preview, render
 from kcli.manifests.cluster_state import read_state
 from kcli.manifests.execution import Execution, Result
@@ -24,7 +23,7 @@ from kcli.manifests.plan import diff, pruning
 from kcli.manifests.plan.pruning import Authentication
 from kcli.manifests.plan.undo import NOT_RESTORED
 from kcli.polling import Polling
-from kcli.printing import is_text_output, print_message
+from kcli.printing import print_message
 from kcli.reassignments.runs.apply_options import ApplyOptions
 from kcli.report import Report
 
@@ -146,7 +145,7 @@ def apply_manifest(target: Target, job: Job, mode: Mode) -> Report:
     if mode.dry_run:
         return Report(text + render.DRY_RUN * bool(plan.changes), data | render.result_data("dry-run"))
     if plan.changes:
-        _show(text, mode)
+        confirmation.show_as_result(text, yes=mode.yes)
         _confirm(plan, target, mode)
         preview.require_same_losses(target.admin, plan)
         text = ""
@@ -160,18 +159,6 @@ def apply_manifest(target: Target, job: Job, mode: Mode) -> Report:
         # The notes of an undo's plan list what it does not restore.
         finish_undo(journal.JOURNAL, result.entry, [note.removeprefix(NOT_RESTORED) for note in plan.notes])
     return _report(result, plan, text, data)
-
-
-def _show(text: str, mode: Mode) -> None:
-    try:
-        if is_text_output() or not mode.yes:
-            print_message(text, on_stdout=True, required=not mode.yes)
-        if is_text_output() and not mode.yes and sys.stdin.isatty() and not sys.stdout.isatty():
-            # The user should not confirm a plan that only went into a file.
-            print_message(text, required=True)
-    except BrokenPipeError:
-        # Nobody can confirm a plan that was not shown.
-        raise Failure("The plan cannot be shown: the output is closed", "Nothing was changed.") from None
 
 
 def _confirm(plan: Plan, target: Target, mode: Mode) -> None:

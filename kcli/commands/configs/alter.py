@@ -14,7 +14,7 @@ from kcli.client.admin import Admin, new_configs
 from kcli.client.connection import properties
 from kcli.client.model import ConfigResource, TopicListing
 from kcli.client.model.quotas import NewScram
-from kcli.command_line import confirmation, prompts, suggestions
+from kcli.command_line import confirmation, dry_runs, prompts, suggestions
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.configs import plan, render
 from kcli.commands.configs.entities import ConfigEntities
@@ -36,6 +36,7 @@ from kcli.text.spelling import did_you_mean
 from kcli_protocol.errors import ErrorCode
 
 ConfigChange = Change[str, ConfigValue]
+QUESTION = "Apply this change?"
 UNDO_QUESTION = "Restore these values?"
 
 
@@ -55,7 +56,7 @@ def alter(
 ) -> Report:
     """Change configs, quotas or passwords. On a terminal, prompt before records would be deleted. Raises Failure."""
     if not entities.has_quotas:
-        return _alter_configs(Configs(admin, entities), new, deleted, dry_run=dry_run, yes=yes)
+        return _alter_configs(Configs(admin, entities), new, deleted, QUESTION, dry_run=dry_run, yes=yes)
     resources: EntityConfigs
     if plan.changes_passwords(entities, new, deleted):
         resources = Passwords(admin, entities, [_salted(plan.password(*password)) for password in new.items()])
@@ -78,7 +79,8 @@ def alter_topics(
     failures: tuple[str, ...] = ()
     for entity in entities:
         try:
-            reports.append(alter(admin, entity, new, deleted, dry_run=dry_run, yes=yes))
+            question = f"Apply this change to {entity.names[0]}?"
+            reports.append(_alter_configs(Configs(admin, entity), new, deleted, question, dry_run=dry_run, yes=yes))
         except Failure as failure:
             if not reports:
                 raise
@@ -87,7 +89,9 @@ def alter_topics(
     notes = [report.advice for report in reports if report.advice]
     notes += ["kcli undo reverts one topic at a time: see kcli history."] if reports[1:] and not dry_run else []
     warnings = tuple(line for report in reports for line in report.text_warnings)
-    text = "".join(report.text for report in reports)
+    headings = [f"Topic {entity.names[0]}: " if dry_run else "" for entity in entities]
+    text = "".join(heading + report.text for heading, report in zip(headings, reports, strict=False))
+    text = dry_runs.with_closing(text) if dry_run else text
     return Report(
         text, {"topics": [report.data for report in reports]}, failures, advice="\n".join(notes), text_warnings=warnings
     )
@@ -112,7 +116,7 @@ def undo(admin: Admin, entry: ChangeEntry, *, dry_run: bool, yes: bool) -> Repor
 
 
 def _alter_configs(
-    configs: Configs, new: Mapping[str, str], deleted: Sequence[str], *, dry_run: bool, yes: bool
+    configs: Configs, new: Mapping[str, str], deleted: Sequence[str], question: str, *, dry_run: bool, yes: bool
 ) -> Report:
     admin = configs.admin
     names = (*new, *deleted)
@@ -126,7 +130,7 @@ def _alter_configs(
     elif configs.configs:
         plan.check_loggers(configs.configs, names)
     try:
-        return change_configs(configs, change, dry_run=dry_run, yes=yes)
+        return change_configs(configs, change, dry_run=dry_run, yes=yes, question=question)
     except BrokerError as error:
         if is_rejection(error):
             error.advice = error.advice or _suggest_name(admin, configs.resource, names)
@@ -141,6 +145,7 @@ def change_configs(
     yes: bool,
     unlisted: Collection[str] = (),
     undo: Undo[str, ConfigValue] | None = None,
+    question: str = QUESTION,
 ) -> Report:
     """Preview a config change and, unless this is a dry run, apply it.
 
@@ -166,9 +171,7 @@ def change_configs(
         )
     change = change._replace(precondition=preview.require_same_losses)
     lines += preview.consumer_lines() if confirmation.is_interactive() and (undo or preview.needs_prompt) else []
-    prompt = Prompt(
-        lines, UNDO_QUESTION if undo else "Apply this change?", yes, is_required=preview.harms_internal_topic
-    )
+    prompt = Prompt(lines, UNDO_QUESTION if undo else question, yes, is_required=preview.harms_internal_topic)
     if undo:
         raise_first_error(carry_out_undo(undo._replace(change=change), prompt))
     elif preview.needs_prompt:

@@ -9,8 +9,7 @@ import click
 from kcli.client.admin import Admin
 from kcli.command_line import dry_runs, options
 from kcli.command_line.options import GivenOptions
-from kcli.commands.consumer_groups import delete, list_and_describe
-from kcli.commands.consumer_groups.reset import reset_offsets
+from kcli.commands.consumer_groups import delete, list_and_describe, reset
 from kcli.commands.consumer_groups.subcommands import SUBCOMMANDS
 from kcli.errors import Failure, UsageError
 from kcli.groups import options as shared
@@ -18,6 +17,7 @@ from kcli.groups.connected import group_connection
 from kcli.groups.options import GroupsRequest
 from kcli.groups.plan import groups as groups_plan
 from kcli.groups.plan.resets import SCENARIOS
+from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
 
@@ -88,7 +88,7 @@ def check_options(given_options: GivenOptions) -> None:
 
 
 def _check_reset(given_options: GivenOptions) -> None:
-    if not shared.has_execute_or_dry_run(given_options) and not options.is_short_form_on_terminal():
+    if not shared.has_execute_or_dry_run(given_options) and given_options.presentation.has_kafka_notices:
         print_message(NO_EXECUTE)
     shared.check_groups(given_options, "reset-offsets", "[all-groups], [group]")
     given_options.exclude(shared.EXCLUSIVE_SCENARIOS)
@@ -136,20 +136,27 @@ def _check_reset(given_options: GivenOptions) -> None:
 @options.output
 @group_connection
 @shared.gathered
-def command(admin: Admin, action: str, request: GroupsRequest, validate_regex: str | None, type_: str | None) -> Report:
+def command(
+    admin: Admin,
+    action: str,
+    request: GroupsRequest,
+    presentation: Presentation,
+    validate_regex: str | None,
+    type_: str | None,
+) -> Report:
     """List, describe, reset, copy, delete consumer groups."""
     if validate_regex is not None:
         return list_and_describe.validate(validate_regex)
     match action:
         case "list":
-            return list_and_describe.list_(admin, request.state, type_)
+            return list_and_describe.list_(admin, request.state, type_, presentation)
         case "describe":
-            return list_and_describe.describe(admin, request)
+            return list_and_describe.describe(admin, request, presentation)
         case "delete":
-            return delete.delete(admin, request)
+            return delete.ConsumerGroupRemoval(admin, request).run(presentation)
         case "reset-offsets":
             if not request.execute:
                 dry_runs.mark_as_dry_run()
-            return reset_offsets(admin, request)
+            return reset.ConsumerGroupReset(admin, request, presentation).run()
         case _:
             return delete.delete_offsets(admin, request)

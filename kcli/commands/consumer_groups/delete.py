@@ -1,54 +1,42 @@
 """kcli consumer-groups --delete, --delete-offsets."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from kcli.changes.execution import NoPrompt, execute_change
+from kcli.changes.resources import Errors
 from kcli.client.admin import Admin
 from kcli.client.model.groups import DEAD, EMPTY
-from kcli.command_line import dry_runs, unknown
 from kcli.command_line.confirmation import Prompt
 from kcli.errors import BrokerError
-from kcli.groups import delete_committed, lookup, results
+from kcli.groups import delete_committed, lookup
 from kcli.groups.changes import GroupDeletion
+from kcli.groups.delete import GroupRemoval
 from kcli.groups.options import GroupsRequest
-from kcli.groups.render import consumer_groups as render
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 
 
-def delete(admin: Admin, request: GroupsRequest) -> Report:
-    missing: lookup.Failed = {}
-    names = lookup.choose_groups(admin, request.group, missing, all_groups=request.all_groups)
-    if request.dry_run:
-        return _planned_deletion(admin, names, missing)
-    prompt = Prompt([f"  {name}" for name in names], "Delete these groups?", request.yes)
-    deletion = GroupDeletion(admin, admin.delete_groups).plan(names)
-    errors = execute_change(deletion, prompt if request.all_groups else NoPrompt.NO_LOSS)
-    failed = {name: rejected for name, rejected in errors.items() if rejected}
-    data = {
-        "action": "delete",
-        "deleted": [name for name in errors if name not in failed],
-        "failed": [
-            {"group": name, "error": rejected.name, "message": rejected.message} for name, rejected in failed.items()
-        ],
-    }
-    report = Report(render.deleted(errors), data, unknown.error_lines(missing), failed=bool(failed))
-    reasons = {name: rejected.message for name, rejected in failed.items()}
-    return results.deletion_report(report, [name for name in errors if name not in failed], reasons)
+class ConsumerGroupRemoval(GroupRemoval):
+    def choose_groups(self) -> Sequence[str]:
+        return lookup.choose_groups(self.admin, self.request.group, self.failed, all_groups=self.request.all_groups)
 
+    def dry_run(self) -> Report:
+        # Brokers delete only groups that exist and have no members.
+        for name, group in (self.admin.describe_groups(self.names) if self.names else {}).items():
+            if isinstance(group, BrokerError):
+                self.failed[name] = group
+            elif group.state != EMPTY:
+                code = ErrorCode.GROUP_ID_NOT_FOUND if group.state == DEAD else ErrorCode.NON_EMPTY_GROUP
+                self.failed[name] = BrokerError(code)
+        return self.dry_run_report()
 
-def _planned_deletion(admin: Admin, names: Sequence[str], missing: lookup.Failed) -> Report:
-    """Report what --delete would do. Brokers delete only groups that exist and have no members."""
-    for name, group in (admin.describe_groups(names) if names else {}).items():
-        if isinstance(group, BrokerError):
-            missing[name] = group
-        elif group.state != EMPTY:
-            missing[name] = BrokerError(
-                ErrorCode.GROUP_ID_NOT_FOUND if group.state == DEAD else ErrorCode.NON_EMPTY_GROUP
-            )
-    return dry_runs.report(
-        (f"delete the group {name}" for name in names if name not in missing), unknown.error_lines(missing)
-    )
+    def delete(self, prompt: Prompt) -> Errors[str]:
+        change = GroupDeletion(self.admin, self.admin.delete_groups).plan(self.names)
+        return execute_change(change, prompt if self.request.all_groups else NoPrompt.NO_LOSS)
+
+    def data(self, rejections: Mapping[str, BrokerError]) -> dict[str, object]:
+        failed = [{"group": name, "error": error.name, "message": error.message} for name, error in rejections.items()]
+        return {"failed": failed}
 
 
 def delete_offsets(admin: Admin, request: GroupsRequest) -> Report:

@@ -2,13 +2,14 @@
 
 from kcli.client.admin import Admin
 from kcli.client.model.groups import EMPTY, Group
-from kcli.command_line import options, unknown
+from kcli.command_line import unknown
 from kcli.errors import Failure
 from kcli.groups import lookup, overview
 from kcli.groups.options import GroupsRequest
 from kcli.groups.plan import groups as plan
 from kcli.groups.render import consumer_groups as render
 from kcli.groups.render import overview as overview_text
+from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
@@ -17,7 +18,7 @@ from kcli_protocol.special_timestamps import LATEST
 UNKNOWN = "Unknown"
 
 
-def list_(admin: Admin, state: str | None, type_: str | None) -> Report:
+def list_(admin: Admin, state: str | None, type_: str | None, presentation: Presentation) -> Report:
     """List the groups that match `state` and `type_`. An empty filter only adds its column; None omits the column."""
     states = plan.parse_states(state) if state else None
     types = plan.parse_types(type_) if type_ else None
@@ -27,7 +28,7 @@ def list_(admin: Admin, state: str | None, type_: str | None) -> Report:
         for group in lookup.list_groups(admin, failed)
         if (states is None or group.state in states) and (types is None or group.type in types)
     ]
-    if options.shows_terminal_view():
+    if presentation.is_terminal_view:
         text = overview_text.listing(groups, is_filtered=bool(states or types))
     elif state is None and type_ is None:
         text = render.names(groups)
@@ -37,8 +38,8 @@ def list_(admin: Admin, state: str | None, type_: str | None) -> Report:
     return Report(text, data, unknown.error_lines(failed))
 
 
-def describe(admin: Admin, request: GroupsRequest) -> Report:
-    if overview.is_shown(request):
+def describe(admin: Admin, request: GroupsRequest, presentation: Presentation) -> Report:
+    if overview.is_shown(request, presentation):
         return overview.describe_as_requested(admin, request)
     failed: lookup.Failed = {}
     names = lookup.choose_groups(admin, request.group, failed, all_groups=request.all_groups)

@@ -1,135 +1,74 @@
-"""kcli consumer-groups --reset-offsets: plan new offsets, show them, commit them.
+"""kcli consumer-groups --reset-offsets. Unlike in Kafka, a dry run works while the group has members."""
 
-Unlike in Kafka, a dry run works while the group has members. At a terminal, the command shows what each partition would
-skip or read again, and prompts for confirmation. The previous offsets are saved in the journal, from which `kcli
-consumer-groups undo` restores them.
-"""
-
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 
 from kcli.client.admin import Admin
-from kcli.client.model import TopicPartition
 from kcli.client.model.groups import EMPTY
-from kcli.command_line import confirmation, unknown
-from kcli.command_line.confirmation import Prompt
+from kcli.command_line import confirmation
 from kcli.errors import BrokerError
-from kcli.groups import lookup, reset_scope, results
-from kcli.groups.commit_offsets import Resets, commit_resets, plan_commit
+from kcli.groups import lookup, reset_scope
+from kcli.groups.commit_offsets import Resets
 from kcli.groups.options import GroupsRequest
-from kcli.groups.plan import offset_files
 from kcli.groups.plan import resets as plan
 from kcli.groups.render import resets as render
-from kcli.groups.reset_scenario import Offsets, ResetScenario
+from kcli.groups.reset import GroupReset
+from kcli.groups.reset_scenario import Offsets, Partitions
+from kcli.presentation import Presentation
 from kcli.printing import print_message
-from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import EARLIEST
 
 
-def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
-    scenario = ResetScenario(request.scenario)
-    failed: lookup.Failed = {}
-    names = lookup.choose_groups(admin, request.group, failed, all_groups=request.all_groups)
-    plans_of_file = scenario.read_file(names)
-    pinned = reset_scope.PinnedTopics(admin, request)
-    states, inactive = _split_by_activity(admin, names, failed)
-    has_own_view = results.has_own_view(request)
-    active_error = render.has_members_error if has_own_view else render.active_group_error
-    notes = [active_error(name, state) for name, state in states.items() if request.execute]
-    # A dry run includes groups that still have members, so that the plan can be reviewed before the consumers stop.
-    committed = lookup.committed_offsets(admin, inactive if request.execute else (*inactive, *states), failed)
-    if request.all_topics:
-        reset_scope.require_visible_offsets(admin, committed)
-        pinned.add(tp for tps in committed.values() for tp in tps)
-    if plans_of_file is None:
-        partitions = _partitions_to_reset(admin, request.topic, committed, failed, all_topics=request.all_topics)
-    else:
-        partitions = {name: tuple(plans_of_file.get(name, ())) for name in committed}
-        notes += [render.no_plan_error(name) for name in committed if name not in plans_of_file]
-    pinned.add(tp for tps in partitions.values() for tp in tps)
-    if not request.all_topics:
-        reset_scope.require_partitions(admin, {tp for tps in partitions.values() for tp in tps})
-    new_offsets = scenario.offsets(admin, partitions, committed, failed)
-    without_record = scenario.without_record
-    notes += [render.no_record_warnings(tp for tp in without_record if tp in new_offsets[name]) for name in committed]
-    plans: Resets = {name: plan.offset_resets(new_offsets[name], committed[name]) for name in committed}
-    unknown_lines = unknown.error_lines(failed)
-    for line in () if has_own_view else _skipped_record_notes(admin, without_record, plans):
-        print_message(line)
-    preview = render.reset_preview(plans, as_table=has_own_view)
-    failures: tuple[str, ...] = ()
-    if request.execute and any(plans.values()):
-        change = plan_commit(admin, plans, committed, pinned.ids, is_relative=request.scenario.is_relative)
-        prompt = Prompt([*unknown_lines, *preview], "Reset these offsets?", request.yes)
-        plans, failures = commit_resets(change, plans, prompt)
-    elif any(plans.values()):
-        results.show_dry_run(request, preview)
-    if not request.execute:
-        for name in states:
-            before = "a reset" if has_own_view else "--execute"
-            print_message(f"Group '{name}' has active members. Stop them before {before}.")
-    several = request.all_groups or len(names) > 1
-    # Kafka prints the heading even if all groups were rejected, and scripts may rely on it.
-    rejected_groups: Resets = {} if confirmation.is_interactive() else dict.fromkeys(names, ())
-    text = (
-        offset_files.format_csv(plans, with_group=several)
-        if request.export
-        else render.table({**rejected_groups, **plans})
-    )
-    data = {
-        "action": "reset-offsets",
-        "executed": request.execute,
-        "offsets": render.plan_data(plans),
-        "failed": unknown.errors_data(failed),
-    }
-    has_errors = any("Error:" in note for note in notes)
-    report = Report("".join(notes) + text, data, (*unknown_lines, *failures), has_errors)
-    return results.reset_report(report, request, preview, notes, {name: len(resets) for name, resets in plans.items()})
+class ConsumerGroupReset(GroupReset):
+    def __init__(self, admin: Admin, request: GroupsRequest, presentation: Presentation) -> None:
+        super().__init__(admin, request, presentation)
+        # The state of each group that has members.
+        self._active: dict[str, str] = {}
 
-
-def _skipped_record_notes(admin: Admin, without_record: Sequence[TopicPartition], plans: Resets) -> tuple[str, ...]:
-    """Return notes on unread records that groups would skip.
-
-    The notes cover partitions with no record at or after the requested time.
-    """
-    if not without_record:
-        return ()
-    starts = lookup.list_offsets(admin, without_record, EARLIEST, {})
-    return render.skipped_record_notes(plan.skipped_records(plans, starts))
-
-
-def _split_by_activity(
-    admin: Admin, names: Sequence[str], failed: lookup.Failed
-) -> tuple[dict[str, str], tuple[str, ...]]:
-    """Return the state of each active group, and the names of the groups that are empty or do not exist yet."""
-    states = {}
-    inactive = []
-    descriptions = admin.describe_groups(names) if names else {}
-    for name in names:
-        description = descriptions[name]
-        if isinstance(description, BrokerError):
-            if description.code != ErrorCode.GROUP_ID_NOT_FOUND:
-                failed[name] = description
-                continue
-            inactive.append(name)
-            results.warn_of_new_group(name, "group", lookup.suggest_group(admin, name) if len(names) == 1 else None)
-        elif description.state == EMPTY:
-            inactive.append(name)
+    def read_offsets(self) -> Mapping[str, Offsets]:
+        descriptions = self.admin.describe_groups(self.names) if self.names else {}
+        for name in self.names:
+            group = descriptions[name]
+            if isinstance(group, BrokerError) and group.code == ErrorCode.GROUP_ID_NOT_FOUND:
+                self.warn_of_new_group(name)
+            elif isinstance(group, BrokerError):
+                self.failed[name] = group
+            elif group.state != EMPTY:
+                self._active[name] = group.state
+        names = [name for name in self.names if name not in self.failed and name not in self._active]
+        if self.request.execute:
+            active_error = render.has_members_error if self.has_own_view else render.active_group_error
+            self.notes += [active_error(name, state) for name, state in self._active.items()]
         else:
-            states[name] = description.state
-    return states, tuple(inactive)
+            # The plan can be reviewed before the consumers stop.
+            names += self._active
+        return lookup.committed_offsets(self.admin, names, self.failed)
 
+    def select_partitions(self) -> Partitions:
+        if not self.request.all_topics:
+            return dict.fromkeys(self.committed, reset_scope.partitions_of_topics(self.admin, self.request.topic))
+        # In Kafka's syntax such a reset succeeds, as in Kafka.
+        if self.request.scenario.is_short_form:
+            reset_scope.require_visible_offsets(self.admin, self.committed)
+        partitions = reset_scope.all_partitions(self.committed)
+        self.pinned.add(partitions)
+        existing = lookup.existing_partitions(self.admin, partitions, self.failed)
+        return {name: sorted(offsets.keys() & existing) for name, offsets in self.committed.items()}
 
-def _partitions_to_reset(
-    admin: Admin, topics: Iterable[str], committed: Mapping[str, Offsets], failed: lookup.Failed, *, all_topics: bool
-) -> dict[str, tuple[TopicPartition, ...]]:
-    """Return the partitions to reset for each group.
+    def preview(self, resets: Resets) -> list[str]:
+        """Also warn of unread records that a time without any record skips, which Kafka's table does not show."""
+        if self.scenario.without_record and not self.has_own_view:
+            starts = lookup.list_offsets(self.admin, self.scenario.without_record, EARLIEST, {})
+            for line in render.skipped_record_notes(plan.skipped_records(resets, starts)):
+                print_message(line)
+        return super().preview(resets)
 
-    These are the partitions of --topic or, with --all-topics, all existing partitions that have a committed offset.
+    def show_dry_run(self, preview: Sequence[str]) -> None:
+        super().show_dry_run(preview)
+        before = "a reset" if self.has_own_view else "--execute"
+        for name in self._active:
+            print_message(f"Group '{name}' has active members. Stop them before {before}.")
 
-    Raises Failure: a topic does not exist.
-    """
-    if all_topics:
-        existing = lookup.existing_partitions(admin, {tp for tps in committed.values() for tp in tps}, failed)
-        return {name: tuple(sorted(tp for tp in tps if tp in existing)) for name, tps in committed.items()}
-    return dict.fromkeys(committed, reset_scope.partitions_of_topics(admin, topics))
+    def table(self, resets: Resets) -> str:
+        # Kafka prints the heading even if all groups were rejected, and scripts may rely on it.
+        return render.table(resets if confirmation.is_interactive() else {**dict.fromkeys(self.names, ()), **resets})

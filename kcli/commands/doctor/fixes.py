@@ -3,9 +3,7 @@
 import sys
 from collections.abc import Sequence
 
-import click
-
-from kcli.command_line import suggestions
+from kcli.command_line import options, suggestions
 from kcli.command_line.confirmation import prompt_yes_no
 from kcli.doctor.model import Finding
 from kcli.doctor.render import finding_lines
@@ -36,13 +34,11 @@ def run_fixes(findings: Sequence[Finding], cluster_options: Sequence[str], *, ye
 
 def _run(words: Sequence[str]) -> bool:
     """Run a kcli command as if it had been typed, and return whether it succeeded. Errors are printed, not raised."""
-    root = click.get_current_context().find_root()
     try:
-        with root.command.make_context("kcli", [*words], obj=root.obj) as context:
-            exit_code = root.command.invoke(context)
+        exit_code = options.run_line(words)
     except Failure as failure:
         print_message(suggestions.failure_text(failure))
         return False
-    if exit_code not in (None, SUCCESS):
+    if exit_code != SUCCESS:
         print_message(f"The command exited with code {exit_code}.")
-    return exit_code in (None, SUCCESS)
+    return exit_code == SUCCESS

@@ -14,6 +14,7 @@ from kcli.errors import BrokerError, ConfigurationError, UsageError
 from kcli.groups.plan import groups as plan
 from kcli.groups.render import groups as render
 from kcli.groups.render import overview
+from kcli.presentation import Presentation
 from kcli.report import Report
 
 EXAMPLES = """
@@ -65,7 +66,9 @@ def check_options(given_options: GivenOptions) -> None:
 @click.option("--streams", is_flag=True, help="Only streams groups.")
 @options.connection
 @options.output
+@options.presented
 def command(
+    presentation: Presentation,
     admin: Admin,
     action: str,
     group_type: str | None,
@@ -91,7 +94,7 @@ def command(
         groups = plan.filter_by_type(groups, "share" if share else "streams" if streams else group_type, protocol)
     groups = tuple(group for group in groups if requested_states is None or group.state in requested_states)
     # Kafka's table has no states.
-    if options.shows_terminal_view() or state is not None:
+    if presentation.is_terminal_view or state is not None:
         text = overview.listing(groups, is_filtered=any((group_type, state, protocol, consumer, share, streams)))
     else:
         text = render.listing(groups)

@@ -2,12 +2,13 @@
 
 import click
 
-from kcli.client.connection import Connection
+from kcli.client.admin import Admin
 from kcli.command_line import options
 from kcli.command_line.options import GivenOptions
 from kcli.commands.groups import tools
 from kcli.errors import UsageError
 from kcli.groups import options as shared
+from kcli.presentation import Presentation
 from kcli.report import Report
 
 EXAMPLES = """
@@ -30,9 +31,12 @@ def check_options(given_options: GivenOptions) -> None:
 )
 @shared.group
 @options.dry_run
-@options.connection(opened=False)
+@options.connection
 @options.output
-def delete(connection: Connection, group: tuple[str, ...], dry_run: bool) -> Report:
+@options.presented
+def delete(admin: Admin, presentation: Presentation, group: tuple[str, ...], dry_run: bool) -> Report:
     """Delete groups that have no members. kcli undo restores their offsets."""
-    words = ["delete", *(f"--group={name}" for name in group), *(["--dry-run"] if dry_run else [])]
-    return tools.run_tool(tools.tool_for(connection, group), words)
+    # Kafka has no such subcommand, so every line is a short form.
+    presentation = presentation._replace(is_short_form=True)
+    with tools.tool_for(admin, group, presentation) as tool:
+        return tool.removal(admin, shared.GroupsRequest(group, dry_run=dry_run)).run(presentation)

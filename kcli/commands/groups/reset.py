@@ -4,13 +4,15 @@ from contextlib import suppress
 
 import click
 
-from kcli.client.connection import Connection
+from kcli.client.admin import Admin
 from kcli.clock import wall_clock_ms
 from kcli.command_line import options
 from kcli.command_line.options import LONG, GivenOptions
 from kcli.commands.groups import tools
 from kcli.errors import UsageError
 from kcli.groups import options as shared
+from kcli.groups.plan.resets import ScenarioOptions
+from kcli.presentation import Presentation
 from kcli.records.plan.console import EARLIEST, LATEST, position_word
 from kcli.report import Report
 from kcli.text.parse_timestamps import parse_timestamp
@@ -60,10 +62,12 @@ def check_options(given_options: GivenOptions) -> None:
 @shared.topics("topic", "Only this topic, or some of its partitions; repeatable. Default: all topics of the group.")
 @options.dry_run
 @options.yes
-@options.connection(opened=False)
+@options.connection
 @options.output
+@options.presented
 def reset(
-    connection: Connection,
+    admin: Admin,
+    presentation: Presentation,
     group: str,
     to: str | None,
     to_offset: int | None,
@@ -73,26 +77,31 @@ def reset(
     yes: bool,
 ) -> Report:
     """Reset the offsets of an inactive group. On a terminal, kcli previews the effect and asks for confirmation."""
-    if to is not None:
-        target = _target(to)
-    else:
-        target = f"--shift-by={shift_by}" if to_offset is None else f"--to-offset={to_offset}"
-    tool = tools.tool_for(connection, [group])
-    prefix = "input-" if tool == tools.STREAMS_TOOL else ""
-    scope = [f"--{prefix}topic={name}" for name in topic] or [f"--all-{prefix}topics"]
-    flags = ["--dry-run" if dry_run else "--execute", *(["--yes"] if yes else [])]
-    return tools.run_tool(tool, ["reset-offsets", f"--group={group}", *scope, target, *flags])
+    # Kafka has no such subcommand, so every line is a short form.
+    presentation = presentation._replace(is_short_form=True)
+    scenario = ScenarioOptions(to_offset=to_offset, shift_by=shift_by) if to is None else _scenario(to)
+    request = shared.GroupsRequest(
+        (group,),
+        topic=topic,
+        all_topics=not topic,
+        scenario=scenario._replace(is_short_form=True),
+        execute=not dry_run,
+        dry_run=dry_run,
+        yes=yes,
+    )
+    with tools.tool_for(admin, [group], presentation) as tool:
+        return tool.reset(admin, request, presentation).run()
 
 
-def _target(text: str) -> str:
+def _scenario(text: str) -> ScenarioOptions:
     """Translate the value of --to into the option of Kafka's group tools. Raises UsageError."""
     word = position_word(text)
     if word in (EARLIEST, LATEST):
-        return f"--to-{word}"
+        return ScenarioOptions(to_earliest=word == EARLIEST, to_latest=word == LATEST)
     # As with --since, a duration means that long ago.
     with suppress(ValueError):
         parse_duration_ms(text)
         text = f"-{text}"
     if parse_timestamp(text, wall_clock_ms()) is None:
         raise UsageError(f"{text} is not a time", f"--to takes {CHOICES}.")
-    return f"--to-datetime={text}"
+    return ScenarioOptions(to_datetime=text)

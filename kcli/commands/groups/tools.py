@@ -1,58 +1,63 @@
 """Kafka has a tool for each group type. `kcli groups reset` and `delete` run the tool that matches their group."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from typing import NamedTuple
 
-import click
-
-from kcli.client.connection import Connection
+from kcli.client.admin import Admin
 from kcli.client.model.groups import SHARE_TYPE, STREAMS_TYPE
 from kcli.command_line import options
 from kcli.errors import BrokerError, Failure
 from kcli.groups import lookup, overview
-from kcli.report import Report
+from kcli.groups.connected import java_exceptions
+from kcli.groups.delete import GroupRemoval
+from kcli.groups.reset import GroupReset
+from kcli.presentation import Presentation
 from kcli_protocol.errors import ErrorCode
 
-CONSUMER_TOOL = "consumer-groups"
-SHARE_TOOL = "share-groups"
-STREAMS_TOOL = "streams-groups"
-TOOLS = {SHARE_TYPE: SHARE_TOOL, STREAMS_TYPE: STREAMS_TOOL}
+
+class GroupTool(NamedTuple):
+    kafka: options.KafkaTool
+    reset: type[GroupReset]
+    removal: type[GroupRemoval]
 
 
-def tool_for(connection: Connection, groups: Sequence[str]) -> str:
-    """Return the name of the kcli command that manages groups of this type, such as consumer or share groups.
+@contextmanager
+def tool_for(admin: Admin, groups: Sequence[str], presentation: Presentation) -> Iterator[GroupTool]:
+    """Provide the tool for the type of these groups. Failures in the block get that tool's wording."""
+    tool = _import_tool(_common_type(admin, groups))
+    try:
+        with java_exceptions(presentation):
+            yield tool
+    except Failure as failure:
+        tool.kafka.add_envelope(failure, presentation)
+        raise
 
-    Raises Failure if a group does not exist, or the groups need different commands.
-    """
-    with options.open_admin(connection) as admin:
-        types = overview.types_of_groups(admin.list_groups({}), groups)
-        # A group may be missing from the list because its coordinator is down, or for lack of permissions.
-        unlisted = [name for name, group_type in types.items() if not group_type]
-        for name, result in (admin.describe_groups(unlisted) if unlisted else {}).items():
-            if isinstance(result, BrokerError) and result.code == ErrorCode.GROUP_ID_NOT_FOUND:
-                raise lookup.missing_group(admin, name)
-    tools = {TOOLS.get(group_type, CONSUMER_TOOL) for group_type in types.values()}
-    if len(tools) > 1:
+
+def _common_type(admin: Admin, groups: Sequence[str]) -> str | None:
+    """Return the groups' type; None for consumer groups. Raises Failure if one does not exist, or the types differ."""
+    types = overview.types_of_groups(admin.list_groups({}), groups)
+    # A group may be missing from the list because its coordinator is down, or for lack of permissions.
+    unlisted = [name for name, group_type in types.items() if not group_type]
+    for name, result in (admin.describe_groups(unlisted) if unlisted else {}).items():
+        if isinstance(result, BrokerError) and result.code == ErrorCode.GROUP_ID_NOT_FOUND:
+            raise lookup.missing_group(admin, name)
+    distinct = {group_type if group_type in (SHARE_TYPE, STREAMS_TYPE) else None for group_type in types.values()}
+    if len(distinct) > 1:
         listed = ", ".join(f"{name} ({group_type})" for name, group_type in types.items())
         raise Failure(f"These groups have different types: {listed}", "Use one command for each type.")
-    return tools.pop()
+    return distinct.pop()
 
 
-def run_tool(tool: str, words: Sequence[str]) -> Report:
-    """Run the kcli command `tool` with the arguments `words` against the current cluster, and return its report."""
-    command = _import_tool(tool)
-    command.name = tool
-    return options.run_for_report(command, tool, words)
+def _import_tool(group_type: str | None) -> GroupTool:
+    if group_type == SHARE_TYPE:
+        from kcli.commands import share_groups as share
 
+        return GroupTool(share.command.kafka, share.reset.ShareGroupReset, share.delete.ShareGroupRemoval)
+    if group_type == STREAMS_TYPE:
+        from kcli.commands import streams_groups as streams
 
-def _import_tool(tool: str) -> click.Command:
-    if tool == SHARE_TOOL:
-        from kcli.commands import share_groups
+        return GroupTool(streams.command.kafka, streams.reset.StreamsGroupReset, streams.delete.StreamsGroupRemoval)
+    from kcli.commands import consumer_groups as consumer
 
-        return share_groups.command
-    if tool == STREAMS_TOOL:
-        from kcli.commands import streams_groups
-
-        return streams_groups.command
-    from kcli.commands import consumer_groups
-
-    return consumer_groups.command
+    return GroupTool(consumer.command.kafka, consumer.reset.ConsumerGroupReset, consumer.delete.ConsumerGroupRemoval)

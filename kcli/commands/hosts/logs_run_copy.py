@@ -17,6 +17,7 @@ from kcli.commands.hosts.results import report_results
 from kcli.commands.hosts.sessions import approve_change, connect
 from kcli.commands.hosts.ssh import openssh, parallel
 from kcli.errors import FAILED, SUCCESS, Failure
+from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
 
@@ -56,7 +57,8 @@ def _join_command(args: list[str]) -> list[str]:
 @host_option
 @file_option
 @options.output
-def run(line: str, names: Sequence[str], path: str) -> Report:
+@options.presented
+def run(presentation: Presentation, line: str, names: Sequence[str], path: str) -> Report:
     """Run a shell command on all hosts in parallel. Each output line begins with the host name.
 
     If the command fails on a host, it still runs on the others, and the exit code is 1. As with ssh, the arguments are
@@ -65,7 +67,7 @@ def run(line: str, names: Sequence[str], path: str) -> Report:
     cluster = read_cluster(path)
     hosts = choose_hosts(cluster, names)
     approve_change(cluster)
-    return _run_on_hosts(hosts, lambda _: line, is_text=options.output_format() == "text")
+    return _run_on_hosts(hosts, lambda _: line, is_text=presentation.is_text)
 
 
 @click.command(cls=argparse4j.Tool, examples="kcli hosts logs h2\nkcli hosts logs -f")

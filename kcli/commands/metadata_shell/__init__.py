@@ -10,6 +10,7 @@ from kcli.command_line import argparse4j, options
 from kcli.command_line.options import GivenOptions
 from kcli.commands.metadata_shell.session import Session
 from kcli.errors import FAILED, ConfigurationError, UsageError
+from kcli.presentation import Presentation
 from kcli.printing import print_message, print_result
 from kcli.report import Report
 
@@ -40,14 +41,15 @@ def check_options(given_options: GivenOptions) -> None:
 )
 @click.argument("words", metavar="[COMMAND [PATH...]]", nargs=-1)
 @options.output
-def command(snapshot: str | None, directory: str | None, words: Sequence[str]) -> Report:
+@options.presented
+def command(presentation: Presentation, snapshot: str | None, directory: str | None, words: Sequence[str]) -> Report:
     """Browse KRaft metadata like a file system, with ls, cat, find and tree. Without a command, start a shell.
 
     Paths may contain *, ? and {a,b}. The shell also has cd, pwd, man, history, help and exit, and tab completion.
     """
     from kcli.server_files import metadata_image, metadata_tree  # the server's code, which --help does not need
 
-    output = options.output_format()
+    output = presentation.output
     if not words and output != "text":
         raise UsageError(
             f"--output {output} needs a command", "For example: kcli metadata-shell --output json tree /image"

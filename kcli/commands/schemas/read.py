@@ -10,6 +10,7 @@ from kcli.command_line import options
 from kcli.commands.schemas import arguments, plan, render
 from kcli.commands.schemas.arguments import Readable, SchemaFile, explaining
 from kcli.errors import ConfigurationError, UsageError
+from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.records.registry import AVRO, LATEST, PROTOBUF, RegistryError, Schema
 from kcli.records.registry.client import SUBJECT_NOT_FOUND, RegistryClient
@@ -69,12 +70,19 @@ def list_(registry: Readable, pattern: str | None, deleted: bool, names: bool) -
 @click.option("--id", "schema_id", metavar="ID", help="A schema ID or GUID, instead of SUBJECT.")
 @arguments.registry_or_directory
 @options.output
-def show(registry: Readable, subject: str | None, version: int | str | None, schema_id: str | None) -> Report:
+@options.presented
+def show(
+    presentation: Presentation,
+    registry: Readable,
+    subject: str | None,
+    version: int | str | None,
+    schema_id: str | None,
+) -> Report:
     """Print a schema. Its version, ID and references go to standard error.
 
     With --id, SUBJECT can be a schema context, which has its own IDs.
     """
-    with_heading = options.output_format() == "text"
+    with_heading = presentation.is_text
     context = subject or ""
     if schema_id and not split(context)[1] and version is None:
         if not (schema_id.isascii() and schema_id.isdigit()):

@@ -17,6 +17,7 @@ from kcli.groups import options as shared
 from kcli.groups.connected import group_connection
 from kcli.groups.list_by_state import list_by_state
 from kcli.groups.options import GroupsRequest
+from kcli.presentation import Presentation
 from kcli.report import Report
 
 EXAMPLES = """
@@ -131,17 +132,17 @@ def _require_one_of(given: GivenOptions, names: Sequence[str]) -> None:
 @options.output
 @group_connection
 @shared.gathered
-def command(admin: Admin, action: str, request: GroupsRequest) -> Report:
+def command(admin: Admin, action: str, request: GroupsRequest, presentation: Presentation) -> Report:
     """List, describe, reset, delete share groups."""
     with lookup.explain_unsupported(lookup.SHARE):
         match action:
             case "list":
-                return list_by_state(admin, lookup.SHARE, request.state)
+                return list_by_state(admin, lookup.SHARE, request.state, presentation)
             case "describe":
-                return describe.describe(admin, request)
+                return describe.describe(admin, request, presentation)
             case "delete":
-                return delete.delete(admin, request)
+                return delete.ShareGroupRemoval(admin, request).run(presentation)
             case "reset-offsets":
-                return reset.reset_offsets(admin, request)
+                return reset.ShareGroupReset(admin, request, presentation).run()
             case _:
                 return delete.delete_offsets(admin, request)

@@ -1,44 +1,31 @@
 """kcli share-groups --delete, --delete-offsets."""
 
+from collections.abc import Sequence
+
 from kcli.changes.execution import NoPrompt, execute_change
+from kcli.changes.resources import Errors
 from kcli.client.admin import Admin
-from kcli.client.model.groups import EMPTY
-from kcli.command_line import dry_runs, unknown
+from kcli.command_line import dry_runs
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.share_groups import render
 from kcli.commands.share_groups.resources import ShareGroupDeletion, StartOffsetDeletion, read_starts
 from kcli.errors import BrokerError
-from kcli.groups import lookup, results
+from kcli.groups import lookup
+from kcli.groups.delete import GroupRemoval
 from kcli.groups.options import GroupsRequest
 from kcli.report import Report
-from kcli.topics.render.offsets import java_exception
 from kcli_protocol.errors import ErrorCode
 
 
-def delete(admin: Admin, request: GroupsRequest) -> Report:
-    missing: lookup.Failed = {}
-    states = {listed.id: listed.state for listed in lookup.list_groups(admin, missing, lookup.SHARE)}
-    names = tuple(states) if request.all_groups else tuple(dict.fromkeys(request.group))
-    empty = [name for name in names if states.get(name) == EMPTY]
-    if request.dry_run:
-        reasons = [render.undeletable(name, states.get(name)).partition(": ")[2] for name in names if name not in empty]
-        return dry_runs.report(
-            (f"delete the share group {name}" for name in empty), (*reasons, *unknown.error_lines(missing))
-        )
-    prompt = Prompt([f"  {name}" for name in empty], "Delete these share groups?", request.yes)
-    deletion = ShareGroupDeletion(admin).plan("delete", empty)
-    errors = execute_change(deletion, prompt if request.all_groups else NoPrompt.NO_LOSS)
-    failed = {name: render.undeletable(name, states.get(name)) for name in names if name not in empty}
-    failed |= {name: java_exception(rejected) for name, rejected in errors.items() if rejected}
-    deleted = [name for name in empty if name not in failed]
-    reasons_by_group = {name: reason.partition(": ")[2] for name, reason in failed.items()}
-    data = {
-        "action": "delete",
-        "deleted": deleted,
-        "failed": [{"group": name, "message": reason} for name, reason in reasons_by_group.items()],
-    }
-    report = Report(render.deleted(deleted, failed), data, unknown.error_lines(missing), failed=bool(failed))
-    return results.deletion_report(report, deleted, reasons_by_group)
+class ShareGroupRemoval(GroupRemoval):
+    kind = lookup.SHARE
+
+    def choose_groups(self) -> Sequence[str]:
+        return self.empty_groups(render.undeletable)
+
+    def delete(self, prompt: Prompt) -> Errors[str]:
+        change = ShareGroupDeletion(self.admin).plan("delete", self.names)
+        return execute_change(change, prompt if self.request.all_groups else NoPrompt.NO_LOSS)
 
 
 def delete_offsets(admin: Admin, request: GroupsRequest) -> Report:

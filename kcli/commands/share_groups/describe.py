@@ -10,14 +10,15 @@ from kcli.commands.share_groups import render
 from kcli.errors import BrokerError
 from kcli.groups import lookup, overview
 from kcli.groups.options import GroupsRequest
+from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
 
 Starts = Mapping[TopicPartition, ShareStart | None]
 
 
-def describe(admin: Admin, request: GroupsRequest) -> Report:
-    if overview.is_shown(request):
+def describe(admin: Admin, request: GroupsRequest, presentation: Presentation) -> Report:
+    if overview.is_shown(request, presentation):
         return overview.describe_as_requested(admin, request, lookup.SHARE)
     failed: lookup.Failed = {}
     names = lookup.choose_groups(admin, request.group, failed, lookup.SHARE, all_groups=request.all_groups)

@@ -1,6 +1,6 @@
 """The output of kafka-share-groups.sh, and kcli's own lines about resets and changes."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 
 from kcli.changes.journal import ChangeEntry
 from kcli.client.model import TopicPartition
@@ -8,6 +8,7 @@ from kcli.client.model.groups import DEAD, Group, ShareStart
 from kcli.errors import BrokerError, exception_class, few_of
 from kcli.groups.render import consumer_groups
 from kcli.groups.render.consumer_groups import GROUP_ERRORS, MISSING, NARROW, WIDEST, assignment
+from kcli.groups.render.groups import DeletionError
 from kcli.groups.render.resets import PreviewRow, preview_lines
 from kcli.text.units import count_with_s
 from kcli_protocol.errors import ErrorCode
@@ -87,28 +88,16 @@ def group_data(group: Group, starts: Starts | None) -> dict[str, object]:
     return data
 
 
-def undeletable(name: str, state: str | None) -> str:
+def undeletable(name: str, state: str | None) -> DeletionError:
     """Return Kafka's error message for a group that cannot be deleted.
 
     `state` is None if there is no such share group.
     """
     if state is None:
-        return f"{exception_class(ErrorCode.GROUP_ID_NOT_FOUND)}: Group '{name}' is not a share group."
+        return DeletionError(exception_class(ErrorCode.GROUP_ID_NOT_FOUND), f"Group '{name}' is not a share group.")
     if state == DEAD:
-        return f"java.lang.IllegalStateException: Share group '{name}' group state is DEAD."
-    return f"{exception_class(ErrorCode.NON_EMPTY_GROUP)}: Share group '{name}' is not EMPTY."
-
-
-def deleted(done: Sequence[str], failed: Mapping[str, str], kind: str = "share") -> str:
-    """Format Kafka's message that lists the groups that were deleted, and the reason for each failed deletion."""
-    names = ", ".join(f"'{name}'" for name in done)
-    if not failed:
-        return f"Deletion of requested {kind} groups ({names}) was successful.\n"
-    lines = ["", f"Error: Deletion of some {kind} groups failed:"]
-    lines += [f"* Group '{name}' could not be deleted due to: {reason}" for name, reason in failed.items()]
-    if done:
-        lines += ["", f"These {kind} groups were deleted successfully: {names}"]
-    return "".join(f"{line}\n" for line in lines)
+        return DeletionError("java.lang.IllegalStateException", f"Share group '{name}' group state is DEAD.")
+    return DeletionError(exception_class(ErrorCode.NON_EMPTY_GROUP), f"Share group '{name}' is not EMPTY.")
 
 
 def deleted_offsets(errors: Mapping[str, BrokerError | None], group_error: BrokerError | None) -> str:

@@ -1,8 +1,4 @@
-"""kcli share-groups --reset-offsets: plan new start offsets, show them, set them.
-
-Beyond Kafka: at a terminal, the command shows what would be skipped or redelivered, and prompts for confirmation. The
-previous offsets are saved in the journal, from which `kcli share-groups undo` restores them.
-"""
+"""kcli share-groups --reset-offsets: set the start offsets of one group."""
 
 from collections.abc import Mapping, Sequence
 
@@ -15,70 +11,77 @@ from kcli.command_line.confirmation import Prompt
 from kcli.commands.share_groups import describe, render
 from kcli.commands.share_groups.resources import StartOffsets
 from kcli.errors import BrokerError, ConfigurationError, Failure, few_of
-from kcli.groups import lookup, reset_scope, results
+from kcli.groups import lookup, reset_scope
 from kcli.groups.changes import GroupPartition, by_group, flattened
+from kcli.groups.commit_offsets import Resets
 from kcli.groups.options import GroupsRequest
-from kcli.groups.plan import offset_files
 from kcli.groups.plan import resets as plan
-from kcli.groups.render import resets
-from kcli.groups.reset_scenario import ResetScenario
-from kcli.report import Report
+from kcli.groups.render import resets as render_resets
+from kcli.groups.reset import GroupReset
+from kcli.groups.reset_scenario import Offsets, Partitions
+from kcli.presentation import Presentation
 from kcli_protocol.errors import ErrorCode
 
 
-def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
-    (name,) = request.group
-    failed: lookup.Failed = {}
-    scenario = ResetScenario(request.scenario)
-    pinned = reset_scope.PinnedTopics(admin, request)
-    exists = require_inactive(admin, name)
-    current = describe.start_offsets(admin, name, failed) if exists else {}
-    plans_of_file = scenario.read_file([name])
-    if plans_of_file is not None:
-        partitions = tuple(plans_of_file.get(name, ()))
-    else:
-        partitions = reset_scope.partitions_of_topics(admin, request.topic) if request.topic else tuple(current)
-    pinned.add(partitions)
-    reset_scope.require_partitions(admin, partitions)
-    if request.scenario.to_current:
-        _require_start_offsets(
-            name, [partition for partition in partitions if partition in current and current[partition] is None]
-        )
-    committed = committed_starts(current)
-    new_offsets = scenario.offsets(admin, {name: partitions}, {name: committed}, failed)[name]
-    notes = resets.no_record_warnings(partition for partition in scenario.without_record if partition in new_offsets)
-    if plans_of_file is not None and name not in plans_of_file:
-        notes += resets.no_plan_error(name)
-    unknown_lines = unknown.error_lines(failed)
-    preview = render.reset_preview(name, new_offsets, current, as_table=results.has_own_view(request))
-    errors: Mapping[TopicPartition, BrokerError | None] = {}
-    if request.execute and new_offsets:
-        known = [partition for partition in new_offsets if name not in failed and partition not in failed]
-        previous = {
-            (name, partition): start.offset if (start := current.get(partition)) else None for partition in known
-        }
-        new = flattened({name: new_offsets})
+class ShareGroupReset(GroupReset):
+    kind = lookup.SHARE
+
+    def __init__(self, admin: Admin, request: GroupsRequest, presentation: Presentation) -> None:
+        super().__init__(admin, request, presentation)
+        (self._name,) = self.names
+        self._starts: describe.Starts = {}
+
+    def read_offsets(self) -> Mapping[str, Offsets]:
+        if require_inactive(self.admin, self._name):
+            self._starts = describe.start_offsets(self.admin, self._name, self.failed)
+        else:
+            self.warn_of_new_group(self._name)
+        return {self._name: committed_starts(self._starts)}
+
+    def select_partitions(self) -> Partitions:
+        if self.request.topic:
+            partitions = reset_scope.partitions_of_topics(self.admin, self.request.topic)
+        else:
+            partitions = tuple(self._starts)
+            self.pinned.add(partitions)
+            reset_scope.require_partitions(self.admin, partitions)
+        if self.request.scenario.to_current:
+            unread = {partition for partition, start in self._starts.items() if start is None}
+            _require_start_offsets(self._name, [partition for partition in partitions if partition in unread])
+        return {self._name: partitions}
+
+    def preview(self, resets: Resets) -> list[str]:
+        return render.reset_preview(self._name, self._new_offsets(resets), self._starts, as_table=self.has_own_view)
+
+    def commit(self, resets: Resets, prompt: Prompt) -> tuple[Resets, Sequence[str]]:
+        name = self._name
+        offsets = self._new_offsets(resets)
+        if not offsets:
+            return resets, ()
+        known = [partition for partition in offsets if name not in self.failed and partition not in self.failed]
+        previous = {partition: start.offset if (start := self._starts.get(partition)) else None for partition in known}
         change = Change[GroupPartition, int | None](
-            StartOffsets(admin), previous, new, "reset-offsets", pinned.ids, is_derived=request.scenario.is_relative
+            StartOffsets(self.admin),
+            former=flattened({name: previous}),
+            new=flattened({name: offsets}),
+            action="reset-offsets",
+            topic_ids=self.pinned.ids,
+            is_derived=self.request.scenario.is_relative,
         )
-        prompt = Prompt([*unknown_lines, *preview], "Reset these offsets?", request.yes)
         errors = by_group(execute_change(change, prompt))[name]
         if all(errors.values()):
             raise_first_error(errors)
-    else:
-        results.show_dry_run(request, preview)
-    changed = {partition: offset for partition, offset in sorted(new_offsets.items()) if errors.get(partition) is None}
-    plans = {name: plan.offset_resets(changed, committed)} if changed else {}
-    data = {
-        "action": "reset-offsets",
-        "executed": request.execute,
-        "offsets": render.plan_data(name, changed, current),
-        "failed": unknown.errors_data(failed),
-    }
-    text = offset_files.format_csv(plans, with_group=False) if request.export else resets.table(plans)
-    failures = (*unknown_lines, *resets.failures({name: errors}))
-    report = Report(notes + text, data, failures, failed="Error:" in notes)
-    return results.reset_report(report, request, preview, [notes], {name: len(changed)})
+        changed = {partition: offset for partition, offset in offsets.items() if errors.get(partition) is None}
+        return {name: plan.offset_resets(changed, self.committed[name])}, render_resets.failures({name: errors})
+
+    def table(self, resets: Resets) -> str:
+        return render_resets.table(resets if resets[self._name] else {})
+
+    def data(self, resets: Resets) -> dict[str, object]:
+        return {"offsets": render.plan_data(self._name, self._new_offsets(resets), self._starts)}
+
+    def _new_offsets(self, resets: Resets) -> dict[TopicPartition, int]:
+        return {TopicPartition(reset.topic, reset.partition): reset.new_offset for reset in resets[self._name]}
 
 
 def committed_starts(starts: describe.Starts) -> dict[TopicPartition, CommittedOffset]:
@@ -103,7 +106,6 @@ def require_inactive(admin: Admin, name: str) -> bool:
     if isinstance(description, BrokerError):
         if description.code != ErrorCode.GROUP_ID_NOT_FOUND:
             raise description
-        results.warn_of_new_group(name, "share group", lookup.suggest_group(admin, name))
         return False
     if description.state not in (EMPTY, DEAD):
         raise ConfigurationError(f"Share group '{name}' is not empty.", "Stop its consumers first.")

@@ -16,6 +16,7 @@ from kcli.groups import options as shared
 from kcli.groups.connected import group_connection
 from kcli.groups.list_by_state import list_by_state
 from kcli.groups.options import GroupsRequest
+from kcli.presentation import Presentation
 from kcli.report import Report
 
 EXAMPLES = """
@@ -166,22 +167,19 @@ def command(
     admin: Admin,
     action: str,
     request: GroupsRequest,
+    presentation: Presentation,
     topology: bool,
-    delete_internal_topic: tuple[str, ...],
-    delete_all_internal_topics: bool,
 ) -> Report:
     """List, describe, reset, delete Kafka Streams groups."""
     with lookup.explain_unsupported(lookup.STREAMS):
         match action:
             case "list":
-                return list_by_state(admin, lookup.STREAMS, request.state)
+                return list_by_state(admin, lookup.STREAMS, request.state, presentation)
             case "describe":
-                return describe.describe(admin, request, topology=topology)
+                return describe.describe(admin, request, presentation, topology=topology)
             case "delete":
-                return delete.delete(admin, request, all_internal=delete_all_internal_topics)
+                return delete.StreamsGroupRemoval(admin, request).run(presentation)
             case "reset-offsets":
-                return reset.reset_offsets(
-                    admin, request, delete_internal_topic, all_internal=delete_all_internal_topics
-                )
+                return reset.StreamsGroupReset(admin, request, presentation).run()
             case _:
                 return delete.delete_offsets(admin, request)

@@ -1,87 +1,55 @@
 """kcli streams-groups --delete, --delete-offsets."""
 
 from collections.abc import Mapping, Sequence
-from typing import Any
 
 from kcli.changes.execution import NoPrompt, execute_change
-from kcli.changes.resources import Resources
+from kcli.changes.resources import Errors
 from kcli.client.admin import Admin
-from kcli.client.model.groups import EMPTY
-from kcli.command_line import confirmation, dry_runs, unknown
+from kcli.command_line import confirmation
 from kcli.command_line.confirmation import Prompt
-from kcli.commands.streams_groups import describe, plan, render
+from kcli.commands.streams_groups import describe, render
+from kcli.commands.streams_groups.internal_topics import InternalTopics
 from kcli.errors import BrokerError
-from kcli.groups import delete_committed, lookup, results
+from kcli.groups import delete_committed, lookup
 from kcli.groups.changes import GroupDeletion
+from kcli.groups.delete import GroupRemoval
 from kcli.groups.options import GroupsRequest
 from kcli.report import Report
 from kcli.topics.changes import StreamsTopics
-from kcli.topics.render.offsets import java_exception
 
 
-def delete(admin: Admin, request: GroupsRequest, *, all_internal: bool) -> Report:
-    missing: lookup.Failed = {}
-    states = {listed.id: listed.state for listed in lookup.list_groups(admin, missing, lookup.STREAMS)}
-    names = tuple(states) if request.all_groups else tuple(dict.fromkeys(request.group))
-    empty = [name for name in names if states.get(name) == EMPTY]
-    internal, notes = _internal_topics(admin, empty) if all_internal else ({}, "")
-    if request.dry_run:
-        reasons = [render.undeletable(name, states.get(name)).partition(": ")[2] for name in names if name not in empty]
-        changes = [f"delete the streams group {name}" for name in empty]
-        changes += [f"delete the topic {topic}" for topics in internal.values() for topic in topics]
-        return dry_runs.report(changes, (*notes.splitlines(), *reasons, *unknown.error_lines(missing)))
-    topic_names = [topic for topics in internal.values() for topic in topics]
-    streams_topics = StreamsTopics(admin, topic_names, is_shown=confirmation.is_interactive())
-    lines = [*(f"  {name}" for name in empty), *(f"  topic {topic}" for topic in topic_names)]
-    prompt = Prompt([*lines, *streams_topics.preview.lines], "Delete these?", request.yes)
-    deletion = GroupDeletion(admin, admin.delete_streams_groups).plan(empty)
-    deletion = deletion._replace(precondition=streams_topics.require_still_empty)
-    errors = execute_change(deletion, prompt if request.all_groups or internal else NoPrompt.NO_LOSS)
-    failed = {name: render.undeletable(name, states.get(name)) for name in names if name not in empty}
-    failed |= {name: java_exception(rejected) for name, rejected in errors.items() if rejected}
-    deleted = [name for name in empty if name not in failed]
-    rejected_topics = delete_internal_topics(
-        streams_topics, {name: internal[name] for name in deleted if name in internal}, deletion.resources
-    )
-    text = notes + render.deleted(deleted, failed, rejected_topics)
-    reasons_by_group = {name: reason.partition(": ")[2] for name, reason in failed.items()}
-    data = {
-        "action": "delete",
-        "deleted": deleted,
-        "failed": [{"group": name, "message": reason} for name, reason in reasons_by_group.items()],
-        "deletedTopics": [
-            topic for name, rejections in rejected_topics.items() for topic in internal[name] if topic not in rejections
-        ],
-        "failedTopics": failed_topics(rejected_topics),
-    }
-    has_failed = bool(failed or any(rejected_topics.values()) or notes)
-    report = Report(text, data, unknown.error_lines(missing), failed=has_failed)
-    return report if all_internal else results.deletion_report(report, deleted, reasons_by_group)
+class StreamsGroupRemoval(GroupRemoval):
+    kind = lookup.STREAMS
 
+    def __init__(self, admin: Admin, request: GroupsRequest) -> None:
+        super().__init__(admin, request)
+        has_topics = request.delete_all_internal_topics and self.names
+        self._internal = InternalTopics(describe.describe_groups(admin, self.names, {}) if has_topics else {}, request)
+        self._notes = "".join(map(str, self._internal.notes))
 
-def delete_internal_topics(
-    streams_topics: StreamsTopics, internal: Mapping[str, Sequence[str]], main_change: Resources[Any, Any]
-) -> dict[str, dict[str, BrokerError]]:
-    """Delete the topics of each group, and return the errors by group, then by topic."""
-    errors = streams_topics.delete([topic for topics in internal.values() for topic in topics], main_change)
-    return {group: {topic: errors[topic] for topic in topics if topic in errors} for group, topics in internal.items()}
+    def choose_groups(self) -> Sequence[str]:
+        return self.empty_groups(render.undeletable)
 
+    def dry_run(self) -> Report:
+        return self.dry_run_report(self._internal.names, self._notes.splitlines())
 
-def failed_topics(rejections: Mapping[str, Mapping[str, BrokerError]]) -> list[dict[str, object]]:
-    """Return the JSON output for the topics that could not be deleted, from errors keyed by group, then by topic."""
-    return [
-        {"topic": topic, "error": rejected.name, "message": rejected.message}
-        for topics in rejections.values()
-        for topic, rejected in topics.items()
-    ]
+    def delete(self, prompt: Prompt) -> Errors[str]:
+        topics = StreamsTopics(self.admin, self._internal.names, is_shown=confirmation.is_interactive())
+        lines = [*prompt.lines, *(f"  topic {topic}" for topic in self._internal.names), *topics.preview.lines]
+        prompt = prompt._replace(lines=lines, question="Delete these?")
+        change = GroupDeletion(self.admin, self.admin.delete_streams_groups).plan(self.names)
+        change = change._replace(precondition=topics.require_still_empty)
+        errors = execute_change(change, prompt if self.request.all_groups or self._internal.names else NoPrompt.NO_LOSS)
+        self._internal.delete(topics, [name for name in self.names if not errors.get(name)], change.resources)
+        return errors
 
+    def data(self, rejections: Mapping[str, BrokerError]) -> dict[str, object]:
+        return super().data(rejections) | self._internal.data()
 
-def _internal_topics(admin: Admin, names: Sequence[str]) -> tuple[dict[str, tuple[str, ...]], str]:
-    """Return each group's internal topics to delete, and Kafka's notes on those skipped for nonstandard names."""
-    groups = describe.describe_groups(admin, names, {}) if names else {}
-    topics = {name: plan.own_topics(name, group.internal) for name, group in groups.items()}
-    notes = [render.not_inferred(name, topic) for name, (_, others) in topics.items() for topic in others]
-    return {name: own for name, (own, _) in topics.items() if own}, "".join(notes)
+    def with_kafka_text(self, report: Report, deleted: Sequence[str]) -> Report:
+        text = self._notes + render.deleted(deleted, self.errors, self._internal.errors)
+        has_topic_errors = bool(self._internal.notes) or any(self._internal.errors.values())
+        return report._replace(text=text, failed=report.failed or has_topic_errors)
 
 
 def delete_offsets(admin: Admin, request: GroupsRequest) -> Report:

@@ -9,13 +9,14 @@ from kcli.command_line import unknown
 from kcli.commands.streams_groups import plan, render, topologies
 from kcli.groups import lookup, overview
 from kcli.groups.options import GroupsRequest
+from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 
-def describe(admin: Admin, request: GroupsRequest, *, topology: bool) -> Report:
-    if overview.is_shown(request) and not topology:
+def describe(admin: Admin, request: GroupsRequest, presentation: Presentation, *, topology: bool) -> Report:
+    if overview.is_shown(request, presentation) and not topology:
         return overview.describe_as_requested(admin, request, lookup.STREAMS)
     failed: lookup.Failed = {}
     names = lookup.choose_groups(admin, request.group, failed, lookup.STREAMS, all_groups=request.all_groups)

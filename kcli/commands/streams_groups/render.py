@@ -6,6 +6,8 @@ from kcli.client.model.groups import DEAD, EMPTY, OffsetReset
 from kcli.client.model.streams import StreamsGroup, StreamsProgress, StreamsTasks
 from kcli.errors import BrokerError, exception_class
 from kcli.groups.render.consumer_groups import MISSING, NARROW, WIDEST
+from kcli.groups.render.groups import DeletionError
+from kcli.groups.render.resets import Note
 from kcli.topics.render.offsets import java_exception
 from kcli_protocol.errors import ErrorCode
 
@@ -113,26 +115,30 @@ def plan(plans: Mapping[str, Sequence[OffsetReset]]) -> str:
     )
 
 
-def undeletable(name: str, state: str | None) -> str:
+def undeletable(name: str, state: str | None) -> DeletionError:
     """Return Kafka's error message for a group that cannot be deleted.
 
     `state` is None if there is no such streams group.
     """
     if state is None:
-        return f"java.lang.IllegalArgumentException: Group '{name}' does not exist or is not a streams group."
+        return DeletionError(
+            "java.lang.IllegalArgumentException", f"Group '{name}' does not exist or is not a streams group."
+        )
     if state == DEAD:
-        return f"java.lang.IllegalStateException: Streams group '{name}' group state is DEAD."
-    return f"{exception_class(ErrorCode.NON_EMPTY_GROUP)}: Streams group '{name}' is not EMPTY."
+        return DeletionError("java.lang.IllegalStateException", f"Streams group '{name}' group state is DEAD.")
+    return DeletionError(exception_class(ErrorCode.NON_EMPTY_GROUP), f"Streams group '{name}' is not EMPTY.")
 
 
-def not_inferred(group: str, topic: str) -> str:
-    return (
-        f"\nError: The internal topic '{topic}' is not inferred as internal and thus will not be deleted with the "
-        f"group '{group}'.\n"
+def not_inferred(group: str, topic: str) -> Note:
+    return Note(
+        f"The internal topic '{topic}' is not inferred as internal and thus will not be deleted with the "
+        f"group '{group}'."
     )
 
 
-def deleted(done: Sequence[str], failed: Mapping[str, str], topics: Mapping[str, Mapping[str, BrokerError]]) -> str:
+def deleted(
+    done: Sequence[str], failed: Mapping[str, DeletionError], topics: Mapping[str, Mapping[str, BrokerError]]
+) -> str:
     """Format the result of deleting streams groups.
 
     topics  for each group whose internal topics were to be deleted, the errors by topic

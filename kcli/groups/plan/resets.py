@@ -21,16 +21,17 @@ Plan = dict[TopicPartition, int]
 
 
 class ScenarioOptions(NamedTuple):
-    """The --reset-offsets options that select the new offsets. Fields with a default are missing in some tools."""
+    """The --reset-offsets options that select the new offsets. A short form accepts informal times, too."""
 
-    to_offset: int | None
-    to_earliest: bool
-    to_latest: bool
-    to_datetime: str | None
-    from_file: str | None
+    to_offset: int | None = None
+    to_earliest: bool = False
+    to_latest: bool = False
+    to_datetime: str | None = None
+    from_file: str | None = None
     to_current: bool = False
     shift_by: int | None = None
     by_duration: str | None = None
+    is_short_form: bool = False
 
     @property
     def is_relative(self) -> bool:

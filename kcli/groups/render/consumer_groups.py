@@ -137,21 +137,6 @@ def state(group: Group, *, verbose: bool) -> str:
     return f"\n{heading}\n{row}\n"
 
 
-def deleted(results: Mapping[str, BrokerError | None]) -> str:
-    """Format the results of --delete."""
-    failed = {name: error for name, error in results.items() if error is not None}
-    successful = ", ".join(f"'{name}'" for name, error in results.items() if error is None)
-    if not failed:
-        return f"Deletion of requested consumer groups ({successful}) was successful.\n"
-    lines = ["", "Error: Deletion of some consumer groups failed:"]
-    lines += [
-        f"* Group '{name}' could not be deleted due to: {java_exception(error)}" for name, error in failed.items()
-    ]
-    if successful:
-        lines += ["", f"These consumer groups were deleted successfully: {successful}"]
-    return "".join(f"{line}\n" for line in lines)
-
-
 PARTITION_ERROR = "Encountered some partition-level error, see the follow-up details."
 PARTITION_ERRORS = frozenset(
     {

@@ -1,6 +1,7 @@
 """The output of kafka-groups.sh."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
 from kcli.client.model.groups import GroupListing
 from kcli.command_line import unknown
@@ -39,3 +40,25 @@ def listing_data(groups: Sequence[GroupListing], failed: Failed) -> dict[str, ob
         {"group": group.id, "type": group.type, "protocol": group.protocol, "state": group.state} for group in groups
     ]
     return {"groups": entries, "failed": unknown.errors_data(failed)}
+
+
+class DeletionError(NamedTuple):
+    """Why a group is not deleted: the class of Java's exception, and its message."""
+
+    exception: str
+    message: str
+
+    def __str__(self) -> str:
+        return f"{self.exception}: {self.message}"
+
+
+def deleted(done: Sequence[str], failed: Mapping[str, DeletionError], kind: str) -> str:
+    """Format Kafka's message that lists the groups that were deleted, and the reason for each failed deletion."""
+    names = ", ".join(f"'{name}'" for name in done)
+    if not failed:
+        return f"Deletion of requested {kind} groups ({names}) was successful.\n"
+    lines = ["", f"Error: Deletion of some {kind} groups failed:"]
+    lines += [f"* Group '{name}' could not be deleted due to: {reason}" for name, reason in failed.items()]
+    if done:
+        lines += ["", f"These {kind} groups were deleted successfully: {names}"]
+    return "".join(f"{line}\n" for line in lines)

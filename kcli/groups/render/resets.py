@@ -16,6 +16,16 @@ Plans = Mapping[str, Sequence[OffsetReset]]
 Offsets = Mapping[str, Mapping[TopicPartition, CommittedOffset | None]]  # by group; None: no committed offset
 
 
+class Note(NamedTuple):
+    """An error or a warning that Kafka's tools print on standard output."""
+
+    message: str
+    is_error: bool = True
+
+    def __str__(self) -> str:
+        return f"\n{'Error' if self.is_error else 'Warn'}: {self.message}\n"
+
+
 class PreviewRow(NamedTuple):
     """One partition's row in the preview of an offset reset. `old_offset` is "none" without a committed offset."""
 
@@ -42,30 +52,25 @@ def table(plans: Plans) -> str:
     return "".join(lines) + "\n"
 
 
-def active_group_error(group: str, state: str) -> str:
+def active_group_error(group: str, state: str) -> Note:
     """Kafka's message for a group that has members and therefore cannot be reset."""
-    return (
-        f"\nError: Assignments can only be reset if the group '{group}' is inactive, "
-        f"but the current state is {state}.\n"
-    )
+    return Note(f"Assignments can only be reset if the group '{group}' is inactive, but the current state is {state}.")
 
 
-def has_members_error(group: str, state: str) -> str:
+def has_members_error(group: str, state: str) -> Note:
     """Return kcli's message for a group that has members and therefore cannot be reset."""
-    return f"Error: Group {group} is {state}, and has members. Stop them, or preview with --dry-run.\n"
+    return Note(f"Group {group} is {state}, and has members. Stop them, or preview with --dry-run.")
 
 
-def no_plan_error(group: str) -> str:
+def no_plan_error(group: str) -> Note:
     """Kafka's message for a group that is not in the file of --from-file."""
-    return f"\nError: No reset plan for group {group} found.\n"
+    return Note(f"No reset plan for group {group} found.")
 
 
-def no_record_warnings(partitions: Iterable[TopicPartition]) -> str:
-    """Kafka's messages for partitions without a record at or after the requested time."""
-    return "".join(
-        f"\nWarn: Partition {index} from topic {topic} is empty. Falling back to latest known offset.\n"
-        for topic, index in partitions
-    )
+def no_record_warning(partition: TopicPartition) -> Note:
+    """Kafka's message for a partition without a record at or after the requested time."""
+    topic, index = partition
+    return Note(f"Partition {index} from topic {topic} is empty. Falling back to latest known offset.", is_error=False)
 
 
 def skipped_record_notes(skipped: Mapping[str, Mapping[TopicPartition, int]]) -> tuple[str, ...]:
