@@ -4,15 +4,14 @@ Beyond Kafka: --dry-run; `check`, which says whether a principal is allowed to d
 changes, from which `undo` reverts them.
 """
 
-from typing import NamedTuple
-
 import click
 
-from kcli.access.plan.principals import parse_principal
 from kcli.client.admin import Admin
 from kcli.command_line import options
 from kcli.command_line.options import GivenOptions
-from kcli.commands.acls import change, check_access, plan, render
+from kcli.commands.acls import change, check_access, plan
+from kcli.commands.acls.listing import list_acls
+from kcli.commands.acls.request import AclsRequest
 from kcli.errors import UsageError
 from kcli.report import Report
 
@@ -35,18 +34,6 @@ EXAMPLES = """
 """
 SUBCOMMANDS = {"check": check_access.check, "history": change.history, "undo": change.undo}
 ENVELOPE = "Error while executing ACL command: "
-
-
-class AclsRequest(NamedTuple):
-    """The options of `kcli acls`."""
-
-    action: str
-    resources: plan.ResourceOptions
-    access: plan.EntryOptions
-    principal: tuple[str, ...]
-    force: bool
-    yes: bool
-    dry_run: bool
 
 
 def check_options(given: GivenOptions) -> None:
@@ -129,25 +116,10 @@ def check_options(given: GivenOptions) -> None:
 def command(admin: Admin, controllers: bool, request: AclsRequest) -> Report:
     """List, add or remove ACLs, which grant or deny permissions on topics, groups and the cluster."""
     if request.action == "list":
-        return _list(admin, request)
+        return list_acls(admin, request)
     if request.action == "add":
         plan.check_add(request.resources)
         entries = plan.requested(request.resources, request.access)
         return change.add(admin, plan.additions(entries), dry_run=request.dry_run)
     entries = plan.requested(request.resources, request.access)
     return change.remove(admin, entries, force=request.force or request.yes, dry_run=request.dry_run)
-
-
-def _list(admin: Admin, request: AclsRequest) -> Report:
-    patterns = plan.patterns(request.resources)
-    principals = dict.fromkeys(parse_principal(text) for text in request.principal if text)
-    # Confluent Cloud reports a service account by its number, unless the filter has its name.
-    filters = [(pattern, principal) for pattern in patterns or (None,) for principal in principals or (None,)]
-    acls = sorted({acl for pattern, principal in filters for acl in admin.describe_acls(pattern, principal)})
-    if not principals:
-        return Report(render.listing(plan.by_pattern(acls)), {"acls": render.data(acls)})
-    text = "".join(
-        render.of_principal(name, plan.by_pattern(acl for acl in acls if acl.entry.principal == name))
-        for name in principals
-    )
-    return Report(text, {"acls": render.data(acl for acl in acls if acl.entry.principal in principals)})

@@ -4,20 +4,13 @@ Beyond Kafka: --dry-run, --received. --describe exits with 1 for a name that doe
 with 0.
 """
 
-import base64
-import uuid
-from collections.abc import Mapping
-
 import click
 
 from kcli.client.admin import Admin
-from kcli.client.model import ConfigEntry, ConfigResource
-from kcli.client.model.results import require_all
-from kcli.client.model.telemetry import ClientMetric, ClientTelemetry
 from kcli.command_line import options
 from kcli.command_line.options import GivenOptions
-from kcli.commands.client_metrics import otlp_metrics, plan, render
-from kcli.errors import BrokerError, ConfigurationError, Failure, UsageError
+from kcli.commands.client_metrics.subscriptions import manage_subscriptions
+from kcli.errors import UsageError
 from kcli.report import Report
 
 ACTIONS = {
@@ -37,8 +30,6 @@ EXAMPLES = """
     kcli client-metrics --delete --name latency
     kcli client-metrics --received --metrics org.apache.kafka.producer.request.latency
 """
-KIND = "client-metrics"
-SOURCE = "DYNAMIC_CLIENT_METRICS_CONFIG"
 
 
 def check_options(given_options: GivenOptions) -> None:
@@ -85,76 +76,6 @@ def command(
     dry_run: bool,
 ) -> Report:
     """Manage the subscriptions that select which metrics clients push to the brokers (KIP-714)."""
-    if action == "received":
-        return _received(admin, metrics)
-    delete = action == "delete"
-    plan.check(name, alter=action == "alter", delete=delete, generated=generate_name, interval=interval)
-    if action == "list":
-        names = admin.list_config_resources(KIND)
-        return Report(render.listing(names), {"subscriptions": [{"name": subscription} for subscription in names]})
-    if action == "describe":
-        return _describe(admin, name)
-    changed: Mapping[str, str | None]
-    if delete:
-        exists = name in admin.list_config_resources(KIND)
-        configs = _configs(admin, name or "") if exists else ()
-        changed = {config.name: None for config in configs if config.source == SOURCE}
-    else:
-        if generate_name:
-            name = base64.urlsafe_b64encode(uuid.uuid4().bytes).rstrip(b"=").decode()
-        changed = plan.configs(interval, match, metrics)
-    resource = ConfigResource(KIND, name or "")
-    # A lagging broker may not report all configs of a subscription.
-    values = {**dict.fromkeys(plan.CONFIGS), **changed} if delete else changed
-    rejected = admin.incremental_alter_configs({resource: plan.changes(values)}, validate_only=dry_run)[resource]
-    if rejected:
-        raise rejected
-    text = render.changed(resource.name, deleted=delete, dry_run=dry_run)
-    return Report(text, {"changed": not dry_run, "name": name, "settings": changed})
-
-
-def _received(admin: Admin, prefixes: str | None) -> Report:
-    responses = require_all(admin.read_telemetry([broker.id for broker in admin.describe_cluster().brokers])).values()
-    if all(pushes is None for pushes in responses):
-        raise ConfigurationError(
-            "These brokers do not report the metrics that clients send.",
-            "kcli's own brokers do, if there is a subscription:",
-            command=("client-metrics", "--alter", "--name", "all", "--metrics", "*"),
-        )
-    latest = plan.latest(push for pushes in responses for push in pushes or ())
-    readable: list[tuple[ClientTelemetry, list[ClientMetric]]] = []
-    unreadable: list[tuple[ClientTelemetry, Failure]] = []
-    for push in latest:
-        try:
-            readable.append((push, plan.with_prefixes(otlp_metrics.metrics(push), prefixes)))
-        except Failure as failure:  # the metrics of the other clients are still shown
-            unreadable.append((push, failure))
-    data = {
-        "clients": [render.client(push, metrics) for push, metrics in readable],
-        "failed": [render.unreadable(push, failure.message) for push, failure in unreadable],
-    }
-    text = render.received(readable) if readable or not unreadable else ""
-    return Report(text, data, tuple(failure.message for _, failure in unreadable))
-
-
-def _configs(admin: Admin, name: str) -> tuple[ConfigEntry, ...]:
-    resource = ConfigResource(KIND, name)
-    result = admin.describe_configs([resource])[resource]
-    if isinstance(result, BrokerError):
-        raise result
-    return result
-
-
-def _describe(admin: Admin, name: str | None) -> Report:
-    names = admin.list_config_resources(KIND)
-    if name is not None and name not in names:
-        return Report(render.not_found(name), {"subscriptions": []}, failed=True)
-    subscriptions = {
-        subscription: sorted(_configs(admin, subscription)) for subscription in (names if name is None else [name])
-    }
-    text = "".join(render.description(subscription, configs) for subscription, configs in subscriptions.items())
-    data = [
-        {"name": subscription, "settings": {config.name: config.value for config in configs}}
-        for subscription, configs in subscriptions.items()
-    ]
-    return Report(text, {"subscriptions": data})
+    return manage_subscriptions(
+        admin, action, name, interval, generate_name=generate_name, match=match, metrics=metrics, dry_run=dry_run
+    )

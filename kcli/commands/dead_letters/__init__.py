@@ -5,26 +5,19 @@ Kafka has no such tool. Nothing is ever deleted from the topic.
 
 from contextlib import ExitStack
 from itertools import pairwise
-from typing import NamedTuple
 
 import click
 
 from kcli.client.connection import Connection
 from kcli.command_line import options
 from kcli.command_line.options import GivenOptions
-from kcli.commands.dead_letters import plan, render
-from kcli.commands.dead_letters.dead_letter_topic import DeadLetterTopic, Selection
 from kcli.commands.dead_letters.replay import Replay, ReplayRules
+from kcli.commands.dead_letters.selection_options import SelectionOptions, select_records
+from kcli.commands.dead_letters.summary import summarize_queue
 from kcli.errors import UsageError
-from kcli.printing import print_message
-from kcli.records.plan.dead_letter_headers import HeaderReader
-from kcli.records.plan.record_filter import record_filter
 from kcli.records.ranges import options as range_options
-from kcli.records.ranges.progress import ReadProgressBar
-from kcli.records.ranges.source import RangeSource
-from kcli.records.serialization.decoder import Decoded, RecordDecoder, record_decoder
+from kcli.records.serialization.decoder import record_decoder
 from kcli.report import Report
-from kcli_protocol.records.batch import Record
 
 EXAMPLES = """
     kcli dead-letters orders.DLT
@@ -39,30 +32,6 @@ REPLAY_EXAMPLES = """
 """
 DEFAULTS = {"client.id": "kcli-dead-letters", "max.partition.fetch.bytes": str(1 << 18)}
 MAX_ATTEMPTS = 3
-
-
-class SelectionOptions(NamedTuple):
-    """The options that specify the dead letter topic and select its records."""
-
-    topics: tuple[str, ...]
-    topic: str | None
-    reason: tuple[str, ...]
-    origin: tuple[str, ...]
-    letter: tuple[str, ...]
-    key: str | None
-    key_regex: str | None
-    grep: tuple[str, ...]
-    ignore_case: bool
-    header: tuple[str, ...]
-    since: str | None
-    until: str | None
-    origin_header: str | None
-    reason_header: str | None
-
-    @property
-    def is_filtered(self) -> bool:
-        has_list = any((self.reason, self.origin, self.letter, self.grep, self.header))
-        return has_list or any(value is not None for value in (self.key, self.key_regex, self.since, self.until))
 
 
 _selecting = options.together(
@@ -128,7 +97,7 @@ def replay(connection: Connection, typed: SelectionOptions, rules: ReplayRules, 
 
     Each record is replayed once: later runs on this machine skip it. Nothing is deleted.
     """
-    selection = _selection(typed, record_decoder(connection), changes=True)
+    selection = select_records(typed, record_decoder(connection), changes=True)
     with ExitStack() as stack:
         run = Replay(connection, selection, rules, stack, yes=yes)
         return run.dry_run() if dry_run else run.run()
@@ -158,54 +127,4 @@ def command(connection: Connection, typed: SelectionOptions, yes: bool) -> Repor
 
     kcli understands the error headers of Kafka Connect, Kafka Streams, share groups, Spring and Spring Cloud Stream.
     """
-    decoder = record_decoder(connection)
-    selection = _selection(typed, decoder)
-    with ReadProgressBar() as bar, RangeSource(connection, committed=True, notice=print_message) as source:
-        dead_letters = DeadLetterTopic(source, selection, bar, yes=yes)
-        with options.open_admin(connection) as admin:
-            journal = dead_letters.journal(admin)
-        journal.load()
-        groups = plan.group_dead_letters(
-            (dead_letter, journal.is_replayed(*dead_letter.position)) for dead_letter in dead_letters
-        )
-    examples = [
-        _example(group.example.record, group.example.cause.origin or selection.topic, decoder) for group in groups
-    ]
-    text = render.summary_text(selection.topic, groups, examples, is_filtered=selection.is_filtered)
-    has_unknown = any(group.example.cause.origin is None for group in groups)
-    advice = "\n".join([*decoder.problems(), *([render.UNKNOWN_HEADERS] if has_unknown else [])])
-    data = render.summary_data(selection.topic, groups, examples)
-    return Report(text, data, tuple(dead_letters.unreadable.values()), advice=advice or None)
-
-
-def _selection(typed: SelectionOptions, decoder: RecordDecoder, *, changes: bool = False) -> Selection:
-    topics = [*typed.topics, *([] if typed.topic is None else [typed.topic])]
-    if len(topics) != 1:
-        advice = "replay must come before the topic: kcli dead-letters replay TOPIC" if "replay" in topics else None
-        raise UsageError("Specify one dead letter topic", advice)
-    records = record_filter(
-        typed.key,
-        typed.key_regex,
-        typed.grep,
-        typed.header,
-        ignore_case=typed.ignore_case,
-        decoder=decoder,
-    )
-    return Selection(
-        topic=topics[0],
-        bounds=range_options.parse_bounds(typed.since, typed.until, changes=changes),
-        positions=plan.parse_positions(typed.letter),
-        filter=plan.DeadLetterFilter(typed.reason, typed.origin),
-        records=records,
-        headers=HeaderReader(typed.origin_header, typed.reason_header),
-        is_filtered=typed.is_filtered,
-    )
-
-
-def _example(record: Record, topic: str, decoder: RecordDecoder) -> render.Example:
-    def text(data: bytes | None, decoded: Decoded | None) -> str | None:
-        return None if data is None else (decoded.text if decoded else data).decode("utf-8", "backslashreplace")
-
-    key = decoder.key(record.key, record.headers, topic)
-    value = decoder.value(record.value, record.headers, topic)
-    return render.Example(text(record.key, key), text(record.value, value))
+    return summarize_queue(connection, typed, yes=yes)

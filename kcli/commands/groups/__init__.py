@@ -6,14 +6,11 @@ Beyond Kafka: subcommands that work on a group of any type.
 import click
 
 from kcli.client.admin import Admin
-from kcli.client.model.groups import FailedItem
-from kcli.command_line import options, unknown
+from kcli.command_line import options
 from kcli.command_line.lazy_subcommands import LazySubcommands
 from kcli.command_line.options import GivenOptions
-from kcli.errors import BrokerError, ConfigurationError, UsageError
-from kcli.groups.plan import groups as plan
-from kcli.groups.render import groups as render
-from kcli.groups.render import overview
+from kcli.commands.groups.listing import list_groups
+from kcli.errors import UsageError
 from kcli.presentation import Presentation
 from kcli.report import Report
 
@@ -79,23 +76,6 @@ def command(
     streams: bool,
 ) -> Report:
     """List, describe, reset, delete groups of any type."""
-    if group_type is not None and group_type.capitalize() not in plan.TYPES:
-        raise ConfigurationError(
-            "--group-type must be a valid group type.", f"Choose from {', '.join(map(str.lower, plan.TYPES))}."
-        )
-    states = sorted({*plan.STATES, *plan.STREAMS_STATES})
-    requested_states = plan.parse_states(state, states) if state else None
-    missing: dict[FailedItem, BrokerError] = {}
-    groups = admin.list_groups(missing)
-    failed = plan.incomplete_list_errors(missing)
-    if consumer:
-        groups = plan.only_consumer_groups(groups)
-    else:
-        groups = plan.filter_by_type(groups, "share" if share else "streams" if streams else group_type, protocol)
-    groups = tuple(group for group in groups if requested_states is None or group.state in requested_states)
-    # Kafka's table has no states.
-    if presentation.is_terminal_view or state is not None:
-        text = overview.listing(groups, is_filtered=any((group_type, state, protocol, consumer, share, streams)))
-    else:
-        text = render.listing(groups)
-    return Report(text, render.listing_data(groups, failed), unknown.error_lines(failed))
+    return list_groups(
+        presentation, admin, group_type, state, protocol=protocol, consumer=consumer, share=share, streams=streams
+    )

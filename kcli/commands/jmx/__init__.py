@@ -3,32 +3,20 @@
 A kcli node serves its metrics on its metrics.listener. Without --jmx-url, that address is looked up in the cluster.
 """
 
-import time
-
 import click
 
-from kcli.brokers.plan import jmx as plan
-from kcli.client.admin import metrics_listener
-from kcli.client.admin.metrics_listener import Beans, NoMetrics
 from kcli.client.connection import Connection
-from kcli.client.model import ConfigResource
-from kcli.clock import wall_clock_ms
 from kcli.command_line import options
 from kcli.command_line.options import LONG, GivenOptions
 from kcli.commands.jmx import render
-from kcli.errors import SUCCESS, BrokerError, Failure, Unreachable, UsageError
-from kcli.perf.java_dates import format_local_time
-from kcli.polling import Polling
-from kcli.printing import print_message, print_stream
+from kcli.commands.jmx.sampling import sample_metrics
+from kcli.errors import UsageError
 
 EXAMPLES = """
     kcli jmx --object-name kafka.server:type=ReplicaManager,name=LeaderCount --one-time
     kcli jmx --object-name 'kafka.server:type=BrokerTopicMetrics,*' --attributes Count --reporting-interval 1000
     kcli jmx --node 2 --object-name 'kafka.server:type=raft-metrics' --one-time --report-format properties
 """
-ALL_BEANS = "*:*"
-WAIT_TIMEOUT_S = 10
-RETRY_INTERVAL_S = 0.1
 
 
 def check_options(given: GivenOptions) -> None:
@@ -103,60 +91,15 @@ def command(
 
     This works only with kcli's nodes, because reading Apache Kafka's JMX metrics requires a JVM.
     """
-    address = _find_address(connection, node) if jmx_url is None else plan.parse_jmx_url(jmx_url)
-    names = object_name or (ALL_BEANS,)
-    attribute_names = None if attributes is None else attributes.split(",")
-    beans = _wait_for_all(address, names) if wait else _query(address, names)
-    if not beans:
-        raise Failure(f"No matched attributes for the queried objects [{', '.join(names)}].")
-    values = render.attributes(beans, attribute_names)
-    keys = list(values)
-    if not keys:
-        return SUCCESS
-    if report_format not in render.FORMATS[1:]:
-        print_stream(render.header(keys), nl=False)
-    once = one_time == "true" or reporting_interval < 0
-    while True:
-        now_ms = wall_clock_ms()
-        time_text = str(now_ms) if date_format is None else format_local_time(now_ms, date_format)
-        print_stream(render.row(time_text, {key: values.get(key, "") for key in keys}, report_format), nl=False)
-        if once:
-            return SUCCESS
-        time.sleep(reporting_interval / 1000)
-        values = render.attributes(_query(address, names), attribute_names)
-
-
-def _find_address(connection: Connection, node: int | None) -> plan.JmxAddress:
-    """The address of the broker's metrics.listener."""
-    with options.open_admin(connection) as admin:
-        brokers = admin.describe_cluster().brokers
-        broker = plan.choose_broker(brokers, node)
-        if node is None and len(brokers) > 1:
-            print_message(f"This is broker {broker.id} of {len(brokers)}. For another one: --node ID")
-        resource = ConfigResource("broker", str(broker.id))
-        configs = admin.describe_configs([resource], [plan.LISTENER])[resource]
-    if isinstance(configs, BrokerError):
-        raise configs
-    return plan.metrics_address(broker, {config.name: config.value for config in configs})
-
-
-def _query(address: plan.JmxAddress, names: tuple[str, ...]) -> Beans:
-    try:
-        return metrics_listener.beans(address.host, address.port, names)
-    except NoMetrics as e:
-        raise Failure(f"{e.message}: only Java programs can read Apache Kafka's JMX metrics", plan.ALTERNATIVES) from e
-
-
-def _wait_for_all(address: plan.JmxAddress, names: tuple[str, ...]) -> Beans:
-    """Query until every name matches an MBean, for at most WAIT_TIMEOUT_S."""
-    polling = Polling(WAIT_TIMEOUT_S, RETRY_INTERVAL_S)
-    while True:
-        is_late = polling.has_timed_out()
-        try:
-            beans_by_name = [_query(address, (name,)) for name in names]
-            if all(beans_by_name) or is_late:
-                return [bean for beans in beans_by_name for bean in beans]
-        except Unreachable:
-            if is_late:
-                raise
-        polling.pause()
+    return sample_metrics(
+        connection,
+        jmx_url,
+        node,
+        object_name,
+        attributes=attributes,
+        one_time=one_time,
+        reporting_interval=reporting_interval,
+        report_format=report_format,
+        date_format=date_format,
+        wait=wait,
+    )

@@ -1,17 +1,14 @@
 """kcli metadata-shell: browse the metadata log of a cluster like files (bin/kafka-metadata-shell.sh)."""
 
 from collections.abc import Sequence
-from contextlib import suppress
 
 import click
 
-from kcli.client.connection import target
 from kcli.command_line import argparse4j, options
 from kcli.command_line.options import GivenOptions
-from kcli.commands.metadata_shell.session import Session
-from kcli.errors import FAILED, ConfigurationError, UsageError
+from kcli.commands.metadata_shell.browsing import browse_metadata
+from kcli.errors import UsageError
 from kcli.presentation import Presentation
-from kcli.printing import print_message, print_result
 from kcli.report import Report
 
 EXAMPLES = """
@@ -21,7 +18,6 @@ EXAMPLES = """
     kcli metadata-shell --snapshot 00000000000000000211-0000000002.checkpoint cat /image/provenance
     kcli metadata-shell --output json tree /image/configs
 """
-REQUIRED = "argument --snapshot/-s is required"
 
 
 def check_options(given_options: GivenOptions) -> None:
@@ -47,66 +43,4 @@ def command(presentation: Presentation, snapshot: str | None, directory: str | N
 
     Paths may contain *, ? and {a,b}. The shell also has cd, pwd, man, history, help and exit, and tab completion.
     """
-    from kcli.server_files import metadata_image, metadata_tree  # the server's code, which --help does not need
-
-    output = presentation.output
-    if not words and output != "text":
-        raise UsageError(
-            f"--output {output} needs a command", "For example: kcli metadata-shell --output json tree /image"
-        )
-    read = metadata_image.load_directory
-    path = directory
-    if snapshot is not None:
-        read = metadata_image.load_file
-        path = snapshot
-    if path is None:
-        path = _latest_local()
-        _print_source(path)
-    if not words:
-        print_result("Loading...")
-    metadata = read(path)
-    for problem in metadata.troubles:
-        print_message(problem)
-    root = metadata_tree.image_tree(metadata.image, metadata.unsaid)
-    code = FAILED if metadata.troubles else 0
-    if not words:
-        from kcli.commands.metadata_shell import prompt
-
-        prompt.run(root)
-        return Report("", None, exit_code=code)
-    result = Session(root).run(words)
-    if output == "text":
-        return Report(result.text, None, failed=bool(result.errors), exit_code=code)
-    from kcli.commands.metadata_shell import json_data
-
-    return Report("", json_data.of(root, words), tuple(result.errors), exit_code=code)
-
-
-def _print_source(path: str) -> None:
-    """Report that the local cluster's metadata log is being read, and whether other commands use another cluster."""
-    from kcli.cluster import default_cluster
-
-    print_message(f"This is the metadata log of the local cluster, in {path}.")
-    with suppress(ConfigurationError):  # commands that connect report problems with the contexts
-        current = target.connection(None, None)
-        if not default_cluster.listens_at(current.bootstrap):
-            print_message(f"Other commands currently use the cluster at {current.named}.")
-
-
-def _latest_local() -> str:
-    """Return the log directory of the local node with the newest metadata.
-
-    Raises UsageError if there is no such node.
-    """
-    from kcli.cluster import local_cluster
-    from kcli.server_files import metadata_image
-
-    nodes = local_cluster.LocalCluster(local_cluster.default_path()).directories()
-    logs = [
-        log for node in nodes for directory in node.log_dirs if (log := metadata_image.metadata_directory(directory))
-    ]
-    if not logs:
-        raise UsageError(
-            REQUIRED, "Or specify a node's log directory with --directory DIR. The default is a local cluster."
-        )
-    return max(logs, key=metadata_image.last_written)
+    return browse_metadata(presentation, snapshot, directory, words)

@@ -4,21 +4,12 @@ For each statement, `plan` finds the topics, columns and records that it needs, 
 temporary database, and `results` prints what DuckDB returns.
 """
 
-import importlib.util
-import sys
-from typing import NamedTuple
-
 import click
 
 from kcli.client.connection import Connection
-from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import options
-from kcli.errors import FAILED, OUT_OF_MEMORY, SUCCESS, ConfigurationError, UsageError
-from kcli.files import documents
+from kcli.commands.sql.request import SqlRequest, run_sql
 from kcli.records.ranges import options as range_options
-from kcli.text import libraries, spelling
-from kcli_protocol.lazy_packages import import_without
-from kcli_protocol.records import fast_reader
 
 EXAMPLES = """
     kcli sql "SELECT value.status, count(*) FROM orders WHERE timestamp > now() - INTERVAL 1 HOUR GROUP BY 1"
@@ -28,22 +19,6 @@ EXAMPLES = """
     kcli sql < report.sql
     kcli sql
 """
-LIBRARIES = ("duckdb", "pyarrow", "sqlglot")
-MAX_QUERY_BYTES = 1 << 20
-
-
-class SqlRequest(NamedTuple):
-    """The options of `kcli sql`. Sizes and rates are as they were typed."""
-
-    isolation_level: str
-    read_to_end: bool
-    max_size: str | None
-    limit_rate: str | None
-    memory: str | None
-    max_temp_size: str | None
-    read_only: bool
-    for_monitor: bool
-    yes: bool
 
 
 @click.command(cls=options.Tool, examples=EXAMPLES)
@@ -86,68 +61,4 @@ def command(connection: Connection, query: str | None, output: str, request: Sql
     Cluster metadata is in kcli.topics, kcli.partitions, kcli.groups, kcli.lag, kcli.brokers, kcli.configs and
     kcli.acls.
     """
-    if not all(map(importlib.util.find_spec, LIBRARIES)):
-        raise libraries.missing_libraries("kcli sql", LIBRARIES)
-    _import_libraries()
-    # These modules need the libraries.
-    from kcli.commands.sql import database, statements
-    from kcli.commands.sql.session import Session
-    from kcli.commands.sql.topic_reading import ReadOptions
-
-    read_options = ReadOptions(
-        committed=request.isolation_level == "read_committed",
-        read_to_end=request.read_to_end,
-        max_bytes=range_options.parse_bytes("--max-size", request.max_size),
-        rate=range_options.parse_bytes("--limit-rate", request.limit_rate),
-        yes=request.yes,
-        announces=not request.for_monitor,
-    )
-    memory_bytes = range_options.parse_bytes("--memory", request.memory)
-    temp_bytes = range_options.parse_bytes("--max-temp-size", request.max_temp_size)
-    is_interactive = query is None and sys.stdin.isatty()
-    script = [] if is_interactive else statements.split(_query_text(query))
-    if not script and not is_interactive:
-        raise UsageError("The query is empty.")
-    try:
-        with (
-            stop_on_signals(),
-            options.open_admin(connection) as admin,
-            database.open_database(memory_bytes, read_only=request.read_only, temp_bytes=temp_bytes) as tables,
-        ):
-            session = Session(tables, connection, admin, read_options, output)
-            if is_interactive:
-                # The prompt is slow to import.
-                from kcli.commands.sql import prompt
-
-                prompt.run(session, read_only=request.read_only)
-            are_complete = [session.run(statement, read_only=request.read_only) for statement in script]
-    except Stopped as stopped:
-        return stopped.exit_code
-    except (database.OutOfMemory, MemoryError):
-        if not request.for_monitor:
-            raise
-        return OUT_OF_MEMORY
-    return SUCCESS if all(are_complete) else FAILED
-
-
-def _import_libraries() -> None:
-    """Import the libraries without the modules that kcli sql does not use.
-
-    Those modules would take a quarter of the command's startup time.
-    """
-    fast_reader.postpone_rest_of_aiokafka()
-    import_without("pyarrow", optional="numpy")
-
-
-def _query_text(query: str | None) -> str:
-    if query not in (None, "-"):
-        if not spelling.is_text(query):
-            raise UsageError("The query is not valid UTF-8.")
-        return query
-    data = sys.stdin.buffer.read(MAX_QUERY_BYTES + 1)
-    if len(data) > MAX_QUERY_BYTES:
-        raise ConfigurationError("The query on standard input is longer than 1 MB.")
-    try:
-        return documents.decode_text(data)[0].removeprefix("\ufeff")
-    except ValueError as error:
-        raise ConfigurationError(f"The query on standard input cannot be read: {error}.") from error
+    return run_sql(connection, query, output, request)

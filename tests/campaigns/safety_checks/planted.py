@@ -110,7 +110,7 @@ PROTECTION = (
     GuardBug(
         name="dry-runs-pass-the-guard",
         file="kcli/command_line/protection.py",
-        old="if self._call.meta.get(DRY_RUN):",
+        old="if invocation.of(self._call).is_dry_run:",
         new="if False:",
         harm="a dry run registers a schema",
         tests=(f"{PROTECTION_TESTS}::test_dry_run_fails_instead_of_registering_a_schema",),

@@ -1,0 +1,121 @@
+"""Turns the options of `kcli copy` into a copy, and runs it."""
+
+from contextlib import ExitStack
+from functools import partial
+from typing import NamedTuple
+
+from kcli.client.connection import Connection
+from kcli.command_line import second_cluster, suggestions
+from kcli.command_line.second_cluster import NamedCluster
+from kcli.commands.copy import plan
+from kcli.commands.copy.run import CopyRequest, CopyRun
+from kcli.errors import UsageError
+from kcli.records.plan.record_filter import RecordFilter, record_filter
+from kcli.records.ranges import options as range_options
+from kcli.records.serialization.decoder import RecordDecoder, record_decoder
+from kcli.report import Report
+
+DEFAULTS = {
+    "client.id": "kcli-copy",
+    "max.partition.fetch.bytes": str(4 << 20),
+    # With this, --follow notices new partitions.
+    "metadata.max.age.ms": "10000",
+}
+# These options are part of a selection only if specified, so that the journals of earlier releases keep their names.
+OFFSETS = ("from_offset", "until_offset")
+
+
+class SelectionOptions(NamedTuple):
+    """The `kcli copy` options that select which records to copy.
+
+    Their names and values also identify the progress file (journal) from which an interrupted copy resumes.
+    """
+
+    since: str | None
+    until: str | None
+    last: int | None
+    partition: tuple[int, ...]
+    key: str | None
+    key_regex: str | None
+    grep: tuple[str, ...]
+    ignore_case: bool
+    header: tuple[str, ...]
+    isolation_level: str
+    from_offset: int | None
+    until_offset: int | None
+
+
+class CopyOptions(NamedTuple):
+    """The options of `kcli copy` as they were typed."""
+
+    sources: tuple[str, ...]
+    topic: tuple[str, ...]
+    to_topic: str | None
+    to_prefix: str | None
+    to_context: str | None
+    to_bootstrap_server: str | None
+    to_config: str | None
+    create: bool
+    schemas: bool
+    keep_schema_ids: bool
+    follow: bool
+    limit_rate: str | None
+    no_verify: bool
+    restart: bool
+    dry_run: bool
+    yes: bool
+
+
+def copy_records(connection: Connection, selection: SelectionOptions, typed: CopyOptions) -> Report:
+    sources = (*typed.sources, *typed.topic)
+    if not sources:
+        raise UsageError("Specify the topics to copy: kcli copy TOPIC...")
+    source = NamedCluster(connection, suggestions.cluster_options(private=True))
+    decoder = record_decoder(connection)
+    request = CopyRequest(
+        source=source,
+        target=_target(typed) or source,
+        names=plan.target_names(sources, typed.to_topic, typed.to_prefix),
+        selection={
+            name: value for name, value in selection._asdict().items() if value is not None or name not in OFFSETS
+        },
+        partitions=selection.partition,
+        bounds=range_options.parse_bounds(
+            selection.since,
+            selection.until,
+            selection.last,
+            changes=True,
+            offsets=(selection.from_offset, selection.until_offset),
+        ),
+        filter=_filter(selection, decoder),
+        new_filter=partial(_filter, selection),
+        filter_problems=decoder.problems,
+        committed=selection.isolation_level == "read_committed",
+        rate=range_options.parse_bytes("--limit-rate", typed.limit_rate),
+        create=typed.create,
+        registers_schemas=typed.schemas,
+        keeps_schema_ids=typed.keep_schema_ids,
+        follow=typed.follow,
+        verify=not typed.no_verify,
+        restart=typed.restart,
+        dry_run=typed.dry_run,
+        yes=typed.yes,
+    )
+    with ExitStack() as stack, source.named_in_failures():
+        return CopyRun(request, stack).run()
+
+
+def _target(typed: CopyOptions) -> NamedCluster | None:
+    """Return the target cluster, or None if the copy stays within the source cluster."""
+    context = typed.to_context
+    bootstrap = typed.to_bootstrap_server
+    config = typed.to_config
+    target = second_cluster.named_cluster("to", "Target cluster: ", context, bootstrap, config)
+    if target is None:
+        return None
+    return target._replace(connection=target.connection._replace(configs={**DEFAULTS, **target.connection.configs}))
+
+
+def _filter(selection: SelectionOptions, decoder: RecordDecoder) -> RecordFilter:
+    conditions = selection.key, selection.key_regex, selection.grep, selection.header
+    return record_filter(*conditions, ignore_case=selection.ignore_case, decoder=decoder)

@@ -1,0 +1,44 @@
+"""kcli groups list: the groups of every type."""
+
+from kcli.client.admin import Admin
+from kcli.client.model.groups import FailedItem
+from kcli.command_line import unknown
+from kcli.errors import BrokerError, ConfigurationError
+from kcli.groups.plan import groups as plan
+from kcli.groups.render import groups as render
+from kcli.groups.render import overview
+from kcli.presentation import Presentation
+from kcli.report import Report
+
+
+def list_groups(
+    presentation: Presentation,
+    admin: Admin,
+    group_type: str | None,
+    state: str | None,
+    *,
+    protocol: str | None,
+    consumer: bool,
+    share: bool,
+    streams: bool,
+) -> Report:
+    if group_type is not None and group_type.capitalize() not in plan.TYPES:
+        raise ConfigurationError(
+            "--group-type must be a valid group type.", f"Choose from {', '.join(map(str.lower, plan.TYPES))}."
+        )
+    states = sorted({*plan.STATES, *plan.STREAMS_STATES})
+    requested_states = plan.parse_states(state, states) if state else None
+    missing: dict[FailedItem, BrokerError] = {}
+    groups = admin.list_groups(missing)
+    failed = plan.incomplete_list_errors(missing)
+    if consumer:
+        groups = plan.only_consumer_groups(groups)
+    else:
+        groups = plan.filter_by_type(groups, "share" if share else "streams" if streams else group_type, protocol)
+    groups = tuple(group for group in groups if requested_states is None or group.state in requested_states)
+    # Kafka's table has no states.
+    if presentation.is_terminal_view or state is not None:
+        text = overview.listing(groups, is_filtered=any((group_type, state, protocol, consumer, share, streams)))
+    else:
+        text = render.listing(groups)
+    return Report(text, render.listing_data(groups, failed), unknown.error_lines(failed))
