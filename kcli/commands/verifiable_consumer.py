@@ -166,7 +166,7 @@ class _GroupRun(VerifiableRun, GroupListener):
 
     def _read(self, connection: Connection, network: Network, stop: DeferredStop) -> None:
         creates_topic = TypedConfigs(connection.configs).flag("allow.auto.create.topics", True)
-        selection = TopicSelection(self._topic, create=creates_topic)
+        selection = TopicSelection((self._topic,), create=creates_topic)
         member = self._member = GroupReader(network, Fetcher(network, self._fetch), selection, self._group, self)
         while not self._is_finished:
             stop.check()

@@ -25,7 +25,7 @@ def select_topics(names: Sequence[str]) -> TopicSelection:
 
 
 def read_offsets(connection: Connection, selection: TopicSelection) -> dict[TopicPartition, range]:
-    """Return the readable offsets of each selected partition. Raises Failure, also if `selection.topic` is missing."""
+    """Return the readable offsets of each selected partition. Raises Failure, also if a listed topic is missing."""
     with Network(connection) as network:
         network.start()
         fetcher = Fetcher(network, FetchConfig.of(connection.configs))

@@ -12,6 +12,7 @@ import confluent_kafka
 import pytest
 
 from tests.support.running.running_consumer import PROTOCOLS, WAIT_S, Consumer
+from tests.support.running.terminal import Terminal
 from tests.support.servers.broker import RunningKcli, kcli
 from tests.support.servers.nodes import Node
 from tests.support.waiting import until
@@ -241,3 +242,26 @@ def test_verifiable_consumer_reports_its_shutdown_events_on_sigterm(node: Node, 
         *("shutdown_requested", "partitions_revoked", "shutdown_complete"),
     ]
     assert records[3]["offsets"] == [{"topic": topic, "partition": 0, "offset": 100}]
+
+
+def test_filter_asks_before_it_moves_a_group_and_can_be_undone(node: Node) -> None:
+    topic = create_topic(node.bootstrap, partitions=1)
+    produce(node.bootstrap, topic, VALUES, partition=0)
+    consume = ("consume", topic, "-g", topic, "-e", "-b", node.bootstrap)
+    assert kcli(*consume, "--max", "10").stdout.split() == VALUES[:10]
+
+    with closing(Terminal()) as terminal, open(terminal.theirs, "wb") as screen:
+        line = [sys.executable, "-m", "kcli", *consume, "--grep", "7"]
+        with subprocess.Popen(line, stdin=screen, stdout=screen, stderr=screen) as declined:
+            terminal.type(b"n\n")
+            terminal.shows(b"Nothing was changed.")
+        assert declined.returncode == 1
+
+    search = kcli(*consume, "--grep", "7", "--max", "2")
+    *_, summary, advice = search.stderr.decode().splitlines()
+    assert search.stdout == b"17\n27\n"
+    assert summary == (
+        f"The group {topic} skipped 16 records that did not match. Its offsets moved: {topic}-0 from 10 to 28."
+    )
+    assert kcli(*advice.removeprefix("To go back: kcli ").split()).returncode == 0
+    assert kcli(*consume).stdout.split() == VALUES[10:]

@@ -276,7 +276,7 @@ class World:
 
 def _task(timeout_ms: float, max_messages: int, group: GroupConfig) -> reader.ReadTask:
     return reader.ReadTask(
-        TopicSelection(TOPIC),
+        TopicSelection((TOPIC,)),
         FetchConfig(reset="earliest"),
         ReadRange(StartOffset(), until_end=False),
         Text({}),

@@ -1,29 +1,61 @@
-"""Partition discovery for a consumer without a group: one topic, or all matching topics, including new ones."""
+"""Partition discovery for a consumer without a group: listed topics, or all matching topics, including new ones."""
 
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.client.consumer.fetcher import Fetcher
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline import topic_suggestions
 from kcli.client.pipeline.network import FOREVER_MS, Network
+from kcli.client.pipeline.topology import Topology
 from kcli.errors import Failure
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import EARLIEST
 
 REFRESH_MS = 1_000  # how often the metadata of a missing topic is requested
 NEVER = float("-inf")
+UNREADABLE = {
+    ErrorCode.INVALID_TOPIC_EXCEPTION: "Invalid topics",
+    ErrorCode.TOPIC_AUTHORIZATION_FAILED: "Not authorized to access topics",
+}
 
 
 class TopicSelection(NamedTuple):
-    """Either one `topic`, or all topics whose whole name matches `include`."""
+    """Either the listed `topics`, or all topics whose whole name matches `include`."""
 
-    topic: str | None = None
+    topics: tuple[str, ...] = ()
     include: re.Pattern[str] | None = None
     partition: int | None = None  # the only partition to read; None: all partitions
     internal: bool = False  # whether `include` may match internal topics
-    create: bool = False  # whether brokers may create the topic
+    create: bool = False  # whether brokers may create the topics
+
+    def keep_metadata(self, network: Network, further_topics: Collection[str] = ()) -> None:
+        network.keep_metadata_of({*self.topics, *further_topics} if self.topics else None, create=self.create)
+
+    def names(self, topology: Topology) -> Sequence[str]:
+        """Return the selected topics; listed topics need not exist. Raises Failure if one cannot be read."""
+        views = topology.topics
+        if self.include:
+            matching = filter(self.include.fullmatch, sorted(views))
+            return [name for name in matching if self.internal or not views[name].internal]
+        for error, message in UNREADABLE.items():
+            if names := [name for name in self.topics if name in views and views[name].error == error]:
+                raise Failure(f"{message}: [{', '.join(names)}]")
+        return sorted(self.topics)
+
+    def report_missing(self, name: str, network: Network, *, waits: bool) -> None:
+        """Report a missing topic or partition: in a notice if the consumer `waits`, or else by raising Failure."""
+        if (view := network.topology.topics.get(name)) and view.leaders:
+            message = f"Topic {name} has no partition {self.partition}: its last is {max(view.leaders)}"
+            suggestion = None
+        else:
+            message = f"Topic {name} does not exist"
+            suggestion = topic_suggestions.did_you_mean(name, topic_suggestions.other_topics(network))
+            self.keep_metadata(network)
+        if not waits:
+            raise Failure(message, suggestion)
+        network.notice(". ".join(filter(None, (f"{message}; waiting for it", suggestion))))
 
 
 class Subscription:
@@ -51,20 +83,15 @@ class Subscription:
         self._later = later
         self._waits_for_topic = waits_for_topic
         self.seen: set[TopicPartition] = set()
+        self.missing = set(selection.topics)  # the listed topics that do not exist yet, or lack the partition
         self._refreshed_ms = NEVER
         self._metadata_at = NEVER
-        self._missing_reported = False
-        network.keep_metadata_of(None if selection.topic is None else {selection.topic}, create=selection.create)
+        selection.keep_metadata(network)
 
     @property
     def known(self) -> bool:
         """Whether the first metadata response has arrived."""
         return self._metadata_at > NEVER
-
-    @property
-    def missing(self) -> bool:
-        """Whether the topic, or the partition, does not exist (yet)."""
-        return self._selection.topic is not None and not self.seen
 
     @property
     def wait_ms(self) -> float:
@@ -88,46 +115,15 @@ class Subscription:
                 self._starts(new_partitions) if is_first else dict.fromkeys(new_partitions, self._later)
             )
             self.seen.update(new_partitions)
-        if self.missing and not self._missing_reported:
-            self._missing_reported = True
-            message = self._missing_message()
-            suggestion = self._suggestion()
-            if not self._waits_for_topic:
-                raise Failure(message, suggestion)
-            network.notice(". ".join(filter(None, (f"{message}; waiting for it", suggestion))))
-
-    def _missing_message(self) -> str:
-        """Return a message that reports the missing topic or partition."""
-        topic = self._selection.topic
-        view = self._network.topology.topics.get(topic or "")
-        if view and view.leaders:
-            return f"Topic {topic} has no partition {self._selection.partition}: its last is {max(view.leaders)}"
-        return f"Topic {topic} does not exist"
-
-    def _suggestion(self) -> str | None:
-        """Suggest a similar topic name if the topic does not exist."""
-        name = self._selection.topic or ""
-        network = self._network
-        if (view := network.topology.topics.get(name)) and view.leaders:
-            return None
-        suggestion = topic_suggestions.did_you_mean(name, topic_suggestions.other_topics(network))
-        network.keep_metadata_of({name}, create=self._selection.create)
-        return suggestion
+            self.missing -= {topic for topic, _ in new_partitions}
+        if is_first:
+            for name in sorted(self.missing):
+                self._selection.report_missing(name, network, waits=self._waits_for_topic)
 
     def _selected_partitions(self) -> list[TopicPartition]:
         topics = self._network.topology.topics
         selection = self._selection
-        if selection.topic is None:
-            assert selection.include, "one of the two is given"
-            names = [name for name in sorted(topics) if selection.include.fullmatch(name)]
-            names = [name for name in names if selection.internal or not topics[name].internal]
-        else:
-            names = [selection.topic] if selection.topic in topics else []
-            error = topics[selection.topic].error if names else 0
-            if error == ErrorCode.INVALID_TOPIC_EXCEPTION:
-                raise Failure(f"Invalid topics: [{selection.topic}]")
-            if error == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
-                raise Failure(f"Not authorized to access topics: [{selection.topic}]")
+        names = [name for name in selection.names(self._network.topology) if name in topics]
         partitions = [TopicPartition(name, index) for name in names for index in sorted(topics[name].leaders)]
         return [
             partition for partition in partitions if selection.partition is None or partition[1] == selection.partition

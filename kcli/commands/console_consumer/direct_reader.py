@@ -6,7 +6,6 @@ from kcli.client.consumer.fetched_chunks import FetchedChunk
 from kcli.client.consumer.fetcher import Fetcher
 from kcli.client.consumer.topic_subscription import Subscription
 from kcli.client.pipeline.network import Network
-from kcli.command_line import options
 from kcli.commands.console_consumer.printer import STDOUT, Printer
 from kcli.commands.console_consumer.reader import LEADER_TIMEOUT_MS, RECORDS, START_TIMEOUT_MS, ReadTask, TaskReader
 from kcli.commands.console_consumer.searched_records import Coverage
@@ -60,7 +59,7 @@ class DirectReader(TaskReader):
                 has_started = True
                 self._wait.end()
                 idle_since_ms = now_ms
-                if read_range.waits_for_new_records and options.is_short_form_on_terminal():
+                if read_range.waits_for_new_records and not self._presentation.has_kafka_notices:
                     network.notice(WAITING)
             timeout_ms = task.timeout_ms
             if not has_started and (subscription.seen or not subscription.known):

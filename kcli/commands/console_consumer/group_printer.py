@@ -4,7 +4,7 @@ While the output does not accept any text, the member keeps sending heartbeats. 
 another member are not printed any more, except for one that is partly written.
 """
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 
@@ -15,6 +15,7 @@ from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.client.pipeline.nonblocking_output import CHECK_MS, Output, write_rest
 from kcli.commands.console_consumer.output_queue import OutputQueue, PrintedRecords
 from kcli.commands.console_consumer.printer import FLUSH_BYTES, Printer, Source
+from kcli.commands.console_consumer.skipped_records import SkippedRecords
 from kcli.errors import Failure
 from kcli.records.plan.record_filter import RecordFilter
 from kcli.records.render.console import Formatter, Record
@@ -38,9 +39,11 @@ class GroupPrinter(Printer, GroupListener):
         out: Output,
         check: Callable[[], None],
         now_ms: Callable[[], float],
+        skipped: SkippedRecords | None = None,
     ) -> None:
         """Create the printer. `check` is a callback that raises Stopped when the consumer must exit."""
         super().__init__(formatter, record_filter, remaining, skip=skip)
+        self._skipped = skipped
         self._out = out
         self._check = check
         self._now_ms = now_ms
@@ -101,6 +104,8 @@ class GroupPrinter(Printer, GroupListener):
         self.count += len(records)
         self.remaining -= len(records)
         partition = source.topic_partition
+        if self._skipped and isinstance(source, FetchedBatch):  # a filter reads batch by batch
+            self._skipped.add(source, next_offset, len(records))
         split = partial(self._split, source, records, next_offset)
         self._queue.add(PrintedRecords(partition, text, next_offset, len(records), split))
         if self._queue.size >= FLUSH_BYTES:
@@ -135,3 +140,7 @@ class GroupPrinter(Printer, GroupListener):
 
     def revoked(self, partitions: Collection[TopicPartition]) -> None:
         self._revoke(partitions)
+
+    def committed(self, offsets: Mapping[TopicPartition, int], error: int) -> None:
+        if self._skipped and not error:
+            self._skipped.on_committed(offsets)

@@ -8,10 +8,10 @@ from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.group.group_reader import GroupReader
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.nonblocking_output import Output
-from kcli.command_line.kafka_scripts import is_script_call
 from kcli.commands.console_consumer.backlog import Backlog
 from kcli.commands.console_consumer.group_printer import GroupPrinter
 from kcli.commands.console_consumer.reader import LEADER_TIMEOUT_MS, RECORDS, START_TIMEOUT_MS, ReadTask, TaskReader
+from kcli.commands.console_consumer.skipped_records import SkippedRecords
 from kcli.errors import FAILED, Failure
 from kcli.records.ranges.leaderless import LeaderlessPartitions, partition_names
 from kcli.text.units import count_of
@@ -35,6 +35,7 @@ class MemberReader(TaskReader):
         out: Output,
         check: Callable[[], None],
         random_bytes: Callable[[int], bytes] = os.urandom,
+        skipped: SkippedRecords | None = None,
     ) -> None:
         """Create the reader. `check` is a callback that raises Stopped when the consumer must exit."""
         super().__init__(task, network)
@@ -44,7 +45,14 @@ class MemberReader(TaskReader):
         self._idle_since_ms = 0.0
         self._is_explained = False
         self.printer = GroupPrinter(
-            task.formatter, task.filter, task.max_records, skip=task.skip, out=out, check=check, now_ms=network.now_ms
+            task.formatter,
+            task.filter,
+            task.max_records,
+            skip=task.skip,
+            out=out,
+            check=check,
+            now_ms=network.now_ms,
+            skipped=skipped,
         )
         fetcher = Fetcher(network, task.configs)
         self._leaderless = LeaderlessPartitions(network, fetcher, tuple)
@@ -142,7 +150,7 @@ class MemberReader(TaskReader):
         All records that the pipe accepted are committed, whether or not they were read.
         """
         printer = self.printer
-        if printer.count and printer.remaining > 0 and self._out.is_closed and not is_script_call():
+        if printer.count and printer.remaining > 0 and self._out.is_closed and not self._presentation.is_script:
             self._warn(
                 Failure(
                     f"The output was closed. The group {self._group} moves past {count_of(printer.count, 'record')}, "
@@ -160,8 +168,7 @@ class MemberReader(TaskReader):
             return
         self._is_explained = True
         group = self._group
-        topic = self._task.selection.topic
-        scope = () if topic is None else ("--topic", topic)
+        scope = [word for topic in self._task.selection.topics for word in ("--topic", topic)]
         self._warn(
             Failure(
                 f"Group {group} resumes from its committed offsets: "

@@ -1,11 +1,14 @@
 """The console consumer with --newest: it searches the partitions backwards, until it has enough matches."""
 
+import heapq
+from collections.abc import Sequence
+
 from kcli.client.model import TopicPartition
 from kcli.commands.console_consumer.printer import Printer
 from kcli.commands.console_consumer.reader import ReadTask, TaskReader
 from kcli.commands.console_consumer.searched_records import Coverage
 from kcli.errors import Failure
-from kcli.records.ranges.matches import MatchSearch
+from kcli.records.ranges.matches import FoundRecord, MatchSearch
 from kcli.records.ranges.offset_range import OffsetRange
 from kcli.records.ranges.source import RangeSource
 
@@ -26,10 +29,8 @@ class NewestReader(TaskReader):
     def _read(self) -> None:
         task = self._task
         source = self._source
-        topic = task.selection.topic
         partition = task.selection.partition
-        assert topic is not None, "--newest needs --topic"
-        partitions = source.partitions([topic], () if partition is None else [partition])
+        partitions = source.partitions(task.selection.topics, () if partition is None else [partition])
         offline: list[TopicPartition] = []
         offline_failure = None
         try:
@@ -40,10 +41,10 @@ class NewestReader(TaskReader):
             offline_failure = failure
             ranges = source.resolve([tp for tp in partitions if tp not in offline], task.range.bounds())
         self._covered = Coverage(partitions, unfinished=partitions, leaderless=offline)
-        search = MatchSearch(source, ranges, self._count, self.printer.matching_records, backwards=True)
-        newest_first = [match for matches in search.rounds() for match in matches or ()]
-        self._covered = Coverage(partitions, leaderless=offline, skips_older=not search.has_read_everything)
-        for match in reversed(newest_first):
+        by_topic = [self._search(topic, ranges) for topic in task.selection.topics]
+        newest_first = list(heapq.merge(*by_topic, key=lambda match: match[1].record.timestamp, reverse=True))
+        self._covered = self._covered._replace(unfinished=())
+        for topic, match in reversed(newest_first[: self._count]):
             self.printer.print_record(topic, *match)
         self.printer.write()
         if offline_failure:
@@ -53,6 +54,15 @@ class NewestReader(TaskReader):
                 self._network.notice(line)
         else:
             self._follow([part._replace(start=part.end) for part in ranges])
+
+    def _search(self, topic: str, ranges: Sequence[OffsetRange]) -> list[tuple[str, FoundRecord]]:
+        """Return the newest matches of one topic, the newest first."""
+        own_ranges = [part for part in ranges if part.topic == topic]
+        search = MatchSearch(self._source, own_ranges, self._count, self.printer.matching_records, backwards=True)
+        newest_first = [(topic, match) for matches in search.rounds() for match in matches or ()]
+        if not search.has_read_everything:
+            self._covered = self._covered._replace(skips_older=True)
+        return newest_first
 
     def _follow(self, ends: list[OffsetRange]) -> None:
         network = self._network

@@ -10,6 +10,7 @@ from kcli.commands.console_consumer.printer import Printer
 from kcli.commands.console_consumer.read_range import ReadRange
 from kcli.commands.console_consumer.searched_records import Coverage
 from kcli.errors import SUCCESS, Failure
+from kcli.presentation import Presentation
 from kcli.records.consoles.decoding_formatter import DecodingFormatter
 from kcli.records.consoles.runs import ConsoleReader
 from kcli.records.plan.record_filter import RecordFilter
@@ -50,6 +51,7 @@ class ReadTask(NamedTuple):
     systest: bool
     group: GroupConfig | None
     warns_of_transactions: bool = False
+    presentation: Presentation = Presentation()
 
 
 class TaskReader(ConsoleReader):
@@ -58,7 +60,7 @@ class TaskReader(ConsoleReader):
     printer: Printer
 
     def __init__(self, task: ReadTask, network: Network) -> None:
-        super().__init__(network)
+        super().__init__(network, task.presentation)
         self._task = task
         self._wait = Wait()
 

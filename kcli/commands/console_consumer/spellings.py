@@ -25,10 +25,7 @@ SPELLINGS = Spellings(
         },
         **dict.fromkeys(("--print-headers", "--show-headers", "--with-headers", "--headers"), _PRINT.format("headers")),
         **dict.fromkeys(KEY_SEPARATORS, _PRINT.format("key") + " --formatter-property=key.separator={:separator}"),
-        **dict.fromkeys(
-            ("-v", "--verbose", "--meta", "--metadata"),
-            " ".join(map(_PRINT.format, ("timestamp", "partition", "offset", "headers", "key"))),
-        ),
+        **dict.fromkeys(("-v", "--meta", "--metadata"), "--verbose"),
         **dict.fromkeys(("--all", "--once", "--no-follow"), "--until=latest"),
         **dict.fromkeys(("-C", "-q", "-u", "--quiet"), ""),
         "--keys-only": _PRINT.format("key") + " --formatter-property=print.value=false",

@@ -1,4 +1,4 @@
-"""Sending the lines of standard input, and reporting the records that could not be sent.
+"""Sending the lines of standard input, and counting the records that were sent, not sent, or not confirmed.
 
 The first signal stops the reading, like the end of the input: lines that were read are still sent. If that takes long,
 the reason is printed. A second signal abandons the remaining records.
@@ -6,8 +6,9 @@ the reason is printed. A second signal abandons the remaining records.
 
 import os
 import threading
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import nullcontext
+from typing import NamedTuple
 
 from kcli.client.connection import Connection
 from kcli.client.pipeline.client_configs import ProducerConfig
@@ -17,16 +18,13 @@ from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_sig
 from kcli.client.producer.producer import Producer
 from kcli.client.producer.sender import FailedRecords
 from kcli.client.producer.txn.periodic_transactions import PeriodicTransactions
-from kcli.command_line import dry_runs, options
-from kcli.command_line.kafka_scripts import is_script_call
 from kcli.commands.console_producer import line_editor, standard_input
 from kcli.commands.console_producer.line_editor import Editor
+from kcli.commands.console_producer.render import RecordCounts, failure_summary
 from kcli.errors import FAILED, BrokerError, Failure
 from kcli.printing import print_message
 from kcli.records.plan import console as plan
 from kcli.records.ranges.identity import Replaced, TopicIdentities
-from kcli.report import Report
-from kcli.text.units import count_of
 from kcli.waits import Wait
 from kcli_protocol.messages.metadata import MetadataResponse
 
@@ -36,11 +34,12 @@ MAX_PARSED = 2048  # the most lines parsed individually before a send, since the
 EXPLAIN_AFTER_S = 0.5  # of waiting for brokers after a signal
 
 
-class LineSender:
-    """Sends the lines of standard input as records.
+class SendTask(NamedTuple):
+    """What the console producer sends, and how.
 
+    sync            whether each record must be acknowledged before the next is sent
     single_value    a single value to send instead of reading standard input; it may contain any bytes
-    partition       the partition that `lines` assigns to all records, if any
+    partition       the partition that `parser` assigns to all records, if any
     key_partitions  the partitions that each get a copy of the single value; if empty, the producer chooses one
     skips_invalid   whether invalid lines are left out
     prints_offsets  whether to print a line on standard error for each acknowledged record
@@ -48,39 +47,36 @@ class LineSender:
     has_schema_ids  whether records get schema ids, which may be invalid if the topic is recreated
     """
 
-    def __init__(
-        self,
-        topic: str,
-        lines: plan.LineParser,
-        sync: bool,
-        *,
-        single_value: bytes | None = None,
-        partition: int | None = None,
-        key_partitions: Sequence[int] = (),
-        skips_invalid: bool = False,
-        prints_offsets: bool = False,
-        reports_json: bool = False,
-        has_schema_ids: bool = False,
-    ) -> None:
-        self._topic = topic
-        self._lines = lines
-        self._sync = sync
-        self._single_value = single_value
-        self._partition = partition
-        self._key_partitions = key_partitions
-        self._skips_invalid = skips_invalid
-        self._prints_offsets = prints_offsets
-        self._reports_json = reports_json
-        self._topic_identity = TopicIdentities() if has_schema_ids else None
+    topic: str
+    parser: plan.LineParser
+    sync: bool
+    single_value: bytes | None
+    partition: int | None
+    key_partitions: Sequence[int]
+    skips_invalid: bool
+    prints_offsets: bool
+    reports_json: bool
+    has_schema_ids: bool
+
+
+class LineSender:
+    """Sends the lines of standard input. `failure_line` formats an error from a record's description and its reason."""
+
+    def __init__(self, task: SendTask, failure_line: Callable[[FailedRecords, str, str], str]) -> None:
+        self._task = task
+        self._topic = task.topic
+        self._failure_line = failure_line
+        self._topic_identity = TopicIdentities() if task.has_schema_ids else None
         self._read = self._sent = self._failed = self._invalid = self._line_number = 0
+        self._unconfirmed = 0  # the failed records that may be stored nevertheless
         self._is_stopping = False
-        self._is_typed = single_value is None and os.isatty(line_editor.STDIN)
+        self._is_typed = task.single_value is None and os.isatty(line_editor.STDIN)
         self._has_invalid_line = False  # whether an invalid line has ended the run
         self._explain_timer: threading.Timer | None = None
         self._editor: Editor | None = None
         self._editor_error: BaseException | None = None
 
-    def run(self, connection: Connection, configs: ProducerConfig) -> Report:
+    def run(self, connection: Connection, configs: ProducerConfig) -> RecordCounts:
         """Send standard input, up to its end or to the first error that ends the run. Raises Failure, SystemExit."""
         try:
             with stop_on_signals(), Network(connection, notice=self._warn, check_metadata=self._check_topic) as network:
@@ -91,7 +87,7 @@ class LineSender:
                     configs,
                     failed=self._on_failed,
                     delivered=self._on_delivered,
-                    offsets=self._prints_offsets,
+                    offsets=self._task.prints_offsets,
                 )
 
                 def stop() -> None:
@@ -104,7 +100,10 @@ class LineSender:
                 with DeferredStop(stop):
                     self._send_input(network, transactions)
         except Stopped as stopped:
-            raise SystemExit(self._stopped_exit_code(stopped)) from stopped
+            # The signal may have interrupted the producer anywhere, so no pending record is certainly unsent.
+            counts = self._counts(unconfirmed=self._pending)
+            _print_failures(counts)
+            raise SystemExit(FAILED if counts.failed else stopped.exit_code) from stopped
         finally:
             if self._explain_timer:
                 self._explain_timer.cancel()
@@ -113,7 +112,8 @@ class LineSender:
             self._close_editor()
         if self._editor_error:
             raise self._editor_error
-        return self.report()
+        self._count_left_out()
+        return self._counts()
 
     def _check_topic(self, metadata: MetadataResponse) -> None:
         try:
@@ -123,30 +123,30 @@ class LineSender:
             replaced.advice = "Its schema ID may also have changed. Run the command again."
             raise
 
-    def check(self) -> Report:
+    def count_valid(self) -> int:
         """Perform the dry run: parse standard input, and count its records. Raises Failure for an invalid line."""
         count = 0
-        value = self._single_value
-        for line in standard_input.all_lines(self._lines.splitter, print_message) if value is None else [value]:
+        value = self._task.single_value
+        for line in standard_input.all_lines(self._task.parser.splitter, print_message) if value is None else [value]:
             self._line_number += 1
             if record := self._parse(line):
                 count += 1
                 for warning in record.warnings:
                     print_message(warning)
         self._count_left_out()
-        return dry_runs.report([f"write {count_of(count, 'record')} to {self._topic}"])
+        return count
 
     def _send_input(self, network: Network, transactions: PeriodicTransactions) -> None:
         producer = transactions.producer
         transactions.before_send(network.now_ms())
         try:
             for lines in self._input_lines(network, producer):
-                if lines and not self._read and isinstance(self._lines, plan.RecordParser):
+                if lines and not self._read and isinstance(self._task.parser, plan.RecordParser):
                     self._check_for_printed_records(lines[0])
                 # The line editor has the terminal to itself.
                 with nullcontext() if self._editor else Wait(ACKNOWLEDGEMENTS):
                     self._send(producer, lines)
-                if self._sync and self._failed:
+                if self._task.sync and self._failed:
                     break
             self._close_editor()
             if self._is_stopping and (notice := transactions.abort()):
@@ -160,15 +160,25 @@ class LineSender:
             if notice := transactions.abort():
                 print_message(notice)
             else:
-                producer.flush()  # earlier lines are sent, as in Kafka
-                if not self._has_invalid_line and not isinstance(failure, BrokerError):
-                    self._report_unsent()
+                self._flush_after(failure, producer)
             raise
 
+    def _flush_after(self, failure: Failure, producer: Producer) -> None:
+        """Send the lines before a failure, as Kafka's tool does, and report the records that remain."""
+        try:
+            producer.flush()
+        except Failure:
+            unconfirmed = producer.unconfirmed_count
+            _print_failures(self._counts(self._pending - unconfirmed, unconfirmed))
+            raise
+        is_explained = self._has_invalid_line or isinstance(failure, BrokerError)
+        if self._unconfirmed or not is_explained:
+            _print_failures(self._counts(not_sent=self._pending))
+
     def _input_lines(self, network: Network, producer: Producer) -> Iterable[list[bytes]]:
-        if self._single_value is not None:
-            return [[self._single_value]]
-        splitter = self._lines.splitter
+        if self._task.single_value is not None:
+            return [[self._task.single_value]]
+        splitter = self._task.parser.splitter
         return standard_input.lines(
             network,
             producer,
@@ -186,7 +196,7 @@ class LineSender:
         if not plan.is_printed_record(first_line):
             return
         problem = "These lines are whole records, as 'console-consumer --output json' prints them"
-        if not self._reports_json:
+        if not self._task.reports_json:
             self._warn(
                 f"{problem}: each becomes the value of a new record, with its topic, partition and offset. "
                 "To copy the records: --input json"
@@ -213,56 +223,37 @@ class LineSender:
         else:
             print_message(text)
 
-    def report(self) -> Report:
-        data = {"topic": self._topic, "sent": self._sent, "failed": self._failed}
-        self._count_left_out()
-        is_confirmed = options.is_short_form_on_terminal() and not self._failed
-        text = f"Produced {count_of(self._sent, 'record')} to {self._topic}.\n" if is_confirmed else ""
-        return Report(text, data, (self._summary,) if self._failed > 1 else (), failed=self._failed > 0)
+    def _counts(self, not_sent: int = 0, unconfirmed: int = 0) -> RecordCounts:
+        """Return the results so far, plus these numbers of abandoned records."""
+        return RecordCounts(self._sent, self._failed - self._unconfirmed + not_sent, self._unconfirmed + unconfirmed)
 
     def _count_left_out(self) -> None:
         if self._invalid > MAX_REPORTED:
             self._warn(f"{self._invalid} lines were skipped.")
 
     @property
-    def _summary(self) -> str:
-        return f"{self._failed} of {self._failed + self._sent} records could not be sent."
-
-    @property
-    def _unconfirmed(self) -> int:
+    def _pending(self) -> int:
         """The number of records that were read, but have neither been acknowledged nor failed."""
         return self._read - self._sent - self._failed
 
     def _explain_waiting(self) -> None:
         """Print how many records are still pending after a signal. Called in a timer thread."""
-        if count := self._unconfirmed:
+        if count := self._pending:
             records = "1 record is" if count == 1 else f"{count} records are"
             print_message(f"{records} still pending: waiting for a broker. Press Ctrl-C to give up.")
 
-    def _stopped_exit_code(self, stopped: Stopped) -> int:
-        """Report the records that were lost by a second signal; return the exit code."""
-        if self._failed:
-            print_message(self._summary)
-        return FAILED if self._report_unsent() or self._failed else stopped.exit_code
-
-    def _report_unsent(self) -> int:
-        if count := self._unconfirmed:
-            records = "1 record was" if count == 1 else f"{count} records were"
-            print_message(f"{records} not acknowledged by a broker.")
-        return count
-
     def _send(self, producer: Producer, lines: list[bytes]) -> None:
-        self._read += len(self._key_partitions or lines)
-        if self._key_partitions and (record := self._parse(lines[0])):
-            copies = [record._replace(partition=partition) for partition in self._key_partitions]
+        self._read += len(self._task.key_partitions or lines)
+        if self._task.key_partitions and (record := self._parse(lines[0])):
+            copies = [record._replace(partition=partition) for partition in self._task.key_partitions]
             producer.send_chunk(self._topic, plan.to_chunk(copies))
-        elif self._sync:
+        elif self._task.sync:
             for line in lines:
                 self._send_parsed(producer, [line])
                 producer.flush()
                 if self._failed:  # the first failure ends the run
                     return
-        elif lines and (chunk := self._lines.parse_together(lines)) and self._has_partitions(producer, chunk):
+        elif lines and (chunk := self._task.parser.parse_together(lines)) and self._has_partitions(producer, chunk):
             self._line_number += len(lines)
             producer.send_chunk(self._topic, chunk)
         else:
@@ -296,7 +287,7 @@ class LineSender:
         """Return whether the partition that an input line specifies exists in the topic. If not, reject the line."""
         if partition is None or partition < (count := producer.partitions(self._topic)):
             return True
-        if self._partition is not None:
+        if self._task.partition is not None:
             self._has_invalid_line = True
             raise Failure(f"Topic {self._topic} has no partition {partition}: its last partition is {count - 1}")
         message = f"Line {self._line_number} is for partition {partition}, and topic {self._topic} has only {count}"
@@ -306,14 +297,14 @@ class LineSender:
     def _parse(self, line: bytes) -> plan.ParsedRecord | None:
         """Return the record on a line, or None if it has none. An invalid line goes to `_reject_line`."""
         try:
-            return self._lines.parse(line, self._line_number)
+            return self._task.parser.parse(line, self._line_number)
         except Failure as failure:
             self._reject_line(failure)
             return None
 
     def _reject_line(self, failure: Failure) -> None:
         """Raise an invalid line's failure, or only warn if invalid lines are skipped or the user is typing them."""
-        if self._skips_invalid:
+        if self._task.skips_invalid:
             self._invalid += 1
             if self._invalid <= MAX_REPORTED:
                 self._warn(f"{failure.message} (skipped)")
@@ -325,24 +316,23 @@ class LineSender:
 
     def _on_delivered(self, topic: str, partition: int, batch: Batch) -> None:
         self._sent += batch.count
-        if self._prints_offsets:
+        if self._task.prints_offsets:
             # With acks=0, or for a batch that was sent twice, the broker reports no offset.
             offsets = ["unknown"] * batch.count if batch.offset < 0 else range(batch.offset, batch.offset + batch.count)
             self._warn("\n".join(f"Sent to {topic}-{partition}, offset {offset}." for offset in offsets))
 
     def _on_failed(self, failed: FailedRecords) -> None:
+        if failed.may_be_in_log:
+            self._unconfirmed += len(failed.records)
         for key, value, reason in failed.records:
             self._failed += 1
             if self._failed <= MAX_REPORTED:
-                self._warn(_not_sent(failed, f"key: {_size(key)}, value: {_size(value)}", reason))
+                self._warn(self._failure_line(failed, f"key: {_size(key)}, value: {_size(value)}", reason))
 
 
-def _not_sent(failed: FailedRecords, record: str, reason: str) -> str:
-    if is_script_call():
-        from kcli.command_line import script_failures
-
-        return script_failures.record_not_sent(failed.topic, record, failed.error, reason)
-    return f"Error when sending message to topic {failed.topic} with {record} with error: {reason}"
+def _print_failures(counts: RecordCounts) -> None:
+    for line in failure_summary(counts):
+        print_message(line)
 
 
 def _size(field: bytes | None) -> str:

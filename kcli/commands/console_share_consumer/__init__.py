@@ -15,6 +15,7 @@ from kcli.command_line import options
 from kcli.command_line.options import GivenOptions
 from kcli.commands.console_share_consumer import reader
 from kcli.errors import UsageError
+from kcli.presentation import Presentation
 from kcli.records.consoles import formatter_options
 from kcli.records.consoles import options as shared
 from kcli.records.consoles.format_options import FormatOptions
@@ -65,8 +66,7 @@ def check_options(given: GivenOptions) -> None:
             raise UsageError(f"Options --{old} and --{new} cannot be specified together.")
     for old, new in DEPRECATED.items():
         if given.has(old):
-            notice = f"Option --{old} is deprecated and will be removed in a future version. Use --{new} instead."
-            given.print_deprecation(notice)
+            shared.print_deprecation(given, old, new)
 
 
 @click.command(
@@ -98,8 +98,9 @@ def check_options(given: GivenOptions) -> None:
 @shared.client
 @click.option("--consumer-config", metavar="FILE", help="Deprecated: --command-config.")
 @click.option("--enable-systest-events", is_flag=True, help="Print shutdown_complete at the end.")
+@options.presented
 @options.gathered(formats=FormatOptions, printing=PrintingOptions, request=ShareConsumerRequest)
-def command(request: ShareConsumerRequest) -> int:
+def command(request: ShareConsumerRequest, presentation: Presentation) -> int:
     """Print records as a member of a share group."""
     config = request.command_config or request.consumer_config
     pairs = (*request.command_property, *request.consumer_property)
@@ -107,18 +108,21 @@ def command(request: ShareConsumerRequest) -> int:
     connection = options.connect_to(request.bootstrap_server, config, pairs)
     connection = connection._replace(configs={"client.id": CLIENT_ID, **connection.configs})
     guard.approve_change(connection)
-    return reader.run(_task(request, connection, group), connection)
+    return reader.run(_task(request, connection, group, presentation), connection)
 
 
-def _task(request: ShareConsumerRequest, connection: Connection, group: str) -> reader.ShareTask:
+def _task(
+    request: ShareConsumerRequest, connection: Connection, group: str, presentation: Presentation
+) -> reader.ShareTask:
     max_records, timeout_ms = shared.limits(request.max_messages, request.timeout_ms)
     return reader.ShareTask(
         topic=request.topic,
         configs=ShareConfig.of(connection.configs, group),
-        formatter=formatter_options.create_formatter(request.printing, connection, request.topic),
+        formatter=formatter_options.create_formatter(request.printing, connection, request.topic, presentation),
         kind=REJECT if request.reject else RELEASE if request.release else ACCEPT,
         max_records=max_records,
         timeout_ms=timeout_ms,
         rejects=request.reject_message_on_error,
         systest=request.enable_systest_events,
+        presentation=presentation,
     )

@@ -14,6 +14,7 @@ from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_sig
 from kcli.command_line.notices import PendingNotices
 from kcli.commands.console_share_consumer.printer import SharePrinter
 from kcli.errors import FAILED, SUCCESS, Failure
+from kcli.presentation import Presentation
 from kcli.records.consoles.decoding_formatter import DecodingFormatter
 from kcli.records.consoles.runs import ConsoleReader
 
@@ -39,6 +40,7 @@ class ShareTask(NamedTuple):
     timeout_ms: float
     rejects: bool
     systest: bool
+    presentation: Presentation
 
 
 def run(task: ShareTask, connection: Connection) -> int:
@@ -69,7 +71,7 @@ class ShareGroupReader(ConsoleReader):
     printer: SharePrinter
 
     def __init__(self, task: ShareTask, network: Network, stop: DeferredStop) -> None:
-        super().__init__(network)
+        super().__init__(network, task.presentation)
         self._task = task
         self._stop = stop
         self._reader = ShareReader(network, task.configs, task.topic, self._on_acknowledged)

@@ -19,7 +19,7 @@ from kcli.perf import perf_consumers
 from kcli.perf.client_option import KAFKA_PYTHON
 from kcli.perf.consumer_run import run_consumer
 from kcli.perf.consumer_stats import ConsumerResult, ConsumerTask
-from kcli.perf.log_offsets import read_offsets, select_topics
+from kcli.perf.log_offsets import read_offsets
 from kcli.perf.model import RunListener
 from kcli.perf.target_topics import topic_names
 from kcli.perf.workers import Worker, run_workers
@@ -103,7 +103,7 @@ def _selection(request: ConsumerPerfRequest, configs: TypedConfigs) -> TopicSele
     if request.include is None:
         names = topic_names(request.topic)
         may_create = configs.flag("allow.auto.create.topics", False)
-        return select_topics(names) if names[1:] else TopicSelection(names[0], create=may_create)
+        return TopicSelection(tuple(dict.fromkeys(names)), create=may_create)
     try:
         pattern = compile_pattern(request.include)
     except re.error as error:
@@ -124,8 +124,6 @@ def _read_offsets(request: ConsumerPerfRequest, connection: Connection, selectio
     if not (request.reads_to_end or request.consumers > 1 or names[1:]):
         return {}
     offsets = read_offsets(connection, selection)
-    if missing := sorted({*names} - {partition.topic for partition in offsets}):
-        raise Failure(f"Topic {missing[0]} does not exist, or this user may not describe it")
     if not offsets:
         raise Failure(f"No topic matches {request.include}", "List them with:", command=("topics", "--list"))
     if request.reads_to_end and not any(offsets.values()):

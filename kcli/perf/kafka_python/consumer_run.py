@@ -29,9 +29,7 @@ def run_consumer(
     """Measure kafka-python's consumer. Raises Failure if the run cannot start; later errors are in the result."""
     selection = task.selection
     # The topic must exist, because kafka-python would let the brokers create it.
-    check_cluster(
-        connection, [selection.topic] if selection.topic else [], create=selection.create, notice=listener.warn
-    )
+    check_cluster(connection, selection.topics, create=selection.create, notice=listener.warn)
     with errors_as_failures():
         consumer = KafkaConsumer(**arguments)
         try:
@@ -51,12 +49,15 @@ class _Consumer(ConsumerRebalanceListener):  # type: ignore[misc]
         self._has_joined = False
         if task.partitions is not None:
             consumer.assign([kafka.TopicPartition(*partition) for partition in task.partitions])
-        elif include := task.selection.include:
+        elif (include := task.selection.include) and type(include) is not re.Pattern:
+            # kafka-python takes no pattern in Java's syntax, so it gets the topics that match now.
+            consumer.subscribe(sorted(filter(include.fullmatch, consumer.topics())), listener=self)
+        elif include:
             # kafka-python also accepts a topic if only the start of its name matches.
             pattern = compile_pattern(f"(?:{LEADING_FLAGS.sub('', include.pattern)})$", include.flags)
             consumer.subscribe(pattern=pattern, listener=self)
         else:
-            consumer.subscribe([task.selection.topic], listener=self)
+            consumer.subscribe(list(task.selection.topics), listener=self)
 
     def on_partitions_assigned(self, assigned: set[object]) -> None:
         self._has_joined = True

@@ -1,6 +1,5 @@
 """A formatter that decodes keys and values before another formatter prints them."""
 
-import sys
 from collections.abc import Callable, Collection, Mapping, Sequence
 from itertools import chain
 from operator import attrgetter
@@ -8,7 +7,7 @@ from typing import NamedTuple
 
 from kcli.records.consoles.schema_census import SchemaCensus
 from kcli.records.ranges.identity import TopicIdentities
-from kcli.records.render.console import DecodedRecord, Formatter, Record, escape_controls
+from kcli.records.render.console import SHARE_STATE, DecodedRecord, Formatter, Record, escape_controls
 from kcli.records.serialization import KEY, VALUE, framing, other_frames
 from kcli.records.serialization.decoder import Decoded, RecordDecoder
 from kcli_protocol.messages.metadata import MetadataResponse
@@ -17,6 +16,12 @@ NO_REGISTRY = (
     "Some records appear to have a schema ID, but no schema registry is configured. To add one: "
     "kcli context set NAME --schema-registry URL"
 )
+# The records of these topics begin with a zero byte, which is not the start of a schema ID.
+INTERNAL_FORMATTERS = {
+    "__consumer_offsets": "OffsetsMessageFormatter",
+    "__transaction_state": "TransactionLogMessageFormatter",
+    "__share_group_state": SHARE_STATE,
+}
 
 
 class SchemaIds(NamedTuple):
@@ -34,7 +39,8 @@ class DecodingFormatter(Formatter):
 
     Until a record has a schema ID, this costs almost nothing, and no schema registry is looked up.
 
-    escapes  whether control characters are printed as escapes
+    escapes    whether control characters are printed as escapes
+    has_hints  whether a person reads the output, and gets advice on decoding it
     """
 
     def __init__(
@@ -44,6 +50,7 @@ class DecodingFormatter(Formatter):
         schema_ids: SchemaIds | None = None,
         *,
         escapes: bool = False,
+        has_hints: bool = False,
     ) -> None:
         self._escapes = escapes
         self._formatter = formatter
@@ -51,7 +58,8 @@ class DecodingFormatter(Formatter):
         self._schema_ids = schema_ids
         self._parts: Collection[str] = [part for part in formatter.parts if decoder.may_decode_part(part)]
         self._decodes_all = schema_ids is not None or any(map(decoder.has_named_format, self._parts))
-        self._lacks_registry = False
+        self._has_hints = has_hints
+        self._hint: str | None = None
         self._census = SchemaCensus()
         self._topics = TopicIdentities()
         self._first_plain_value: bytes | None = None
@@ -68,6 +76,9 @@ class DecodingFormatter(Formatter):
         return escape_controls(text) if self._escapes else text
 
     def decoded(self, records: Sequence[Record], topic: str = "", partition: int = 0) -> Sequence[Record]:
+        if topic in INTERNAL_FORMATTERS and self._parts and not self._decodes_all:
+            self._hint = f"To decode the records of {topic}: --formatter {INTERNAL_FORMATTERS[topic]}"
+            return records
         contents = {part: list(map(attrgetter(part), records)) for part in self._parts}
         if self._decodes_all or (_any_has_schema_id(records, contents) and self._has_registry()):
             decoded = [self._decoded_record(record, topic) for record in records]
@@ -82,7 +93,7 @@ class DecodingFormatter(Formatter):
         return records
 
     def problems(self) -> list[str]:
-        hints = [NO_REGISTRY] if self._lacks_registry and sys.stdout.isatty() else []
+        hints = [self._hint] if self._hint and self._has_hints else []
         if frame := other_frames.frame_of(self._first_plain_value or b""):
             hints.append(f"The values appear to use the format of {frame.name}. To decode them: --value-schema FILE")
         return [*self.decoder.problems(), *self._census.sentences(), *hints]
@@ -116,7 +127,7 @@ class DecodingFormatter(Formatter):
     def _has_registry(self) -> bool:
         if not self.decoder.is_active:
             self._parts = ()
-            self._lacks_registry = True
+            self._hint = NO_REGISTRY
         return bool(self._parts)
 
     def _decoded_record(self, record: Record, topic: str) -> DecodedRecord:

@@ -1,13 +1,13 @@
 """The formatter that the options of a console consumer select, with the decoding of keys and values."""
 
-import sys
 from collections.abc import Mapping
 
 from kcli.client.connection import Connection, properties
-from kcli.command_line import confluent_scripts, options
+from kcli.command_line import confluent_scripts
 from kcli.command_line.console_properties import FORMATTER_PROPERTIES
 from kcli.errors import ConfigurationError, Failure
-from kcli.printing import print_message
+from kcli.presentation import Presentation
+from kcli.printing import USUAL_COLUMNS, print_message, terminal_columns
 from kcli.records.consoles import format_options
 from kcli.records.consoles.decoding_formatter import DecodingFormatter, SchemaIds
 from kcli.records.consoles.format_options import FormatOptions
@@ -21,16 +21,24 @@ from kcli.records.serialization.formats import Format
 PRINT_IDS = "print.schema.ids"
 ID_SEPARATOR = "schema.id.separator"
 PROTO_NAMES = "preserve.json.field.name"
+VERBOSE_PROPERTIES = {f"print.{field}": "true" for field in ("timestamp", "partition", "offset", "headers", "key")}
 KNOWN_PROPERTIES = (*FORMATTER_PROPERTIES, PRINT_IDS, ID_SEPARATOR, PROTO_NAMES)
 
 
 def create_formatter(
-    printing: PrintingOptions, connection: Connection, topic: str | None, *, starts_at_time: bool = False
+    printing: PrintingOptions,
+    connection: Connection,
+    topic: str | None,
+    presentation: Presentation,
+    *,
+    starts_at_time: bool = False,
+    is_search: bool = False,
 ) -> DecodingFormatter:
     """The formatter that the options select. Raises UsageError, ConfigurationError.
 
     topic           the topic that is read, if there is only one; schema subjects may be named after it
     starts_at_time  whether the user specified a time as --offset
+    is_search       whether the records are filtered
     """
     texts = _properties(printing)
     named = printing.formats._replace(value_schema=printing.schema or printing.formats.value_schema)
@@ -40,9 +48,16 @@ def create_formatter(
     if is_confluents:
         connection = format_options.with_confluents_default(connection)
         notation = Notation.CONFLUENT_PROTO_NAMES if plan.is_true(texts.get(PROTO_NAMES, "")) else Notation.CONFLUENT
-    formatter = _formatter(
-        printing, render.DEFAULT if is_confluents else printing.formatter, texts, starts_at_time=starts_at_time
-    )
+    has_own_layout = bool(texts) or printing.format is not None or printing.formatter != render.DEFAULT
+    formatter: render.Formatter
+    if presentation.is_terminal_view and (printing.verbose or is_search) and not has_own_layout:
+        from kcli.records.render.record_view import RecordView  # scripts never need it
+
+        formatter = RecordView(terminal_columns() or USUAL_COLUMNS, shows_topic=topic is None)
+    else:
+        # A user at a terminal gets readable times; programs get what Kafka's tool prints.
+        dates = presentation.is_terminal and (starts_at_time or printing.verbose)
+        formatter = _formatter(printing, render.DEFAULT if is_confluents else printing.formatter, texts, dates=dates)
     has_deserializers = isinstance(formatter, render.Text)
     chosen = {part: _format(part, named, topic, texts if has_deserializers else {}) for part in (KEY, VALUE)}
     decoder = record_decoder(connection, chosen[KEY], chosen[VALUE], notation=notation, on_outage=_report_outage)
@@ -55,8 +70,10 @@ def create_formatter(
     schema_ids = SchemaIds(texts.get(ID_SEPARATOR, "\t").encode(), texts.get("null.literal", "null").encode())
     prints_ids = has_deserializers and plan.is_true(texts.get(PRINT_IDS, ""))
     # A template may have control characters on purpose, such as colors.
-    escapes = options.shows_terminal_view() and printing.format is None
-    return DecodingFormatter(formatter, decoder, schema_ids if prints_ids else None, escapes=escapes)
+    escapes = presentation.is_terminal_view and printing.format is None
+    return DecodingFormatter(
+        formatter, decoder, schema_ids if prints_ids else None, escapes=escapes, has_hints=presentation.is_terminal
+    )
 
 
 def _properties(printing: PrintingOptions) -> dict[str, str]:
@@ -82,16 +99,16 @@ def _format(part: str, named: FormatOptions, topic: str | None, texts: Mapping[s
 
 
 def _formatter(
-    printing: PrintingOptions, class_name: str, texts: Mapping[str, str], *, starts_at_time: bool
+    printing: PrintingOptions, class_name: str, texts: Mapping[str, str], *, dates: bool
 ) -> render.Formatter:
-    if printing.output == "json":
+    if printing.prints_json:
         return render.Json()
     if printing.format is not None:
         from kcli.records.render.record_template import Template  # few runs need it
 
         return Template(printing.format)
-    # A user at a terminal who typed a time gets readable times; programs get what Kafka's tool prints.
-    dates = starts_at_time and sys.stdout.isatty()
+    if printing.verbose:
+        texts = {**VERBOSE_PROPERTIES, **texts}
     formatter = render.formatter(class_name, texts, print_message, _read_coordinator, dates=dates)
     if isinstance(formatter, render.Text):
         for warning in plan.property_warnings("formatter", texts, KNOWN_PROPERTIES):

@@ -6,8 +6,10 @@ from typing import NamedTuple
 import click
 
 from kcli.client.connection import properties
+from kcli.command_line.confluent_scripts import FORMATTERS
 from kcli.command_line.options import INT, LONG, Decorator, GivenOptions, config_names, together
 from kcli.errors import UsageError
+from kcli.printing import print_message
 from kcli.records.consoles import format_options
 from kcli.records.consoles.format_options import FormatOptions
 from kcli.records.registry.completed_subjects import subjects_or_files
@@ -52,6 +54,11 @@ class PrintingOptions(NamedTuple):
     value_deserializer: str | None
     schema: str | None
     formats: FormatOptions
+    verbose: bool = False
+
+    @property
+    def prints_json(self) -> bool:
+        return "json" in (self.output, self.format)
 
 
 def printing_options(formatters: str, more: str = "") -> Decorator:
@@ -84,8 +91,8 @@ def printing_options(formatters: str, more: str = "") -> Decorator:
             "--format",
             "-f",
             metavar="TEMPLATE",
-            help="A format string: %t topic, %p partition, %o offset, %T time in ms, %k key, %s value, "
-            "%h headers, %K and %S sizes; \\n and \\t. For example: '%o %k %s\\n'.",
+            help="json, or a format string: %t topic, %p partition, %o offset, %d ISO time, %T time in ms, %k key, "
+            "%s value, %h headers, %K and %S sizes; \\n and \\t. For example: '%o %k %s\\n'.",
         ),
         click.option("--key-deserializer", metavar="CLASS", help="Sets key.deserializer."),
         click.option("--value-deserializer", metavar="CLASS", help="Sets value.deserializer."),
@@ -104,8 +111,17 @@ def printing_options(formatters: str, more: str = "") -> Decorator:
 def check_output(given: GivenOptions) -> None:
     """Reject a template for records that are printed as JSON, and two schemas for the values."""
     given.forbid("schema", "value-schema")
-    if given.values("output")[-1:] == ["json"]:
+    if given.values("output")[-1:] == ["json"] and given.values("format") != ["json"]:
         given.forbid("format", "output")
+
+
+def print_deprecation(given: GivenOptions, old: str, new: str) -> None:
+    """Print Kafka's notice about a renamed option, but never among records that are printed as JSON."""
+    notice = f"Option --{old} is deprecated and will be removed in a future version. Use --{new} instead."
+    if given.values("format") == ["json"] or {*given.values("formatter")} & {*FORMATTERS}:
+        print_message(notice)
+    else:
+        given.print_deprecation(notice)
 
 
 def limits(max_messages: int | None, timeout_ms: int | None) -> tuple[int, float]:

@@ -5,9 +5,9 @@ from typing import Protocol
 
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.nonblocking_output import CLOSED
-from kcli.command_line import options, suggestions
-from kcli.command_line.kafka_scripts import is_script_call
+from kcli.command_line import suggestions
 from kcli.errors import FAILED, SUCCESS, Failure
+from kcli.presentation import Presentation
 from kcli.records.render import console as render
 
 
@@ -22,7 +22,8 @@ class RecordPrinter(Protocol):
 class ConsoleReader(ABC):
     printer: RecordPrinter
 
-    def __init__(self, network: Network) -> None:
+    def __init__(self, network: Network, presentation: Presentation) -> None:
+        self._presentation = presentation
         self._network = network
         self._has_failed = False
 
@@ -59,7 +60,7 @@ class ConsoleReader(ABC):
 
         is_explained  whether another line says why there are no records
         """
-        if not options.is_short_form_on_terminal():
+        if self._presentation.has_kafka_notices:
             return [render.summary(count)]
         return [] if count or is_explained or self._has_failed else ["No records were read."]
 
@@ -71,7 +72,7 @@ class ConsoleReader(ABC):
 
         Some scripts look for that message.
         """
-        if is_script_call():
+        if self._presentation.is_script:
             from kcli.command_line import script_failures
 
             self._network.notice(script_failures.consumer_timed_out())

@@ -1,4 +1,4 @@
-"""Reads records from lines of JSON: those that `console-consumer --output json` prints, and lines written by hand.
+"""Reads records from lines of JSON: those of `console-consumer --output json` or `kcat -J`, and lines written by hand.
 
     {"topic":"orders","partition":3,"offset":17,"timestamp":1769860800000,"key":"ann","value_base64":"AP8="}
     {"key":"ann","value":{"id":1},"headers":{"source":"web"}}
@@ -28,6 +28,7 @@ _DECODED = {"key": "key_decoded", "value": "value_decoded"}
 _CONTENTS = ["key", "value", *_BASE64.values(), *_DECODED.values()]
 FIELDS = frozenset({"partition", "timestamp", "headers", *_CONTENTS})
 _FIELDS_WITHOUT_SCHEMA = (FIELDS | IGNORED) - {"key_schema", "value_schema", *_DECODED.values()}
+_KCAT_NAMES = {"payload": "value", "ts": "timestamp", "tstype": "timestamp_type"}
 SKIP_ADVICE = "--skip-message-on-error skips invalid lines."
 _NO_TIMESTAMP = -1
 _MAX_INT = (1 << 31) - 1
@@ -66,6 +67,8 @@ class JsonRecordParser:
         fields = _json_object(line, number)
         if fields is None:
             return None
+        if "payload" in fields and _is_printed(fields) and not _has_value(fields):
+            fields = _from_kcat(fields)
         _check_names(fields, number)
         timestamp_ms = _timestamp(fields, number)
         record = ParsedRecord(
@@ -162,6 +165,17 @@ def _json_object(line: bytes, number: int) -> dict[str, JsonValue] | None:
     if not isinstance(fields, dict):
         raise InvalidLine(number, "is not a JSON object")
     return fields
+
+
+def _from_kcat(fields: Mapping[str, JsonValue]) -> dict[str, JsonValue]:
+    """Rename the fields of a line that `kcat -J` has printed. Its headers are names and values in one list."""
+    renamed = {_KCAT_NAMES.get(name, name): content for name, content in fields.items() if name != "broker"}
+    headers = fields.get("headers")
+    if isinstance(headers, list) and len(headers) % 2 == 0 and all(isinstance(name, str) for name in headers[::2]):
+        renamed["headers"] = [
+            {"key": name, "value": value} for name, value in zip(headers[::2], headers[1::2], strict=True)
+        ]
+    return renamed
 
 
 def _check_names(fields: Mapping[str, JsonValue], number: int) -> None:

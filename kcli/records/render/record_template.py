@@ -14,6 +14,7 @@ from collections.abc import Callable, Sequence
 from kcli.errors import ConfigurationError
 from kcli.records.render.console import Formatter, Record, original
 from kcli.text import utf8
+from kcli.text.format_timestamps import format_utc
 from kcli_protocol.records.fast_reader import timestamp_of
 
 PLACEHOLDERS = {
@@ -25,12 +26,15 @@ PLACEHOLDERS = {
     "v": "the value",
     "h": "the headers as NAME=VALUE,...",
     "T": "the timestamp in ms",
+    "d": "the timestamp as an ISO date and time",
     "K": "the size of the key",
     "S": "the size of the value",
     "R": "the same as 4 bytes",
     "%": "a percent sign",
 }
 _PARTS = re.compile(r"%(.?)|\\(x[0-9a-fA-F]{1,2}|0[0-7]{0,3}|[1-9][0-9]{0,2}|[^%])", re.DOTALL)
+# An option, or the name of a format. A single character is a template, which counts records.
+_WORD = re.compile(r"-+[A-Za-z][^%]*|[A-Za-z][\w-]+")
 _ESCAPES = {"n": b"\n", "t": b"\t", "r": b"\r"}
 _DECODED = {"k": "key", "s": "value", "v": "value"}
 Part = Callable[[str, int, Record], bytes]
@@ -39,10 +43,15 @@ Part = Callable[[str, int, Record], bytes]
 class Template(Formatter):
     """Formats records with a kcat-style template.
 
-    Raises ConfigurationError if the template has an unknown placeholder, or a numeric escape above 255.
+    Raises ConfigurationError if the template is only a word, or has an unknown placeholder or an escape above 255.
     """
 
     def __init__(self, text: str) -> None:
+        if _WORD.fullmatch(text):
+            raise ConfigurationError(
+                f"--format {text} has no placeholder, so no record would be printed",
+                r"Write a template such as '%d %k %s\n', or use --json.",
+            )
         self._pieces: list[bytes | Part] = []
         end = 0
         for match in _PARTS.finditer(text):
@@ -84,6 +93,10 @@ def _escaped(escape: str) -> bytes:
     return bytes([number])
 
 
+def _iso_time(timestamp_ms: int) -> bytes:
+    return format_utc(timestamp_ms).encode() if timestamp_ms >= 0 else b""
+
+
 def _size(field: bytes | None) -> int:
     return -1 if field is None else len(field)
 
@@ -101,6 +114,7 @@ _PARTS_BY_PLACEHOLDER: dict[str, bytes | Part] = {
     "v": lambda topic, partition, record: record.value or b"",
     "h": lambda topic, partition, record: _headers(record.headers),
     "T": lambda topic, partition, record: b"%d" % timestamp_of(record),
+    "d": lambda topic, partition, record: _iso_time(timestamp_of(record)),
     "K": lambda topic, partition, record: b"%d" % _size(original(record).key),
     "S": lambda topic, partition, record: b"%d" % _size(original(record).value),
     "R": lambda topic, partition, record: struct.pack(">i", _size(original(record).value)),

@@ -30,10 +30,8 @@ from kcli.client.consumer.group.member_metadata import COOPERATIVE
 from kcli.client.consumer.group.read_positions import ReadPositions
 from kcli.client.consumer.topic_subscription import NEVER, REFRESH_MS, TopicSelection
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline import topic_suggestions
 from kcli.client.pipeline.network import Network
 from kcli.errors import Failure
-from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import Record
 
 CLOSE_MS = 10_000  # how long the last commit and leaving the group may take
@@ -244,31 +242,24 @@ class GroupReader:
     # --- topics
 
     @property
-    def _missing(self) -> bool:
-        return self._selection.topic is not None and not self._partition_counts().get(self._selection.topic)
+    def _missing(self) -> list[str]:
+        views = self._network.topology.topics
+        return [name for name in self._selection.topics if name not in views or not views[name].leaders]
 
     def _partition_counts(self) -> dict[str, int]:
         return {name: len(view.leaders) for name, view in self._network.topology.topics.items()}
 
     def _keep_metadata(self, further_topics: frozenset[str]) -> None:
-        selection = self._selection
-        self._network.keep_metadata_of(
-            None if selection.topic is None else {selection.topic, *further_topics}, create=selection.create
-        )
+        self._selection.keep_metadata(self._network, further_topics)
 
     def _on_metadata(self) -> None:
         topics = self._selected_topics()
         if self._missing and not self._missing_reported:
             self._missing_reported = True
-            name = self._selection.topic or ""
-            suggestion = topic_suggestions.did_you_mean(name, topic_suggestions.other_topics(self._network))
-            self._keep_metadata(frozenset())
-            message = f"Topic {name} does not exist"
-            if not self._waits_for_topic:
-                raise Failure(message, suggestion)
-            self._network.notice(". ".join(filter(None, (f"{message}; waiting for it", suggestion))))
+            for name in self._missing:
+                self._selection.report_missing(name, self._network, waits=self._waits_for_topic)
         if self._explain and (
-            self._selection.topic is None or coordinator_errors.OFFSETS_TOPIC in self._network.topology.topics
+            self._selection.include or coordinator_errors.OFFSETS_TOPIC in self._network.topology.topics
         ):
             error = self._explain.error
             self._explain = None
@@ -298,18 +289,7 @@ class GroupReader:
         )
 
     def _selected_topics(self) -> Sequence[str]:
-        topics = self._network.topology.topics
-        selection = self._selection
-        if selection.topic is None:
-            assert selection.include, "one of the two is given"
-            names = [name for name in sorted(topics) if selection.include.fullmatch(name)]
-            return [name for name in names if selection.internal or not topics[name].internal]
-        error = topics[selection.topic].error if selection.topic in topics else 0
-        if error == ErrorCode.INVALID_TOPIC_EXCEPTION:
-            raise Failure(f"Invalid topics: [{selection.topic}]")
-        if error == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
-            raise Failure(f"Not authorized to access topics: [{selection.topic}]")
-        return [selection.topic]
+        return self._selection.names(self._network.topology)
 
     # --- what the member does
 

@@ -39,7 +39,7 @@ EARLIEST = "--command-property auto.offset.reset=earliest"
         ("topic alter-config orders --set a=1", "configs --alter --topic orders --add-config a=1"),
         ("topic consume orders -n 2", f"console-consumer --topic orders {EARLIEST} --max-messages 2"),
         (
-            "-C -t orders -e -J -o start",
+            "-C -t orders -e --json -o start",
             "console-consumer --topic orders --until latest --output json --offset start "
             "--command-property isolation.level=read_committed",
         ),
@@ -184,3 +184,9 @@ def test_usage_errors_on_a_terminal_use_kcli_wording_unless_kafka_syntax_was_use
     with contextlib.redirect_stderr(TerminalText()) as err:
         assert cli.run(shlex.split(line)) == 1
     assert err.getvalue().splitlines()[0] == message
+
+
+def test_json_flag_of_kcat_names_the_fields_that_differ() -> None:
+    parsed = parse("consume orders -J")
+    assert parsed._replace(err="") == parse("consume orders --json")
+    assert "where kcat has payload and ts" in parsed.err

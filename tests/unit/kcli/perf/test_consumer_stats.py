@@ -14,7 +14,7 @@ from kcli.perf.workers import new_workers
 from kcli.presentation import Presentation
 
 PARTITION = TopicPartition("orders", 0)
-TASK = ConsumerTask(TopicSelection("orders"), ENDLESS, timeout_ms=10_000, schedule=Schedule(5000, interval_ms=150))
+TASK = ConsumerTask(TopicSelection(("orders",)), ENDLESS, timeout_ms=10_000, schedule=Schedule(5000, interval_ms=150))
 
 
 class ScriptedConsumer:

@@ -290,14 +290,14 @@ def discovered(consumer: Reader, subscription: Subscription, count: int) -> set[
 
 def test_all_partitions_of_a_topic_are_found() -> None:
     with LogCluster({"t": 3, "u": 1}) as cluster, reader(cluster) as consumer:
-        subscription = subscribed(consumer, TopicSelection("t"))
+        subscription = subscribed(consumer, TopicSelection(("t",)))
         assert discovered(consumer, subscription, 3) == {("t", 0), ("t", 1), ("t", 2)}
         assert not subscription.missing
 
 
 def test_subscription_can_select_a_single_partition() -> None:
     with LogCluster({"t": 3}) as cluster, reader(cluster) as consumer:
-        assert discovered(consumer, subscribed(consumer, TopicSelection("t", partition=1)), 1) == {("t", 1)}
+        assert discovered(consumer, subscribed(consumer, TopicSelection(("t",), partition=1)), 1) == {("t", 1)}
 
 
 @pytest.mark.parametrize(("internal", "expected"), [(False, {"ab", "ac"}), (True, {"ab", "ac", "__ax"})])
@@ -327,8 +327,8 @@ def test_a_topic_that_appears_later_is_read_from_its_first_record() -> None:
 @pytest.mark.parametrize(
     ("wanted", "words"),
     [
-        (TopicSelection("none"), "Topic none does not exist"),
-        (TopicSelection("t", partition=7), "Topic t has no partition 7: its last is 2"),
+        (TopicSelection(("none",)), "Topic none does not exist"),
+        (TopicSelection(("t",), partition=7), "Topic t has no partition 7: its last is 2"),
     ],
 )
 def test_a_missing_topic_or_partition_is_reported(wanted: TopicSelection, words: str) -> None:
@@ -347,7 +347,7 @@ def test_a_missing_topic_or_partition_is_reported(wanted: TopicSelection, words:
 
 def test_an_invalid_topic_is_reported() -> None:
     with LogCluster({}) as cluster, reader(cluster) as consumer:
-        subscription = subscribed(consumer, TopicSelection("bad name"))
+        subscription = subscribed(consumer, TopicSelection(("bad name",)))
         with pytest.raises(Failure) as failure:
             discovered(consumer, subscription, 1)
     assert failure.value.message == "Invalid topics: [bad name]"

@@ -380,5 +380,42 @@ def test_a_range_or_filter_ignores_the_group_of_a_properties_file(kcli: Kcli, tm
     fill(kcli.cluster, *numbers(1))
     properties = tmp_path / "app.properties"
     properties.write_text("group.id=billing\n")
-    out, _, code = kcli(f"consume t {options} --command-config {properties}")
+    out, err, code = kcli(f"consume t {options} --command-config {properties}")
+    assert err.startswith("Not joining the group billing")
     assert (out, code) == (b"0\n", 0)
+
+
+@pytest.mark.parametrize(
+    ("option", "piped"),
+    [("-v", b"CreateTime:1000\tPartition:0\tOffset:0\tNO_HEADERS\tann\thello\n"), ("--grep ell", b"hello\n")],
+)
+def test_only_a_terminal_gets_the_record_view(kcli: Kcli, option: str, piped: bytes) -> None:
+    fill(kcli.cluster, (b"ann", b"hello"))
+    lines, _ = kcli.on_terminal(f"consume t -e {option}")
+    assert lines[:2] == ["partition 0  offset 0  1970-01-01T00:00:01.000Z  key ann", "  hello"]
+    assert kcli(f"consume t -e {option}")[0] == piped
+
+
+def test_format_is_json_or_a_template(kcli: Kcli) -> None:
+    fill(kcli.cluster, (b"ann", b"hello"))
+    assert kcli("consume t -e --format json") == kcli("consume t -e --json")
+    assert kcli("consume t -e --format %d")[0] == b"1970-01-01T00:00:01.000Z"
+    for word in ("yaml", "--from-beginning"):
+        out, err, code = kcli(f"consume t -e -f {word}")
+        assert (out, err.startswith(f"--format {word} has no placeholder"), code) == (b"", True, 1)
+
+
+def test_several_topics_are_read_together(kcli: Kcli) -> None:
+    fill(kcli.cluster, (None, b"a"), (None, b"b"))
+    fill(kcli.cluster, (None, b"c"), topic="two", first_ms=2000)
+    assert sorted(kcli("consume t two t -e")[0].split()) == [b"a", b"b", b"c"]
+    assert kcli("consume two t --newest 2")[0] == b"b\nc\n"
+    _, err, code = kcli("consume t missing -e")
+    assert (err.splitlines()[0], code) == ("Topic missing does not exist", 1)
+
+
+def test_offsets_topic_gets_advice_about_its_formatter(kcli: Kcli) -> None:
+    kcli.cluster.add_topic("__consumer_offsets", 1)
+    fill(kcli.cluster, (b"k", b"\0\0\0\0\1v"), topic="__consumer_offsets")
+    lines, _ = kcli.on_terminal("consume __consumer_offsets -e")
+    assert lines[1:] == ["To decode the records of __consumer_offsets: --formatter OffsetsMessageFormatter"]

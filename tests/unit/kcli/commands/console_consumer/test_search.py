@@ -128,7 +128,8 @@ def test_consume_on_a_terminal_omits_the_total_and_wraps_messages(kcli):
     fill(kcli.cluster, *numbers(3))
     assert kcli.on_terminal("consume t --last 1 --property print.offset=true") == (["Offset:2\t2"], 0)
     assert kcli.on_terminal("consume t --grep 1 --until latest")[0] == [
-        "1",
+        "partition 0  offset 1  1970-01-01T00:00:01.001Z",
+        "  1",
         "Searched 3 records of 1 partition, with timestamps from 1970-01-01T00:00:01Z to",
         "1970-01-01T00:00:01Z: 1 record matches.",
     ]

@@ -12,8 +12,9 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from kcli.commands.console_producer import TuningOptions, producer_configs
+from kcli.commands.console_producer.request import TuningOptions, producer_configs
 from kcli.commands.console_producer.sender import MAX_REPORTED
+from kcli_protocol.errors import ErrorCode
 from tests.support.fake_brokers.log_broker import DROP, LOSE, MESSAGE_TOO_LARGE
 from tests.support.running.consoles import SCHEMAS, SECONDS, Kcli, fill
 from tests.support.waiting import until
@@ -250,7 +251,7 @@ def test_unsent_records_are_counted_at_the_end(kcli: Kcli, number: int) -> None:
             errors += process.stderr.readline()
         process.send_signal(signal.SIGINT)
         assert process.wait(SECONDS) == 1
-        assert process.stderr.read().endswith(b"2 records were not acknowledged by a broker.\n")
+        assert b"records were not confirmed, and may or may not be stored.\n" in process.stderr.read()
 
 
 def test_a_terminal_gets_a_prompt_for_each_line(kcli: Kcli, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -399,3 +400,25 @@ def test_tombstone_also_goes_to_the_murmur2_partition_if_any_partition_is_offlin
         "there is no leader for users-0.",
         "Java's producers put this key in partition 2, and librdkafka's in partition 1. To choose, add --partition N.",
     ]
+
+
+QUICK_RETRIES = "--retry-backoff-ms 1 --command-property reconnect.backoff.max.ms=1"
+
+
+@pytest.mark.parametrize("troubles", [[LOSE] * 4, [LOSE, ErrorCode.INVALID_RECORD], [ErrorCode.UNKNOWN_SERVER_ERROR]])
+def test_record_with_an_unknown_outcome_is_not_confirmed(kcli: Kcli, troubles: list[object]) -> None:
+    kcli.cluster.troubles.extend(troubles)
+    out, err, code = kcli.produce(f"--output json {QUICK_RETRIES}", b"a\n")
+    assert (json.loads(out), code) == ({"topic": "t", "sent": 0, "failed": 1, "unconfirmed": 1}, 1)
+    assert "1 of 1 record was not confirmed, and may or may not be stored." in err.splitlines()
+
+
+def test_short_form_retries_longer_than_kafkas_tool(kcli: Kcli) -> None:
+    kcli.cluster.troubles.extend([ErrorCode.REQUEST_TIMED_OUT] * 6)
+    assert kcli(f"produce t {QUICK_RETRIES}", b"a\n") == (b"", "", 0)
+    assert kcli.cluster.values() == [b"a"]
+
+
+def test_file_names_after_the_topic_get_advice_about_standard_input(kcli: Kcli) -> None:
+    _, err, code = kcli("produce t a.txt b.json")
+    assert ("cat a.txt b.json | kcli produce t" in err, code) == (True, 1)

@@ -85,7 +85,7 @@ def test_the_terminal_is_restored_while_the_last_lines_are_sent(
         assert termios.tcgetattr(terminal.theirs) == attributes
         process.send_signal(signal.SIGINT)
         assert process.wait(SECONDS) == 1
-        terminal.shows(b"1 record was not acknowledged by a broker.")
+        terminal.shows(b"was not confirmed, and may or may not be stored.")
 
 
 def test_line_truncated_by_the_terminal_is_reported(

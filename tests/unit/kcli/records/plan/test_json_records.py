@@ -174,3 +174,11 @@ def test_parsing_json_lines_in_bulk_equals_parsing_them_one_by_one(
 @pytest.mark.parametrize("number", [b"18446744073709551617", b"-9223372036854775809", b"0.12345678901234567891"])
 def test_a_long_number_keeps_its_digits(number: bytes) -> None:
     assert JsonRecordParser().parse(b'{"key":"k","value":%b}' % number, 1) == ParsedRecord(b"k", number, ())
+
+
+def test_dump_of_kcat_is_read_as_a_record() -> None:
+    line = (
+        b'{"topic":"t","partition":2,"offset":7,"tstype":"create","ts":1769860800000,"broker":1,'
+        b'"headers":["a","1","b",null],"key":"ann","payload":null}'
+    )
+    assert JsonRecordParser().parse(line, 1) == ParsedRecord(b"ann", None, (("a", b"1"), ("b", None)), 2, 1769860800000)

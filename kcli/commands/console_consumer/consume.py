@@ -1,0 +1,112 @@
+"""The steps of the console consumer: parse, plan, confirm a change of a group, and read."""
+
+from kcli import guard
+from kcli.client.connection import Connection
+from kcli.client.consumer.group.group_configs import GroupConfig
+from kcli.client.pipeline.network import Network
+from kcli.client.pipeline.nonblocking_output import CHECK_MS, NonblockingOutput
+from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals
+from kcli.command_line import options
+from kcli.command_line.notices import PendingNotices
+from kcli.commands.console_consumer.direct_reader import DirectReader
+from kcli.commands.console_consumer.printer import STDOUT
+from kcli.commands.console_consumer.reader import ReadTask
+from kcli.commands.console_consumer.request import ConsumerRequest
+from kcli.commands.console_consumer.skipped_records import SkippedRecords
+from kcli.commands.console_consumer.task import check_range, choose_group, consumer_configs, plan_task
+from kcli.presentation import Presentation
+from kcli.printing import print_message
+from kcli.records.consoles import options as shared
+from kcli.records.ranges.source import RangeSource
+from kcli_protocol.records import fast_reader
+
+
+def run(request: ConsumerRequest, presentation: Presentation) -> int:
+    """Consume and print records, and return the exit code. Raises Failure."""
+    check_range(request)
+    group = choose_group(request)
+    connection = _connect(request)
+    task = plan_task(request, connection, group, presentation)
+    if notice := _file_group_notice(request, connection, group, presentation):
+        print_message(notice)
+    fast_reader.postpone_rest_of_aiokafka()
+    try:
+        if request.newest is not None:
+            return _read_newest(task, connection, request.newest)
+        if task.group is None:
+            return _read_directly(task, connection)
+        if task.filter.selects_all or not task.group.auto_commit:
+            return _read_as_member(task, task.group, connection)
+        return _search_as_member(task, task.group, connection, yes=request.yes)
+    except Stopped as stopped:
+        return stopped.exit_code
+
+
+def _connect(request: ConsumerRequest) -> Connection:
+    connection = options.connect_to(request.bootstrap_server, request.config_file, request.config_pairs)
+    return connection._replace(configs=consumer_configs(connection.configs, request))
+
+
+def _file_group_notice(
+    request: ConsumerRequest, connection: Connection, group: str | None, presentation: Presentation
+) -> str | None:
+    """Say whether the consumer joins a group that is only in the properties file. Kafka's tool joins it silently."""
+    file_group = connection.configs.get("group.id")
+    if not (file_group and request.config_file) or shared.group_id(request.group, None, request.config_pairs):
+        return None
+    if group is None:
+        return f"Not joining the group {file_group} of the properties file: a range or a filter needs --group for that."
+    if presentation.is_short_form:
+        return f"Joining the group {group}, which is the group.id in {request.config_file}."
+    return None
+
+
+def _read_newest(task: ReadTask, connection: Connection, count: int) -> int:
+    from kcli.commands.console_consumer.newest_reader import NewestReader  # few runs need it
+
+    with stop_on_signals(), RangeSource(connection, committed=task.configs.committed, notice=print_message) as source:
+        return NewestReader(task, source, count).run()
+
+
+def _read_directly(task: ReadTask, connection: Connection) -> int:
+    with (
+        stop_on_signals(),
+        Network(connection, notice=print_message, check_metadata=task.formatter.note_metadata) as network,
+    ):
+        network.start()
+        return DirectReader(task, network).run()
+
+
+def _search_as_member(task: ReadTask, group: GroupConfig, connection: Connection, *, yes: bool) -> int:
+    from kcli.commands.console_consumer import filtered_group  # slow to import
+
+    with options.open_admin(connection) as admin:
+        start = filtered_group.read(admin, group.group, task.selection)
+    filtered_group.confirm(start, task.presentation, yes=yes)
+    skipped = SkippedRecords()
+    try:
+        return _read_as_member(task, group, connection, skipped)
+    finally:
+        if skipped.count:
+            entry = filtered_group.journal(start, skipped.committed)
+            print_message(filtered_group.summary(start, skipped, entry))
+
+
+def _read_as_member(
+    task: ReadTask, group: GroupConfig, connection: Connection, skipped: SkippedRecords | None = None
+) -> int:
+    from kcli.commands.console_consumer.group_reader import MemberReader  # slow to import
+
+    guard.approve_change(connection)
+    notices = PendingNotices()
+    with (
+        stop_on_signals(),
+        Network(connection, notice=notices.warn, check_metadata=task.formatter.note_metadata) as network,
+    ):
+        network.start()
+        with DeferredStop(network.wake) as stop:
+            try:
+                return MemberReader(task, network, group, NonblockingOutput(STDOUT), stop.check, skipped=skipped).run()
+            finally:
+                while notices.write_pending(CHECK_MS):
+                    stop.check()

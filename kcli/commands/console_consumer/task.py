@@ -1,0 +1,180 @@
+"""Plans what the console consumer does: which group it joins, where it starts and ends, and how it prints."""
+
+import re
+from collections.abc import Mapping
+
+from kcli.client.connection import Connection
+from kcli.client.consumer.group.group_configs import GroupConfig
+from kcli.client.consumer.topic_subscription import TopicSelection
+from kcli.client.pipeline.client_configs import FetchConfig, TypedConfigs
+from kcli.command_line import protection
+from kcli.commands.console_consumer.read_range import ReadRange
+from kcli.commands.console_consumer.reader import ReadTask
+from kcli.commands.console_consumer.request import ConsumerRequest
+from kcli.errors import ConfigurationError, UsageError
+from kcli.presentation import Presentation
+from kcli.records.consoles import formatter_options
+from kcli.records.consoles import options as shared
+from kcli.records.plan import console as plan
+from kcli.records.plan.record_filter import record_filter
+from kcli.records.ranges import options as range_options
+from kcli.records.serialization import InvalidValue
+from kcli.records.serialization.formats import Format
+from kcli.text.patterns import compile_pattern
+
+CLIENT_ID = "console-consumer"
+# The key formats for which the serialized bytes can be derived from --key.
+NUMBER_FORMATS = ("int", "long", "double")
+TEXT_FORMATS = (None, "auto", "text", "bytes", "uuid")
+GROUP_ADVICE = "A group consumer starts at its committed offsets. To stop at the end of its backlog: --until latest"
+
+
+def check_range(request: ConsumerRequest) -> None:
+    """Raise ConfigurationError unless --last, --from-offset and --until-offset make a range."""
+    range_options.check_last(request.last)
+    first = request.from_offset
+    end = request.until_offset
+    for option, offset in (("--from-offset", first), ("--until-offset", end)):
+        if offset is not None and offset < 0:
+            raise ConfigurationError(f"{option} {offset} is not an offset", f"For the last records: --offset {offset}")
+    if first is not None and end is not None and first >= end:
+        raise ConfigurationError(f"--from-offset {first} is not before --until-offset {end}", "The range is empty.")
+
+
+def choose_group(request: ConsumerRequest) -> str | None:
+    """The group to join, if any. Raises UsageError: options contradict each other."""
+    # People borrow an application's properties file for its credentials. A search must not move that group.
+    config_file = None if request.selects_records else request.config_file
+    group = shared.group_id(request.group, config_file, request.config_pairs)
+    if group is not None and request.partition is not None:
+        raise UsageError("Options group and partition cannot be specified together.")
+    bounds = {
+        "offset": request.offset,
+        "since": request.since,
+        "until": request.until_time,
+        "last": request.last,
+        "newest": request.newest,
+        "from-offset": request.from_offset,
+        "until-offset": request.until_offset,
+    }
+    for option, bound in bounds.items():
+        if group is not None and bound is not None:
+            raise UsageError(f"Options group and {option} cannot be specified together.", GROUP_ADVICE)
+    return group
+
+
+def plan_task(
+    request: ConsumerRequest, connection: Connection, group: str | None, presentation: Presentation
+) -> ReadTask:
+    """Return what to read, and how to print it. Raises ConfigurationError."""
+    config = FetchConfig.of(connection.configs)
+    flag = TypedConfigs(connection.configs).flag
+    selection = TopicSelection(
+        tuple(dict.fromkeys(request.topic)),
+        _expression(request.include) if request.include is not None else None,
+        request.partition,
+        internal=not flag("exclude.internal.topics", True),
+        # Reading needs no approval, so it must not create a topic in a cluster that is marked as protected.
+        create=flag("allow.auto.create.topics", False) and protection.current_mark() is None,
+    )
+    max_records, timeout_ms = shared.limits(request.max_messages, request.timeout_ms)
+    until_end = request.has_end and not request.follow
+    conditions = (request.key, request.key_regex, request.grep, request.header)
+    only_topic = selection.topics[0] if len(selection.topics) == 1 else None
+    starts_at_time = (request.offset or "").startswith(plan.TIME_PREFIXES)
+    formatter = formatter_options.create_formatter(
+        request.printing, connection, only_topic, presentation, starts_at_time=starts_at_time, is_search=any(conditions)
+    )
+    is_own_view = request.has_end or any(conditions) or not presentation.has_kafka_notices
+    return ReadTask(
+        selection,
+        config,
+        range=ReadRange(
+            _start(request, config),
+            until_end=until_end,
+            until_time=request.until_time,
+            until_offset=request.until_offset,
+            last=request.last,
+            committed=config.committed,
+            key=_key_bytes(request),
+        ),
+        formatter=formatter,
+        filter=record_filter(*conditions, ignore_case=request.ignore_case, decoder=formatter.decoder),
+        max_records=max_records,
+        timeout_ms=timeout_ms,
+        skip=request.skip_message_on_error,
+        warns_of_transactions=is_own_view and "isolation.level" not in connection.configs,
+        until_end=until_end,
+        systest=request.enable_systest_events,
+        group=None if group is None else GroupConfig.of(connection.configs, group),
+        presentation=presentation,
+    )
+
+
+def _key_bytes(request: ConsumerRequest) -> bytes | None:
+    """The bytes of --key, by which a producer chooses the partition, or None if they are not known."""
+    typed = request.key
+    named = request.printing.formats
+    if typed is None or named.key_schema is not None:
+        return None
+    if named.key_format is None or named.key_format not in NUMBER_FORMATS:
+        return typed.encode() if named.key_format in TEXT_FORMATS else None
+    from kcli.records.serialization.encoder import format_encoder
+
+    encoder = format_encoder(Format(named.key_format))
+    try:
+        return encoder.encode_text(typed.encode()) if encoder else None
+    except InvalidValue as error:
+        raise ConfigurationError(error.describe("--key")) from error
+
+
+def consumer_configs(configs: Mapping[str, str], request: ConsumerRequest) -> dict[str, str]:
+    """Add the configs that the options imply. Raises ConfigurationError if they contradict each other."""
+    merged = {"client.id": CLIENT_ID} | dict(configs)
+    if request.isolation_level is not None:
+        merged["isolation.level"] = request.isolation_level
+    if request.newest is not None:
+        # The newest record of a key is its current value only if it is committed.
+        merged.setdefault("isolation.level", "read_committed")
+    reset = merged.get("auto.offset.reset")
+    if request.from_beginning and reset not in (None, "earliest"):
+        raise ConfigurationError(
+            f"Can't simultaneously specify --from-beginning and 'auto.offset.reset={reset}', please remove one option"
+        )
+    if request.from_beginning:
+        merged["auto.offset.reset"] = "earliest"
+    has_start = any(bound is not None for bound in (request.since, request.from_offset))
+    has_start |= request.has_end and request.offset is None
+    if has_start or (request.offset or "").startswith((*plan.TIME_PREFIXES, "-")):
+        # If records are deleted meanwhile, the remaining records are still read.
+        merged.setdefault("auto.offset.reset", "earliest")
+    return merged
+
+
+def _start(request: ConsumerRequest, config: FetchConfig) -> plan.StartOffset:
+    if request.since is not None:
+        word = plan.position_word(request.since)
+        return (
+            plan.StartOffset(word=word)
+            if word in (plan.EARLIEST, plan.LATEST)
+            else plan.StartOffset(when=request.since)
+        )
+    if request.offset is not None:
+        start = plan.parse_start_offset(request.offset)
+        # Not every partition has this offset.
+        return (
+            start if start.offset is None or request.partition is not None else plan.StartOffset(at_least=start.offset)
+        )
+    if request.from_offset is not None or (request.has_end and not request.from_beginning):
+        return plan.StartOffset(at_least=request.from_offset or 0)
+    if request.partition is not None:
+        # With a partition, Kafka's tool ignores auto.offset.reset.
+        return plan.StartOffset(word=plan.EARLIEST if request.from_beginning else plan.LATEST)
+    return plan.StartOffset(word=plan.LATEST if config.reset == "none" else config.reset)
+
+
+def _expression(text: str) -> re.Pattern[str]:
+    try:
+        return compile_pattern(text)
+    except re.error as error:
+        raise ConfigurationError(f"--include: '{text}' is not a regular expression: {error}") from error

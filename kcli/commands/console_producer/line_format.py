@@ -1,0 +1,95 @@
+"""How the console producer turns lines into records: the reader's properties, the input format and the schemas."""
+
+from collections.abc import Collection, Mapping
+from typing import TYPE_CHECKING, NamedTuple
+
+from kcli.client.connection import Connection, properties
+from kcli.command_line import confluent_scripts
+from kcli.command_line.console_properties import PROPERTIES
+from kcli.commands.console_producer.request import ProducerRequest
+from kcli.errors import UsageError
+from kcli.printing import print_message
+from kcli.records.consoles import format_options
+from kcli.records.plan import console as plan
+
+if TYPE_CHECKING:
+    from kcli.records.serialization.encoder import Encoder
+
+
+class LineFormat(NamedTuple):
+    """`topic` may come from a reader property, as in Kafka's tool. Schema ids may become invalid if it is recreated."""
+
+    topic: str
+    parser: plan.LineParser
+    has_schema_ids: bool
+
+
+def read_line_format(request: ProducerRequest, connection: Connection) -> LineFormat:
+    """Read the reader's properties and the schemas; Confluent's readers also register theirs. Raises Failure."""
+    texts = (properties.load(request.reader_config) if request.reader_config else {}) | {"topic": request.topic}
+    texts |= properties.parse_pairs((*request.reader_property, *request.old_property))
+    registry_connection = format_options.take_registry_configs(connection, texts)
+    encoders = _encoders(request, texts, registry_connection)
+    has_schema_ids = any(encoder.prefix or encoder.header for encoder in encoders.values())
+    return LineFormat(texts["topic"], _parser(request, texts, encoders, registry_connection), has_schema_ids)
+
+
+def _encoders(request: ProducerRequest, texts: Mapping[str, str], connection: Connection) -> "Mapping[str, Encoder]":
+    """The encoders of keys and values; warns of properties without effect. Raises Failure."""
+    if request.line_reader in confluent_scripts.READERS:
+        from kcli.commands.console_producer import confluent_reader
+        from kcli.records.registry import discovery
+
+        _warn_of_properties(texts, (*PROPERTIES, *confluent_reader.PROPERTIES, *confluent_reader.UNSUPPORTED))
+        registry = discovery.require_registry(format_options.with_confluents_default(connection))
+        return confluent_reader.ConfluentReader(
+            confluent_scripts.READERS[request.line_reader], texts, registry
+        ).encoders()
+    _warn_of_properties(texts, PROPERTIES)
+    if request.schema is None and all(option is None for option in request.formats):
+        return {}
+    from kcli.commands.console_producer import encoding  # most runs send bytes
+
+    return encoding.encoders_of(request.formats, request.schema, texts["topic"], connection)
+
+
+def _warn_of_properties(texts: Mapping[str, str], known: Collection[str]) -> None:
+    for complaint in plan.property_warnings("reader", texts, known):
+        print_message(complaint)
+
+
+def _parser(
+    request: ProducerRequest, texts: Mapping[str, str], encoders: "Mapping[str, Encoder]", connection: Connection
+) -> plan.LineParser:
+    text_parser = plan.RecordParser({"parse.key": str("key" in encoders and request.key is None), **texts})
+    if request.key is not None and (text_parser.parse_key or request.input == "json"):
+        conflicting = "parse.key=true" if text_parser.parse_key else "--input json"
+        raise UsageError(
+            f"--key sets the key of all records, but {conflicting} reads a key from each line", "Use only one of them."
+        )
+    is_single = request.value is not None or request.file is not None or request.null
+    if is_single and (not text_parser.plain or request.input == "json"):
+        raise UsageError(
+            "--value, --file and --null specify a single value, which is not parsed",
+            "Pass lines that have keys, headers or whole records on standard input.",
+        )
+    parser: plan.LineParser = text_parser
+    if request.input == "json":
+        from kcli.commands.console_producer.schema_check import SchemaCheck
+        from kcli.records.plan.json_records import JsonRecordParser
+
+        as_json = [part for part, encoder in encoders.items() if not encoder.is_text]
+        parser = JsonRecordParser(
+            keeps_partitions=not request.ignore_partitions,
+            encoded=as_json,
+            check_schemas=SchemaCheck(connection, texts["topic"], encoders).warnings,
+        )
+    if request.key is not None or request.header or request.partition is not None:
+        parser = plan.FixedPartsParser(
+            parser, request.key, request.header, partition=request.partition, is_null=request.null
+        )
+    if not encoders:
+        return parser
+    from kcli.commands.console_producer.encoding import EncodingParser
+
+    return EncodingParser(parser, encoders)

@@ -1,0 +1,85 @@
+"""The options of `kcli console-producer` as one value, and the producer configs that they stand for."""
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from kcli.records.consoles.format_options import FormatOptions
+
+CLIENT_ID = "console-producer"
+LINE_READERS = ("org.apache.kafka.tools.LineMessageReader", "LineMessageReader")
+KAFKA_RETRIES = 3
+# After a follower's crash, requests time out until it leaves the ISR: within 9 s if the controller fences it, and 45 s
+# at most otherwise. Kafka's retries end after 7 s, and these after about a minute.
+RETRIES = 25
+
+
+class TuningOptions(NamedTuple):
+    """The command line options that map to producer configs, such as --batch-size."""
+
+    batch_size: int | None
+    max_partition_memory_bytes: int | None
+    message_send_max_retries: int | None
+    retry_backoff_ms: int | None
+    timeout: int | None
+    request_required_acks: str | None
+    request_timeout_ms: int | None
+    metadata_expiry_ms: int | None
+    max_block_ms: int | None
+    max_memory_bytes: int | None
+    socket_buffer_size: int | None
+    compression_codec: str | None
+    is_short_form: bool = False
+
+
+class ProducerRequest(NamedTuple):
+    """The options of `kcli console-producer`."""
+
+    topic: str
+    bootstrap_server: str | None
+    key: str | None
+    header: tuple[str, ...]
+    partition: int | None
+    value: str | None
+    file: str | None
+    null: bool
+    sync: bool
+    input: str
+    ignore_partitions: bool
+    schema: str | None
+    skip_message_on_error: bool
+    print_offsets: bool
+    dry_run: bool
+    yes: bool
+    line_reader: str
+    reader_config: str | None
+    reader_property: tuple[str, ...]
+    old_property: tuple[str, ...]
+    command_config: str | None
+    producer_config: str | None
+    command_property: tuple[str, ...]
+    producer_property: tuple[str, ...]
+    formats: FormatOptions
+    tuning: TuningOptions
+
+
+def producer_configs(configs: Mapping[str, str], tuning: TuningOptions) -> dict[str, str]:
+    """Return the producer configs with Kafka's precedence: an option, then the file or a property, then the default."""
+    merged = {"client.id": CLIENT_ID} | dict(configs)
+    for name, typed, default in (
+        ("batch.size", tuning.batch_size, 16384),
+        ("retries", tuning.message_send_max_retries, RETRIES if tuning.is_short_form else KAFKA_RETRIES),
+        ("retry.backoff.ms", tuning.retry_backoff_ms, 100),
+        ("linger.ms", tuning.timeout, 1000),
+        ("acks", tuning.request_required_acks, "-1"),
+        ("request.timeout.ms", tuning.request_timeout_ms, 1500),
+        ("metadata.max.age.ms", tuning.metadata_expiry_ms, 300000),
+        ("max.block.ms", tuning.max_block_ms, 60000),
+        ("buffer.memory", tuning.max_memory_bytes, 33554432),
+        # Kafka's default of 102400 would only slow it down.
+        ("send.buffer.bytes", tuning.socket_buffer_size, -1),
+        ("compression.type", tuning.compression_codec, "none"),
+    ):
+        merged[name] = merged.get(name, str(default)) if typed is None else str(typed)
+    if tuning.max_partition_memory_bytes is not None:
+        merged["batch.size"] = str(tuning.max_partition_memory_bytes)
+    return merged
