@@ -10,6 +10,7 @@ MODULES = {
     "demote": "demote",
     "snapshot": "snapshot",
     "apply": "apply",
+    "status": "status",
     "throttle": "throttle",
     "stop": "stop",
     "history": "rollback",

@@ -174,6 +174,14 @@ class ProgressMeter:
         """The moving partitions, with their present sizes, and their write rates as soon as these are measured."""
         return [copy for copy, _ in self._moving.values()]
 
+    @property
+    def partitions(self) -> set[TopicPartition]:
+        return {*self._totals}
+
+    def bytes_left(self) -> Counter[TopicPartition]:
+        """The bytes that each moving partition has yet to copy."""
+        return Counter({partition: _lacking_bytes(self._lacking[partition]) for partition in self._moving})
+
     def falling_behind(self, throttle: int | None) -> list[Copy]:
         """Return the partitions whose new replicas are falling further behind their leaders.
 

@@ -2,8 +2,10 @@
 
 import json
 
+import jsonschema
 import pytest
 
+from tests.support import ROOT
 from tests.support.fake_admin.world import Script, run
 
 
@@ -143,10 +145,10 @@ def test_a_demoted_broker_keeps_the_leaders_that_it_has_and_gets_no_others(comma
 
 
 def test_the_drain_of_a_dead_broker_can_be_repeated_and_ends_when_it_is_unregistered(script, reassign, elsewhere):
-    script("broker 3 gone\ntopic orders 1:12:12 2:23:2 1:31:1")
+    script("broker 3 gone\ntopic orders 1:12:12 2:23:2 1:31:1 1:13:1 2:21:21 2:32:2")
     reassign("drain 3 --yes --interval 1")
     assert elsewhere("drain 3") == 0
-    script("kcli cluster unregister --id 3\nbroker 3")
+    assert "no longer registered" in script("kcli cluster unregister --id 3 -b host1:9092\nbroker 3")
     assert 3 in planned_brokers(reassign("balance"))
 
 
@@ -223,3 +225,12 @@ def suggested(output, label):
     """Return the command after a label, with quick polling."""
     command = output.partition(f"{label}: ")[2].splitlines()[0]
     return command if command.endswith("stop") else f"{command} --interval 1"
+
+
+def test_the_json_of_status_follows_its_schema_and_covers_the_whole_run(script, reassign):
+    script("steps never\nat 7 signal SIGTERM\nkcli reassign drain 3 --throttle 50 --batch-size 1 --yes --interval 1")
+    script("isr orders 0 1")
+    status = reassign("status")
+    jsonschema.validate(status, json.loads((ROOT / "schemas/output/reassign-partitions.schema.json").read_text()))
+    assert (status["moving"], status["progress"]["partitions"], status["progress"]["bytesLeft"]) == (1, 4, 3750)
+    assert {broker["broker"]: broker["states"] for broker in status["brokers"]} == {2: ["refilling"], 3: ["draining"]}
