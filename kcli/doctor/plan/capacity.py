@@ -143,7 +143,7 @@ def _stray_logs(process: BrokerProcess) -> Finding:
         "patterns": " ".join(f"{shlex.quote(log_dir)}/*-stray" for log_dir in log_dirs),
     }
     logs = count_of(len(process.stray_logs), "stray log")
-    message = f"Broker {{broker}} has {{size}} in {logs} from topics that were deleted while it was down."
+    message = f"Broker {{broker}} has {{size}} in {logs} that were deleted or reassigned while it was down."
     return Finding(
         "machine", NOTE, message, facts, "Brokers never read or delete them. To remove them: rm -r {patterns}"
     )

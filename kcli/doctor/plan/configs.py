@@ -107,7 +107,7 @@ def configs(snapshot: Snapshot) -> Iterator[Finding]:
     for rule in TOPIC_RULES:
         topics = sorted(name for name, values in snapshot.topic_configs.items() if rule.is_broken(name, values))
         if topics:
-            commands = tuple(alter_topic(name, *rule.change) for name in topics) if rule.change else ()
+            commands = _corrections(snapshot, topics, *rule.change) if rule.change else ()
             facts = {"them": names(topics)}
             yield Finding("settings", rule.severity, rule.message, facts, rule.advice, commands, fixable=bool(commands))
     broker_values = {
@@ -124,6 +124,18 @@ def configs(snapshot: Snapshot) -> Iterator[Finding]:
         message = "Log directories are under /tmp, which many systems clear at startup: {directories}."
         advice = "Stop the broker, move the files to a permanent location, and update log.dirs."
         yield Finding("settings", WARNING, message, {"directories": temporary}, advice)
+
+
+def _corrections(snapshot: Snapshot, topics: list[str], option: str, value: str) -> tuple[tuple[str, ...], ...]:
+    """Return the commands that correct the topics. A config that a topic has from its brokers cannot be deleted."""
+    overriding = {
+        topic.topic.name
+        for topic in snapshot.topics or ()
+        if any(config.name == value and config.source == "DYNAMIC_TOPIC_CONFIG" for config in topic.configs)
+    }
+    return tuple(
+        alter_topic(name, option, value) for name in topics if option != "--delete-config" or name in overriding
+    )
 
 
 def _differences(broker_configs: Mapping[int, Mapping[str, ConfigEntry]]) -> Iterator[Finding]:

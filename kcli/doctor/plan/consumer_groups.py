@@ -3,6 +3,7 @@
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
+from math import ceil
 
 from kcli.client.model import TopicPartition
 from kcli.doctor.model import (
@@ -32,6 +33,7 @@ OLD_MS = 600_000  # live consumers poll at least every five minutes (max.poll.in
 MIN_INTERVAL_MS = 10_000  # between two snapshots that are compared: consumers commit every 5 s by default
 MAX_GROUPS = 10  # groups that get a separate finding; the rest are only counted
 SOON = 0.2  # fraction of retention.ms or retention.bytes
+HOUR_MS = 3_600_000
 MAX_SOON_MS = 86_400_000
 
 
@@ -310,7 +312,9 @@ def _expiring_records(
             "at any time."
         )
     advice = f"{('Speed up' if group.members else 'Start')} its consumers, or increase the retention:"
-    command = alter_topic(topic, "--add-config", f"retention.ms={2 * retention_ms}")
+    age_ms = snapshot.now_ms - deleted_at_ms + retention_ms
+    hours = ceil(2 * max(retention_ms, age_ms) / HOUR_MS)
+    command = alter_topic(topic, "--add-config", f"retention.ms={hours * HOUR_MS}")
     return Finding(
         check="retention", severity=CRITICAL, message=message, facts=facts, advice=advice, commands=(command,)
     )

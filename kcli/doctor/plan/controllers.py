@@ -7,7 +7,7 @@ from kcli.doctor.model import CRITICAL, NOTE, WARNING, ClockReading, Duration, F
 
 MAX_CLOCK_DIFFERENCE_MS = 5_000  # more than between synchronized clocks, and less than typical timeouts
 USE_NTP = "Timeouts, retention and timestamp lookups depend on clocks. Synchronize them with chrony or ntpd."
-DESCRIBE_QUORUM = (("metadata-quorum", "describe", "--replication", "--human-readable"),)
+DESCRIBE_QUORUM = (("metadata-quorum", "describe", "--replication"),)
 
 
 def clocks(snapshot: Snapshot) -> Iterator[Finding]:

@@ -7,6 +7,7 @@ from typing import NamedTuple
 from kcli.client.model import Partition, TopicDescription, TopicPartition
 from kcli.doctor.model import CRITICAL, NOTE, WARNING, Fact, Finding, Name, Snapshot
 from kcli.doctor.plan.naming import alter_topic, names, partition_names, topic_regex
+from kcli.reassignments.plans.directories import cordoned_brokers
 from kcli.topics.plan import selection as plan
 from kcli_protocol.api_keys import ApiKey
 
@@ -199,7 +200,7 @@ def replication(snapshot: Snapshot) -> Iterator[Finding]:
                 commands=commands,
                 fixable=True,
             )
-        elif factor == 1 and len(snapshot.alive) > 1:
+        elif factor == 1 and _count_open(snapshot) > 1:
             message = "The replication factor is 1, so a broker failure can lose data: {topics}."
             advice = "To preview a higher replication factor:"
             yield Finding(
@@ -223,7 +224,7 @@ def replication(snapshot: Snapshot) -> Iterator[Finding]:
                     commands=commands,
                     fixable=True,
                 )
-            elif _count_registered(snapshot) > factor:  # lowering min.insync.replicas to 1 would risk losing records
+            elif _count_open(snapshot) > factor:  # lowering min.insync.replicas to 1 would risk losing records
                 advice = "To preview a replication factor of 3:"
                 yield Finding(
                     check="replication",
@@ -235,7 +236,11 @@ def replication(snapshot: Snapshot) -> Iterator[Finding]:
                 )
             else:
                 yield Finding(
-                    "replication", WARNING, message, facts, "Add a third broker, then increase the replication factor."
+                    "replication",
+                    WARNING,
+                    message,
+                    facts,
+                    "Add or start a third broker, then increase the replication factor.",
                 )
 
 
@@ -243,7 +248,7 @@ def internal(snapshot: Snapshot) -> Iterator[Finding]:
     """Report internal topics with one replica, and missing ones whose configured replication factor is too high."""
     existing = {topic.topic.name: topic for topic in snapshot.topics or ()}
     unsafe = sorted(name for name, topic in existing.items() if topic.topic.internal and _has_one_replica(topic))
-    if unsafe and len(snapshot.alive) > 1:
+    if unsafe and _count_open(snapshot) > 1:
         message = "The replication factor is 1, so a broker failure can lose {losses}: {topics}."
         contents = [CONTENTS.get(topic, "its records") for topic in unsafe]
         facts: dict[str, Fact] = {"topics": names(unsafe), "losses": contents}
@@ -281,6 +286,11 @@ def _count_registered(snapshot: Snapshot) -> int:
     return len(with_replicas | {broker.id for broker in snapshot.brokers}) if snapshot.cluster else 0
 
 
+def _count_open(snapshot: Snapshot) -> int:
+    """Count the brokers to which `set-rf` can add a replica now."""
+    return len(snapshot.alive - cordoned_brokers(snapshot.directories))
+
+
 def _has_one_replica(topic: TopicDescription) -> bool:
     return bool(topic.topic.partitions) and min(map(topic.factor, topic.topic.partitions)) == 1
 
@@ -297,7 +307,7 @@ def _set_min_isr(topics: Iterable[str], min_isr: int) -> tuple[tuple[str, ...], 
 
 def _add_replicas(snapshot: Snapshot, topics: list[str]) -> tuple[tuple[str, ...], ...]:
     """Return the commands that preview a higher replication factor for these topics."""
-    factor = str(min(SAFE_FACTOR, _count_registered(snapshot)))
+    factor = str(min(SAFE_FACTOR, _count_open(snapshot)))
     return tuple(
         ("reassign", "set-rf", "--topic", topic_regex(topics[start : start + TOPICS_PER_COMMAND]), factor)
         for start in range(0, len(topics), TOPICS_PER_COMMAND)

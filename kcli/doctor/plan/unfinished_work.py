@@ -14,8 +14,8 @@ from kcli.reassignments.throttles import throttle_claims
 from kcli.reassignments.throttles.throttle_configs import throttle_configs
 from kcli.topics.plan.transactions import MINUTE_MS
 
-LIST = ("reassign", "--list")
-CANCEL = ("reassign", "--cancel", "--reassignment-json-file", "PLAN")
+STATUS = ("reassign", "status")
+CANCEL = ("reassign", "stop")
 UNTHROTTLE = ("reassign", "unthrottle")
 IDLE_MS = MINUTE_MS  # a producer that has written nothing for this long may be dead; it is also the default timeout
 LONG_MS = 5 * MINUTE_MS  # for a transaction whose producer still writes
@@ -36,14 +36,14 @@ def reassignments(snapshot: Snapshot) -> Iterator[Finding]:
     for brokers, partitions in blocked.items():
         message = "Reassignments cannot finish because {brokers broker} is not alive: {partitions}."
         facts: dict[str, Fact] = {"brokers": brokers, "partitions": partition_names(partitions)}
-        advice = "Start it. To list the reassignments, and to cancel them with their plan:"
+        advice = "Start it. To see the reassignments, and to cancel all of them:"
         yield Finding(
             check="reassignments",
             severity=WARNING,
             message=message,
             facts=facts,
             advice=advice,
-            commands=(LIST, CANCEL),
+            commands=(STATUS, CANCEL),
         )
     if in_progress := len(moves) - sum(map(len, blocked.values())):
         message = "A reassignment of {count partition} is in progress."
@@ -53,7 +53,7 @@ def reassignments(snapshot: Snapshot) -> Iterator[Finding]:
             message=message,
             facts={"count": in_progress},
             advice=None,
-            commands=(LIST,),
+            commands=(STATUS,),
         )
 
 

@@ -257,9 +257,8 @@ class World(
 
     def unregister_broker(self, broker: int) -> None:
         self._called("unregister_broker")
-        if broker not in self.brokers:
+        if not (self.brokers.pop(broker, None) or self.gone.pop(broker, None)):
             raise BrokerError(NOT_REGISTERED, f"Broker ID {broker} is not currently registered")
-        del self.brokers[broker]
 
     def unregister_controller(self, controller: int) -> None:
         self._called("unregister_controller")

@@ -73,10 +73,21 @@ class TransactionsWorld:
     ) -> None:
         self._called("abort_transaction")
         self.markers.append((partition, producer_id, producer_epoch, coordinator_epoch))
+        self._end_transaction(partition, producer_id)
 
     def fence_producers(self, transactional_id: str) -> None:
         self._called("fence_producers")
         self.fenced.append(transactional_id)
+        if transaction := self.transactions.get(transactional_id):
+            self.transactions[transactional_id] = transaction._replace(state="CompleteAbort", partitions=())
+            for partition in transaction.partitions:
+                self._end_transaction(partition, transaction.producer_id)
+
+    def _end_transaction(self, partition: TopicPartition, producer_id: int) -> None:
+        self.producers[partition] = [
+            producer._replace(start=None) if producer.producer_id == producer_id else producer
+            for producer in self.producers.get(partition, ())
+        ]
 
 
 class TransactionsScript:
