@@ -2,6 +2,7 @@
 
 On each release, kcli applies a plan while the receiving broker restarts, drains that broker, and rolls the drain back.
 The throttle is measured on the brokers' segment files, so the result depends on nothing that kcli reports.
+On the KRaft releases, it then plays the maintenance guides (`maintenance_guides`).
 """
 
 import argparse
@@ -22,7 +23,8 @@ from typing import NamedTuple, Self
 from kcli.client.model import ConfigResource
 from kcli.printing import print_result
 from kcli.text.units import format_size
-from tests.support.apache_kafka.kafka_releases import RELEASES, ReleaseCluster
+from tests.campaigns import maintenance_guides
+from tests.support.apache_kafka.kafka_releases import RELEASES, ZOOKEEPER_RELEASE, ReleaseCluster
 from tests.support.servers.broker import RunningKcli
 from tests.support.waiting import SLOW_STEP_S, until
 from tests.support.workloads.clients import consume, produce
@@ -211,6 +213,12 @@ def _expect_success(command: RunningKcli) -> None:
     assert result.returncode == 0, f"kcli {' '.join(result.args)}:\n{(result.stdout + result.stderr).decode()}"
 
 
+def play_guides(version: str, directory: Path, *, keeps_home: bool) -> None:
+    with ReleaseCluster(version, directory, brokers=4, properties=maintenance_guides.BROKER_CONFIGS) as cluster:
+        maintenance_guides.GuidePlayer(cluster.brokers, directory, keeps_home=keeps_home).play()
+    print_result(f"{version}: the guides work with {'one home' if keeps_home else 'a new home for each line'}")
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("versions", nargs="*", metavar="VERSION", default=RELEASES)
@@ -220,6 +228,9 @@ def main() -> int:
             try:
                 with ReleaseCluster(version, Path(name), brokers=3, properties=BROKER_CONFIGS) as cluster:
                     Campaign(cluster, Path(name)).run()
+                if version != ZOOKEEPER_RELEASE:
+                    play_guides(version, Path(name, "one-home"), keeps_home=True)
+                    play_guides(version, Path(name, "new-homes"), keeps_home=False)
             except (AssertionError, TimeoutError):
                 traceback.print_exc()
                 failed_versions.append(version)

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 
 from kcli.client.admin import Admin
 from kcli.client.model import Reassignment
+from kcli.command_line.suggestions import suggest_command
 from kcli.commands.reassign_partitions.progress import POLL_S, MovesProgress
 from kcli.commands.reassign_partitions.request import ReassignRequest
 from kcli.presentation import Presentation
@@ -21,6 +22,8 @@ from kcli.topics.plan.internal_topics import internal_last
 def list_reassignments(admin: Admin, request: ReassignRequest, presentation: Presentation) -> Report:
     moves = admin.list_partition_reassignments()
     _show(moves, presentation)
+    if moves and (request.watch or presentation.is_terminal) and not request.controllers:
+        print_message(f"These moves may be one batch of a larger run: {suggest_command('reassign', 'status')}")
     if request.watch:
         _watch(admin, moves, request, presentation)
         moves = ()
@@ -56,7 +59,7 @@ def _table(moves: Sequence[Reassignment]) -> str:
         (
             str(move.topic_partition),
             render.broker_ids(replicas_if_cancelled(move)),
-            render.broker_ids(broker for broker in move.replicas if broker not in move.removing),
+            render.broker_ids(move.target),
         )
         for move in sorted(moves, key=lambda move: internal_last(move.topic_partition))
     ]

@@ -218,19 +218,19 @@ def planner_options(body: Callable[..., Report]) -> options.Body:
 
 
 def query_cluster(
-    admin: Admin, window_ms: int | None, *, allows_moves: bool = False, adopted: Collection[Reassignment] = ()
+    admin: Admin, window_ms: int | None, *, allows_moves: bool = False, adopted: Collection[Reassignment] | None = None
 ) -> PlanInput:
     """Query a cluster's layout, sizes and produce rates, as they were before the `adopted` moves.
 
-    Unless `allows_moves`, fail if other reassignments are in progress.
+    Without `adopted` and `allows_moves`, fail if reassignments are in progress.
     """
-    adopted_partitions = {move.topic_partition for move in adopted}
-    moving = frozenset(_list_moves(admin).keys() - adopted_partitions)
+    adopted_partitions = {move.topic_partition for move in adopted or ()}
+    moving = frozenset(_list_moves(admin) if adopted is None or allows_moves else ())
     if moving and not allows_moves:
         raise _moves_in_progress(admin, moving)
     with ProgressLine() as progress:
         progress.show("Measuring the sizes and produce rates of all partitions")
-        cluster = query_layout(admin, window_ms=window_ms or WINDOW_MS, before=adopted)
+        cluster = query_layout(admin, window_ms=window_ms or WINDOW_MS, before=adopted or ())
     if cluster.has_hidden_topics:
         print_message(f"Warning: these results are incomplete. {HIDDEN_TOPICS}.")
     if allows_moves:
@@ -281,7 +281,7 @@ def read_cluster(
     plan_options: PlanOptions,
     *,
     allows_moves: bool = False,
-    adopted: Collection[Reassignment] = (),
+    adopted: Collection[Reassignment] | None = None,
 ) -> PlanInput:
     """Read the cluster, or the snapshot that the options specify, and apply the --max-disk limit to its layout."""
     if admin is None:

@@ -21,8 +21,8 @@ SPELLINGS = Spellings(
         ),
         **dict.fromkeys(("run", "start"), "Run: kcli reassign execute plan.json"),
         **dict.fromkeys(
-            ("status", "progress", "show", "describe", "watch", "wait", "check"),
-            "Run: kcli reassign list --watch, or kcli reassign verify plan.json --wait",
+            ("progress", "show", "describe", "watch", "wait", "check"),
+            "Run: kcli reassign status, or kcli reassign verify plan.json --wait",
         ),
         **dict.fromkeys(("abort", "kill"), "Run: kcli reassign cancel plan.json, or kcli reassign stop for all"),
         **dict.fromkeys(

@@ -2,16 +2,18 @@
 
 import time
 from collections.abc import Iterator
+from itertools import chain
 
 import click
 
+from kcli.access.hidden import HIDDEN_TOPICS, has_hidden_topics
 from kcli.client.admin import Admin
 from kcli.client.model.moves import PlanProgress
 from kcli.client.model.results import successes
 from kcli.command_line import options, suggestions
 from kcli.errors import Failure, few_of
 from kcli.presentation import Presentation
-from kcli.printing import print_result
+from kcli.printing import print_message, print_result
 from kcli.reassignments import queries, render
 from kcli.reassignments.layout import build_layout
 from kcli.reassignments.plans.broker_health import brokers_text
@@ -51,7 +53,7 @@ def status(admin: Admin, watch: bool, presentation: Presentation) -> Report:
     and all replicas are in sync.
     """
     meter = StatusMeter()
-    current = meter.status(_read(admin))
+    current = meter.status(_read(admin, warns=True))
     if watch and current.state in (State.IN_PROGRESS, State.BROKER_DOWN):
         if presentation.is_text:
             print_result(wrapped_text(_lines(current)))
@@ -62,12 +64,14 @@ def status(admin: Admin, watch: bool, presentation: Presentation) -> Report:
     return Report(wrapped_text(_lines(current)), _data(current), failed=watch and current.state is not State.IDLE)
 
 
-def _read(admin: Admin) -> ClusterReading:
+def _read(admin: Admin, *, warns: bool = False) -> ClusterReading:
     moves = {move.topic_partition: move for move in admin.list_partition_reassignments()}
     cluster = admin.describe_cluster()
     alive = [broker.id for broker in cluster.brokers]
     partitions = partitions_of(admin.describe_topics())
     log_dirs = dict(successes(admin.describe_log_dirs(alive)))
+    if warns and has_hidden_topics(admin, [*chain(*log_dirs.values())], {topic for topic, _ in partitions}):
+        print_message(f"Warning: these results are incomplete. {HIDDEN_TOPICS}.")
     configs, _ = throttles.read_throttles(admin, alive, {topic for topic, _ in partitions})
     entries = journal.recent_entries(cluster.id)
     running = [entry for entry in entries if live_entry.is_running(entry.id)]
@@ -125,7 +129,8 @@ def _lines(current: Status) -> Iterator[str]:
 def _throttle_lines(current: Status) -> Iterator[str]:
     rates = current.rates or {}
     for rate in sorted({*rates.values()}):
-        yield f"Throttle: {format_size(rate)}/s on {brokers_text([broker for broker in rates if rates[broker] == rate])}."
+        throttled = [broker for broker in rates if rates[broker] == rate]
+        yield f"Throttle: {format_size(rate)}/s on {brokers_text(throttled)}."
     if current.rates is None:
         yield "Throttle: unknown, because the configs of some brokers cannot be read."
     elif current.moving and not rates:

@@ -151,6 +151,7 @@ VIEWS = [
         sample=UNRESTRICTED,
     ),
     Line("reassign --list", CLUSTER),
+    Line("reassign status", CONFIGS, caveat="unknown|results are incomplete"),
     Line("reassign generate orders --brokers 0,1,2", f"{DESCRIBE} {CLUSTER}", "orders", varies='"any"|proposed'),
     Line("reassign --verify --reassignment-json-file payments.json --preserve-throttles", f"{CLUSTER} {DESCRIBE}"),
     Line("reassign snapshot", CONFIGS, varies=rf'{RATES}|minInsyncReplicas|"partitions":\[\]'),

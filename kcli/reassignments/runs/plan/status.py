@@ -150,6 +150,8 @@ def _remaining_partitions(cluster: ClusterReading) -> Iterator[TopicPartition]:
     """Yield the partitions that the run has not touched yet. One that others have moved since is not among them."""
     if cluster.run is None or cluster.run.action == "execute":
         return
+    if cluster.run.claims and not cluster.is_running and not any(map(cluster.configs.get, cluster.run.claims)):
+        return  # its throttle is gone, so somebody has finished or stopped the job elsewhere
     places = replica_places(cluster.log_dirs)
     previous = {target.topic_partition: {*target.replicas} for target in cluster.run.former}
     for target in cluster.run.plan:

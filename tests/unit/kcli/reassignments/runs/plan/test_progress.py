@@ -38,6 +38,18 @@ def test_the_broker_with_the_most_left_to_copy_decides_the_time():
     assert meter.progress(None)[4:6] == (9 * MB, 90)
 
 
+def test_a_broker_that_waits_for_its_turn_keeps_its_speed():
+    first = Copy(TopicPartition("t", 2), 1, frozenset({2}), size=20 * MB)
+    second = Copy(B, 3, frozenset({4}), size=60 * MB)
+    meter = ProgressMeter([first, second, COPY._replace(size=100 * MB)])
+    for time_s in range(20):
+        meter.record([first], [], ReplicaSizes(1000 * time_s, {("t", 2, 1): 20 * MB, ("t", 2, 2): time_s * MB}))
+    for time_s in range(20, 61):
+        sizes = ReplicaSizes(1000 * time_s, {(*B, 3): 60 * MB, (*B, 4): (time_s - 20) * MB})
+        meter.record([second], [first.topic_partition], sizes)
+    assert meter.progress(MB).seconds == 120
+
+
 def test_remaining_time_uses_the_throttle_until_speed_is_measured():
     assert copied_for(0, written=0, copied=0).progress(2 * MB).seconds == 50
 
