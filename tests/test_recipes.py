@@ -4,6 +4,7 @@ import re
 import shutil
 import subprocess
 import sys
+import textwrap
 from pathlib import Path
 
 from tests.support import ROOT
@@ -42,6 +43,20 @@ warning   rack-names: The rack of broker 1 is not in lowercase.
 1 warning; 1 check of 3 brokers.
 exit 2
 """
+GOLDEN_TEXT_OF_ACTION = """broker 1 2
+topic orders 2:12:12
+----
+ok
+
+kcli topics elect orders --dry-run
+----
+Would elect the leader of orders-0.
+Nothing was changed.
+
+terminal kcli topics elect orders
+----
+Elected the leader of orders-0.
+"""
 # The tests that apply a rule to every command and every doctor check.
 TESTS_OF_ALL_COMMANDS = (
     "tests/unit/kcli/command_line/test_help.py",
@@ -74,6 +89,16 @@ def add_command_with_options(copy: Path) -> None:
     (copy / "tests/golden/brokers_count/all.txt").write_text(golden_text + MORE_GOLDEN_TEXT)
 
 
+def add_action(copy: Path) -> None:
+    declaration, case, module = recipe("Add an action")
+    package = copy / "kcli/commands/topics"
+    insert_before(package / "__init__.py", '"delete": options.Action(', declaration)
+    insert_before(package / "__init__.py", "    kcli topics undo\n", "    kcli topics elect orders\n")
+    insert_before(package / "__init__.py", "        case _:", textwrap.indent(case, " " * 8))
+    (package / "elect.py").write_text(module)
+    (copy / "tests/golden/topics/elect.txt").write_text(GOLDEN_TEXT_OF_ACTION)
+
+
 def add_doctor_check(copy: Path) -> None:
     function, table_entry = recipe("Add a check to `kcli doctor`")
     insert_before(copy / "kcli/doctor/plan/balance.py", "def racks(", f"{function}\n\n")
@@ -87,14 +112,16 @@ def run_pytest(copy: Path, *args: str) -> None:
     assert result.returncode == 0, result.stdout + result.stderr
 
 
-def test_command_and_doctor_check_added_as_the_developer_guide_shows_pass_the_tests(tmp_path: Path) -> None:
+def test_command_action_and_doctor_check_added_as_the_developer_guide_shows_pass_the_tests(tmp_path: Path) -> None:
     for directory in ("kcli", "docs", "schemas", "tests", "tools"):
         shutil.copytree(ROOT / directory, tmp_path / directory, symlinks=True)
     shutil.copy(ROOT / "pyproject.toml", tmp_path)
     add_command_with_options(tmp_path)
+    add_action(tmp_path)
     add_doctor_check(tmp_path)
 
     run_pytest(tmp_path, "tests/test_reference.py", "--rewrite")
-    golden_test = "tests/golden/test_commands.py::test_command_output_matches_its_golden_file[brokers_count/all]"
-    run_pytest(tmp_path, golden_test, *TESTS_OF_ALL_COMMANDS)
+    golden_test = "tests/golden/test_commands.py::test_command_output_matches_its_golden_file[{}]"
+    golden_tests = map(golden_test.format, ("brokers_count/all", "topics/elect", "topics/usage"))
+    run_pytest(tmp_path, *golden_tests, *TESTS_OF_ALL_COMMANDS)
     assert "`--rack RACK`" in (tmp_path / "docs/reference/commands/brokers-count.md").read_text()

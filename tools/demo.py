@@ -9,7 +9,6 @@ from kcli.errors import INTERRUPTED
 from tests.support.running.shell import Shell, temporary_shell
 
 RECORDS = 100_000
-WAIT_FOR_REPLICAS = "while kcli topics --describe --under-replicated-partitions | grep -q Partition; do :; done"
 
 
 def demonstrate(shell: Shell) -> None:
@@ -17,7 +16,11 @@ def demonstrate(shell: Shell) -> None:
         click.secho(f"\n# {explanation}", fg="green")
         for line in lines:
             click.secho(f"$ {line}", bold=True)
-            shell.run(line)
+            if sys.stdout.isatty():
+                shell.run(line)
+            else:
+                # A log of the demo shows the views of a terminal, too.
+                click.secho(shell.output_on_terminal(line), nl=False)
 
     show(
         "Three brokers, on free ports. They are ready when the command returns.", "kcli cluster up --brokers 3 --port 0"
@@ -28,7 +31,7 @@ def demonstrate(shell: Shell) -> None:
         "kcli topics --create --topic first --partitions 4",
         "kcli topics --describe --topic first",
     )
-    show("They have short forms, too.", f"seq 1 {RECORDS} | kcli produce first", "kcli consume first --last 1")
+    show("They have short forms, too.", f"seq 1 {RECORDS} | kcli produce first", "kcli consume first --last 1 -v")
     show(
         "A broker is killed. The others take over, and have every record.",
         "kcli cluster kill 0",
@@ -36,10 +39,12 @@ def demonstrate(shell: Shell) -> None:
         "kcli consume first --until latest > records.txt",
         f"seq 1 {RECORDS} > written.txt && sort -n records.txt | cmp - written.txt && echo 'No record is lost.'",
     )
-    show("It comes back, and catches up.", "kcli cluster start 0")
-    shell.output(WAIT_FOR_REPLICAS)
-    show("An election gives it its partitions back.", "kcli leader-election preferred")
-    show("How fast is it?", "kcli perf produce first --num-records 50000 --keys 1000")
+    show("It comes back.", "kcli cluster start 0")
+    show(
+        "An election waits until it has caught up, and gives it its partitions back.",
+        "kcli leader-election preferred --wait 1m",
+    )
+    show("How fast is it?", "kcli perf produce first --num-records 50k --keys 1000", "kcli perf consume first")
     show(
         "A fourth broker joins, and a reassignment moves the topic to brokers 1, 2 and 3.",
         "kcli cluster add",
@@ -61,7 +66,7 @@ def main() -> None:
     except KeyboardInterrupt:
         sys.exit(INTERRUPTED)
     except (subprocess.CalledProcessError, subprocess.TimeoutExpired) as error:
-        sys.exit(f"The demo has failed at: {error.cmd[-1]}")
+        sys.exit(f"The demo has failed at: {error.cmd[-1]}\n{error.output or ''}")
     click.secho("\n# The cluster is stopped and removed. To go on, see docs/tutorial.md.", fg="green")
 
 

@@ -1,9 +1,8 @@
-"""`make pictures`: the README's pictures of a terminal and of the monitor's page, from a cluster under load."""
+"""`make pictures`: the manual's pictures of a terminal and of the monitor's page, from a cluster under load."""
 
 import html
 import json
 import random
-import shlex
 from pathlib import Path
 
 from kcli.printing import RED
@@ -11,21 +10,21 @@ from tests.support import ROOT
 from tests.support.running.browser import launch, open_tab
 from tests.support.running.monitor_page import running_monitor
 from tests.support.running.shell import Shell, temporary_shell
-from tests.support.waiting import until
 
 PICTURES = ROOT / "docs" / "pictures"
 ORDERS = 3000
 # Records a second, each for one minute: the charts show at least five.
 RATES = (400, 900, 1500, 700, 1000)
 
-KILL = "kcli cluster kill 2"
 SESSION = (
-    "kcli topics list --sizes",
-    "kcli consume orders --key 1042 --newest 1",
-    "kcli lag billing",
-    KILL,
-    "kcli topics describe orders",
-    "kcli doctor brokers",
+    "kcli topics create first --replica-assignment 0:1",
+    "seq 1 100000 | kcli produce first",
+    "kcli consume first --last 1 -v",
+    "kcli reassign generate first -p 0 --replicas 2,1,0 --plan-file plan.json",
+    "kcli reassign execute plan.json --throttle 50MB",
+    "kcli reassign verify plan.json --wait",
+    "kcli leader-election preferred first",
+    "kcli perf produce first --num-records 10k",
 )
 COLUMNS = 80
 # In pixels, for a font of 14.
@@ -68,11 +67,7 @@ def picture_of_the_page(shell: Shell) -> None:
 def picture_of_a_terminal(shell: Shell) -> None:
     lines = []
     for command in SESSION:
-        # script(1) gives the command a terminal. The doctor exits with 2 for its findings.
-        on_terminal = f"COLUMNS={COLUMNS} TERM=xterm NO_COLOR= script -qec {shlex.quote(command)} /dev/null < /dev/null"
-        lines += [f"$ {command}", *shell.output(f"{on_terminal} || [ $? = 2 ]").splitlines(), ""]
-        if command == KILL:
-            until(lambda: shell.output("kcli topics --describe --under-replicated-partitions"), 60, "the ISR to shrink")
+        lines += [f"$ {command}", *shell.output_on_terminal(command, COLUMNS).split("\n")]
     (PICTURES / "terminal.svg").write_text(terminal_svg(lines[:-1]))
 
 

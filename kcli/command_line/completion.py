@@ -155,7 +155,7 @@ def _next_parameter(line: Line) -> click.Parameter | None:
         if position == len(line.words) or argument.nargs < 0:
             return argument
     main_option = _main_option(line.ctx, line.options)
-    return main_option if main_option and _may_follow(line, main_option) else None
+    return main_option if main_option and (main_option.multiple or _may_repeat(line, main_option)) else None
 
 
 def _main_option(ctx: click.Context, options: Sequence[str]) -> click.Option | None:
@@ -168,12 +168,12 @@ def _unused_options(line: Line) -> list[tuple[str, str | None]]:
         (spelling, option.description)
         for option in help_page.help_page(line.ctx).options
         for spelling in option.spellings
-        if spelling not in by_spelling or _may_follow(line, by_spelling[spelling])
+        if spelling not in by_spelling or _may_repeat(line, by_spelling[spelling])
     ]
 
 
-def _may_follow(line: Line, option: click.Option) -> bool:
-    return option.multiple or long_name(option) not in line.options
+def _may_repeat(line: Line, option: click.Option) -> bool:
+    return declared(line.ctx).is_repeatable(option) or long_name(option) not in line.options
 
 
 def _matching(described: Iterable[tuple[str, str | None]], incomplete: str) -> list[CompletionItem]:

@@ -89,7 +89,7 @@ class KafkaTool(NamedTuple):
 
     purpose        what it prints if it is called without arguments
     envelope       the prefix of its failures, which it prints on standard output
-    joint          the separator before the last action, where it lists the actions
+    action_list    how it lists its actions if a line has none, or several
     checks_action  its usage rules check the number of actions, in their own words and order
     ignores_pairs  plain words like name=value are ignored with a warning: Kafka's system tests append such words
     version        what --version prints
@@ -102,7 +102,7 @@ class KafkaTool(NamedTuple):
 
     purpose: str | None = None
     envelope: str | None = None
-    joint: str = " or "
+    action_list: str | None = None
     checks_action: bool = False
     ignores_pairs: bool = False
     version: str = KAFKA_VERSION
@@ -181,6 +181,10 @@ class DeclaredCommand(click.Command):
 
     def positional_of(self, action: str | None) -> Positional | None:
         return (self.actions[action].positional if action and action in self.actions else None) or self.positional
+
+    def is_repeatable(self, option: click.Option) -> bool:
+        positional = self.positional
+        return option.multiple and not (positional and positional.is_typed_once and positional.option in option.opts)
 
     def takes_option(self, action: str, name: str) -> bool:
         """Return whether an option, given without dashes, applies to an action."""

@@ -127,9 +127,7 @@ class Parser:
             if not rest:
                 raise UsageError(f"Option {name} requires an argument")
             value = rest.pop(0)
-        positional = self._command.positional
-        is_typed_once = positional is not None and positional.is_typed_once and positional.option in option.opts
-        return self._add_value(option, value, may_repeat=option.multiple and not is_typed_once)
+        return self._add_value(option, value, may_repeat=self._command.is_repeatable(option))
 
     def invalid_value(self, error: click.BadParameter) -> Failure:
         """Return the failure for a value that click could not convert."""

@@ -64,7 +64,7 @@ class Tool(DeclaredCommand):
             from kcli.command_line import hints
 
             *flags, last = (f"--{name}" for name in self.actions)
-            choices = f"{', '.join(flags)}{self.kafka.joint}{last}" if flags else last
+            choices = self.kafka.action_list or (f"{', '.join(flags)} or {last}" if flags else last)
             raise UsageError(
                 f"Command must include exactly one action: {choices}", hints.for_second_action(self, given)
             )

@@ -29,13 +29,26 @@ MACHINES: dict[str, dict[str, list[str]]] = {
             r'^\{"id":4711,"customer":"ann","total":"12.50","note":null\}\n\{.*"total":"11.00"',
             r'^7 \{"id":7,"customer":"bob","total":"3.00","note":null\}$',
         ],
+        "docs/guides/topics.md": [
+            r"^Created topic fares\.\nCreated topic tips\.$",
+            r"^rides +3 +1 +1000 ",
+            r"^Would delete topic tips ",
+            r"^Topic: rides\t.*PartitionCount: 6\t.*retention\.ms=604800000",
+        ],
         "docs/guides/schema-registry.md": [
             r"^purchases-value +AVRO +2 +3 +BACKWARD$",
             r"^Schema 4711: AVRO; legacy-value version 3$",
         ],
     },
     "first steps": {
-        "README.md": [r"^Created topic first\.$", r"^99998\n99999\n100000$"],
+        "README.md": [
+            r"^Created topic first\.$",
+            r"^99998\n99999\n100000$",
+            r"^Reassignment of partition first-0 is completed\.$",
+            r"^Successfully completed leader election \(PREFERRED\) for partitions first-0$",
+            r"^10000 records sent, ",
+            r", 110000, ",
+        ],
         "docs/tutorial.md": [
             r"^partition \d, offset \d+, key ann: order 1001$",
             r"^billing +Empty +0 +601 ",

@@ -99,7 +99,7 @@ def check_options(parsed: GivenOptions) -> None:
     kafka=options.KafkaTool(
         purpose="This tool helps to manipulate and describe entity config for a topic, client, user, broker, ip, "
         "client-metrics or group",
-        joint=", ",
+        action_list="--describe, --alter",
         reword=_repeat_line,
     ),
 )

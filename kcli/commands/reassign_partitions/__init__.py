@@ -119,7 +119,10 @@ def check_options(given: GivenOptions) -> None:
     examples=EXAMPLES,
     positional=options.Positional("--reassignment-json-file", name="PLAN"),
     spellings=SPELLINGS,
-    kafka=options.KafkaTool(purpose="This tool helps to move topic partitions between replicas.", joint=", "),
+    kafka=options.KafkaTool(
+        purpose="This tool helps to move topic partitions between replicas.",
+        action_list="--generate, --execute, --verify, --cancel, --list",
+    ),
 )
 @click.option(
     "--reassignment-json-file", metavar="FILE", help="The plan, from 'generate' or written by hand; -: standard input."

@@ -123,7 +123,9 @@ def _as_set_rf(parsed: GivenOptions) -> tuple[str, ...]:
     positional=options.Positional("--topic", default_action="describe", is_typed_once=True),
     spellings=SPELLINGS,
     kafka=options.KafkaTool(
-        purpose="Create, delete, describe, or change a topic.", envelope="Error while executing topic command : "
+        purpose="Create, delete, describe, or change a topic.",
+        action_list="--list, --describe, --create, --alter or --delete",
+        envelope="Error while executing topic command : ",
     ),
 )
 @click.option(

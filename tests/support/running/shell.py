@@ -5,13 +5,17 @@ kcli's contexts, journals and local cluster therefore end with the shell.
 
 import json
 import os
+import pty
 import signal
 import subprocess
 import sys
 import tempfile
+import termios
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
+
+from kcli.printing import CLEAR_LINE
 
 TIMEOUT_S = 120
 
@@ -34,6 +38,25 @@ class Shell:
 
     def output(self, line: str) -> str:
         return self.run(line, stdout=subprocess.PIPE)
+
+    def output_on_terminal(self, line: str, columns: int = 80) -> str:
+        """Run a line without input, and return what it has written to a terminal."""
+        screen, terminal = pty.openpty()
+        termios.tcsetwinsize(terminal, (24, columns))
+        command = ["sh", "-c", line]
+        environment = self.environment | {"TERM": "xterm", "COLUMNS": str(columns)}
+        streams = {"stdin": subprocess.DEVNULL, "stdout": terminal, "stderr": terminal}
+        output = b""
+        with subprocess.Popen(command, cwd=self.directory, env=environment, **streams) as process:
+            os.close(terminal)
+            # Linux reports the end of the output as an error.
+            with open(screen, "rb", buffering=0) as file, suppress(OSError):
+                while data := file.read(4096):
+                    output += data
+        if process.returncode:
+            raise subprocess.CalledProcessError(process.returncode, command, output.decode())
+        # A progress line is overwritten by what follows it.
+        return "\n".join(row.rpartition(CLEAR_LINE)[2] for row in output.decode().split("\r\n"))
 
     @contextmanager
     def in_background(self, line: str) -> Iterator[None]:

@@ -55,6 +55,8 @@ def offered(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
         ("nonsense ", ""),
         ("topics des", "describe"),
         ("topics u", "undo"),
+        ("leader-election pre", "preferred"),
+        ("topics delete pays or", "orders"),
         ("acls re", "remove"),
         ("dead-letters ", "replay orders"),
         ("cluster sta", "status start"),
@@ -76,7 +78,7 @@ def offered(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
         ("topics --topic=or", "--topic=orders"),
         ("topics describe ", "orders"),
         ("topics --describe or", "orders"),
-        ("topics describe orders ", ""),
+        ("produce orders ", ""),
         ("kafka-topics.sh --topic or", "orders"),
         ("consume or", "orders"),
         ("consume -o -5 or", "orders"),
@@ -183,3 +185,19 @@ def test_fish_completion_keeps_commas_in_names(tmp_path: Path) -> None:
 def test_the_zsh_script_enables_completion(tmp_path: Path) -> None:
     out = in_shell("zsh", "echo $_comps[kcli] $_comps[kafka-topics.sh]", tmp_path)
     assert out == "_kcli_completion _kcli_completion\n"
+
+
+def test_every_positional_topic_is_completed(offered):
+    lines = []
+    for name, context in command_contexts():
+        command = context.command
+        for action in [*command.action_words, *command.action_values] or [None]:
+            positional = command.positional_of(action)
+            has_topic = positional and positional.option == "--topic"
+            has_topic = has_topic or any(
+                isinstance(param, click.Argument) and param.name in ("topic", "topics") for param in command.params[:1]
+            )
+            if has_topic and command.option("--context"):
+                lines.append(" ".join(filter(None, (name, action, "or"))))
+    assert len(lines) > 20
+    assert [line for line in lines if offered(line) != ["orders"]] == []

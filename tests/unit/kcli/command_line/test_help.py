@@ -9,6 +9,7 @@ import pytest
 from kcli import cli
 from kcli.command_line import conventions, help_page, help_text
 from tests.support.fake_admin.world import run
+from tests.support.running.parsing import parse
 from tools.reference import command_contexts
 
 CONTEXTS = dict(command_contexts())
@@ -117,3 +118,17 @@ def test_every_help_fits_80_columns(complete: bool) -> None:
 def test_an_abbreviation_of_help_is_not_ambiguous(tmp_path: Path, line: str) -> None:
     *command, _ = line.split()
     assert run(line.split(), None, tmp_path) == run([*command, "--help"], None, tmp_path)
+
+
+@pytest.mark.parametrize(("name", "action"), ACTIONS)
+def test_action_accepts_every_option_that_its_help_lists(name, action):
+    """Each option is added to the action's first example. It may conflict only with other options."""
+    page = help_page.action_page(CONTEXTS[name], action)
+    example = page.examples[0].command.removeprefix("kcli ")
+    rejection = re.compile(rf'not a recognized|be used with \w+ "\[{action}\]"|"\[{action}\]" can.t be|are unavailable')
+    options = [
+        f"{option.spellings[-1]}{'=1' if option.placeholder else ''}"
+        for option in page.options
+        if option.kind is not help_page.Kind.GENERAL
+    ]
+    assert [option for option in options if rejection.search(parse(f"{example} {option}").err)] == []
