@@ -32,16 +32,13 @@ _is_progress_shown = False
 _progress_lock = threading.RLock()
 
 
-def print_result(text: str, *, nl: bool = True, text_only: bool = False, alarms: Sequence[str] = ()) -> None:
+def print_result(text: str, *, nl: bool = True, alarms: Sequence[str] = ()) -> None:
     """Print a result, or a part of it, on standard output.
 
     Printing never ends a command: output that cannot be written is discarded, and `finish_output` reports the cause.
 
-    text_only  print nothing if --output is JSON or YAML
-    alarms     words that a terminal shows in red, unless the user has turned colors off
+    alarms  words that a terminal shows in red, unless the user has turned colors off
     """
-    if text_only and not is_text_output():
-        return
     with _discarding_on_error():
         print_stream(text, nl=nl, alarms=alarms)
 

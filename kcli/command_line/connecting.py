@@ -247,3 +247,13 @@ def check_configs(configs: Iterable[str], *, has_address: bool) -> None:
         print_message(f"Ignoring unknown client config '{config.name}'{suggestion}")
     if unknown[MAX_SHOWN_CONFIGS:]:
         print_message(f"Ignoring {len(unknown) - MAX_SHOWN_CONFIGS} more unknown configs")
+
+
+def chosen_context() -> str | None:
+    """Return the value of --context."""
+    return invocation.current().context_name
+
+
+def choose_context(name: str) -> None:
+    """Make the following connections as if the line had --context with this name."""
+    invocation.current().context_name = name

@@ -3,8 +3,6 @@
 The commands that one command runs, such as a subcommand, share its Invocation.
 """
 
-from typing import Any
-
 import click
 
 from kcli.command_line.given_options import GivenOptions
@@ -35,7 +33,7 @@ class Invocation:
 
 def click_context() -> click.Context | None:
     """Return click's context; None if kcli is used as a library, and in other threads than the command's."""
-    return click.get_current_context(silent=True)
+    return click.get_current_context(silent=True)  # noqa: TID251
 
 
 def of(ctx: click.Context) -> Invocation:
@@ -55,8 +53,3 @@ def running_context() -> click.Context:
     ctx = click_context()
     assert ctx is not None, "No command is running"
     return ctx
-
-
-def value_of(parameter: str, ctx: click.Context | None = None) -> Any:
-    """Return the value of a parameter of the running command, or of the unfinished line that a completer has got."""
-    return (ctx or running_context()).params.get(parameter)

@@ -2,18 +2,17 @@
 
 A command declares its options with click, and `Tool` parses them as Kafka does (kcli/commands/topics is the model):
 
-    @click.command(cls=options.Tool, actions={"list": "List the topics."}, check=check_options, examples=EXAMPLES)
+    @click.command(cls=options.Tool, actions=ACTIONS, positional=options.Positional("--topic"), examples=EXAMPLES)
     @click.option("--topic", metavar="REGEX", help="...")
     @options.connection     # the body gets an open Admin as `admin`
     @options.output         # the body returns a Report; this prints it
     def command(admin: Admin, action: str, topic: str | None) -> Report: ...
 
-A body with many options gets them as one NamedTuple (`gathered`). The names that a declaration needs of `jopt_simple`,
-`connecting` and `gathering` can be imported from here.
+A body with many options gets them as one NamedTuple (`gathered`), and one with a terminal view gets a Presentation
+(`presented`). All names that a declaration needs can be imported from here.
 """
 
 import functools
-import sys
 import time
 from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, Any
@@ -63,6 +62,7 @@ __all__ = [
     "admin_factory",
     "as_typed",
     "check_timestamp",
+    "command_path",
     "config_names",
     "connect_to",
     "connection",
@@ -70,19 +70,16 @@ __all__ = [
     "dry_run",
     "gathered",
     "group_names",
-    "is_short_form",
-    "is_short_form_on_terminal",
     "long_name",
     "open_admin",
     "output",
-    "output_format",
     "presented",
     "report_of",
     "run_command",
     "run_line",
-    "shows_terminal_view",
     "together",
     "topic_names",
+    "value_of",
     "warn_of_ignored_configs",
     "yes",
 ]
@@ -169,30 +166,14 @@ def run_line(words: Sequence[str]) -> int:
     return exit_code or SUCCESS
 
 
-def output_format() -> str:
-    """The value of --output of the running command, or "text" if it has no such option."""
-    return str(invocation.running_context().params.get("output", "text"))
+def value_of(parameter: str, ctx: click.Context | None = None) -> Any:
+    """Return the value of a parameter of the running command, or of the unfinished line that a completer has got."""
+    return (ctx or invocation.running_context()).params.get(parameter)
 
 
-def is_short_form() -> bool:
-    """Whether the running command was typed in a short form (`topics delete orders`), and not in Kafka's syntax."""
-    return invocation.current().given.presentation.is_short_form
-
-
-def is_short_form_on_terminal() -> bool:
-    """Return whether the command was typed in kcli's short syntax (`topics list`) and prints to a terminal.
-
-    The notices and counts of Kafka's tool are omitted in that case.
-    """
-    return is_short_form() and sys.stdout.isatty()
-
-
-def shows_terminal_view() -> bool:
-    """Return whether to print kcli's human-friendly output instead of the output of Kafka's tool.
-
-    That is the case if the command was typed in kcli's short syntax and prints text to a terminal.
-    """
-    return is_short_form_on_terminal() and output_format() == "text"
+def command_path() -> str:
+    """Return the words that have selected the running command, such as "kcli hosts up"."""
+    return invocation.current().given.command_path
 
 
 def _serialize(data: object, output: str) -> str:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import click
 
 from kcli.client.connection import Connection, contexts, target
-from kcli.command_line import invocation, options, suggestions
+from kcli.command_line import connecting, options, suggestions
 from kcli.command_line.options import GivenOptions
 from kcli.command_line.seconds import Seconds
 from kcli.errors import UsageError
@@ -159,7 +159,7 @@ def _monitored_clusters(connection: Connection, contexts: Sequence[str]) -> "lis
     from kcli.monitor.monitored_cluster import MonitoredCluster  # not needed for --help
 
     connect = options.admin_factory()
-    name = invocation.current().context_name or connection.named
+    name = connecting.chosen_context() or connection.named
     clusters = [MonitoredCluster(name, connection, suggestions.cluster_options(), connect)]
     for context in dict.fromkeys(contexts):
         other_connection = target.connection(None, None, context=context)

@@ -13,7 +13,7 @@ from kcli.cluster.local_cluster import DIR_VARIABLE, LocalCluster, default_path
 from kcli.cluster.node_commands import TIMEOUT_S
 from kcli.cluster.node_directory import NodeDirectory
 from kcli.cluster.own_client import own_connection
-from kcli.command_line import completed_names, invocation, protection
+from kcli.command_line import completed_names, options, protection
 from kcli.command_line.seconds import Seconds
 from kcli.errors import ConfigurationError, Failure
 from kcli.report import Report
@@ -74,7 +74,7 @@ def local_groups(ctx: click.Context, param: click.Parameter, incomplete: str) ->
 
 def _local_names(ctx: click.Context, incomplete: str, list_names: completed_names.Names) -> list[str]:
     return completed_names.complete(
-        ctx, incomplete, list_names, lambda: own_connection(cluster_at(invocation.value_of("path", ctx)))
+        ctx, incomplete, list_names, lambda: own_connection(cluster_at(options.value_of("path", ctx)))
     )
 
 
@@ -167,5 +167,5 @@ def _note_on_default_cluster(cluster: LocalCluster, bootstrap: str, text: str) -
 
     Return None if --dir was given, or if `text` already has the note.
     """
-    note = other_target_note(bootstrap) if invocation.value_of("path") is None else ""
+    note = other_target_note(bootstrap) if options.value_of("path") is None else ""
     return f"This is the local cluster in {cluster.path}. {note.rstrip()}" if note and note not in text else None

@@ -11,7 +11,7 @@ import click
 from kcli import server_files
 from kcli.client.admin import Admin
 from kcli.client.connection import properties
-from kcli.command_line import invocation, options
+from kcli.command_line import options
 from kcli.command_line.options import GivenOptions
 from kcli.commands.configs import alter, describe, plan
 from kcli.commands.configs.entities import ConfigEntities
@@ -63,7 +63,7 @@ def _entity_types(ctx: click.Context, param: click.Parameter, incomplete: str) -
 def _entity_names(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
     """Complete the name of a topic or group, after its --entity-type."""
     complete = {("topics",): options.topic_names, ("groups",): options.group_names}.get(
-        invocation.value_of("entity_type", ctx)
+        options.value_of("entity_type", ctx)
     )
     return complete(ctx, param, incomplete) if complete else []
 

@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any
 
 from kcli.clock import wall_clock_ms
-from kcli.command_line import invocation, protection
+from kcli.command_line import options, protection
 from kcli.commands.hosts.cluster_client import connection
 from kcli.commands.hosts.model import Host, HostsCluster, HostState
 from kcli.commands.hosts.plan.changes import relevant_files
@@ -68,7 +68,7 @@ class Sessions:
         """
         approve_change(self.cluster)
         voters = self.cluster.voters
-        operator = f"{getpass.getuser()}@{socket.gethostname()}: {invocation.current().given.command_path}"
+        operator = f"{getpass.getuser()}@{socket.gethostname()}: {options.command_path()}"
         began = time.strftime("%H:%M:%S")
         responding, _ = parallel.split_failures(
             self.each(voters, lambda host: self.on(host).request("ping"), "Querying")

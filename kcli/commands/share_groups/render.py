@@ -176,20 +176,6 @@ def _offsets(previous: object, new: Mapping[tuple[object, ...], object], key: tu
     return f"{before} -> {new[key]}" if key in new else f"was {before}"
 
 
-def change_data(change: ChangeEntry) -> dict[str, object]:
-    """Return a journal entry as data for --output json."""
-    return {
-        "id": change.id,
-        "clusterId": change.cluster_id,
-        "when": change.when,
-        "what": change.what,
-        "offsets": change.former,
-        "newOffsets": change.new or [],
-        "undoes": change.undoes,
-        "outcome": change.outcome,
-    }
-
-
 def _table(lines: Iterable[str]) -> str:
     """Join lines into a table that begins with an empty line, as Kafka's tables do."""
     return "".join(f"\n{line}" for line in lines) + "\n"

@@ -18,7 +18,7 @@ history = change_history.history_command(
     JOURNAL,
     "List the share group changes made from this machine.",
     render.change,
-    render.change_data,
+    resets.change_data,
     names_action=True,
 )
 

@@ -34,7 +34,7 @@ Database = duckdb.DuckDBPyConnection
 def open_database(memory_bytes: int | None, *, read_only: bool, temp_bytes: int | None = None) -> Iterator[Database]:
     """Open a temporary DuckDB database.
 
-    Data beyond `memory_bytes` spills to a directory private to this user. Raises Setup.
+    Data beyond `memory_bytes` spills to a directory private to this user. Raises ConfigurationError.
 
     temp_bytes  the size limit of the spill directory; None allows most of its disk
     """

@@ -209,7 +209,7 @@ class FixedPartsParser:
     """Wraps a line parser, and applies --key, --header, --partition and --null to each record.
 
     headers  NAME=VALUE strings
-    raises   Setup: a header is not of that form
+    raises   ConfigurationError: a header is not of that form
     """
 
     def __init__(

@@ -19,7 +19,7 @@ from kcli.clock import wall_clock_ms
 from kcli.cluster import nodes
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.offline.stopped_cluster import StoppedCluster, TopicDefinition, open_stopped_cluster
-from kcli.command_line import connecting, invocation
+from kcli.command_line import connecting
 from kcli.commands.cluster.clone import plan, render, source_cluster, state
 from kcli.commands.cluster.clone.batch_copier import BatchCopier
 from kcli.commands.cluster.clone.comparison import Comparison
@@ -91,7 +91,7 @@ def _clone_and_connection(cluster: LocalCluster, request: Request) -> tuple[Clon
     if request.isolation_level not in (None, clone.isolation_level):
         raise Failure(f"This clone uses the isolation level {clone.isolation_level}.", "Create another one with --dir.")
     if origin.context is not None:
-        invocation.current().context_name = origin.context
+        connecting.choose_context(origin.context)
     connection = connecting.connect_to(origin.bootstrap, origin.config)
     connection = connection._replace(configs={**connection.configs, "check.crcs": "true"})
     groups = tuple(dict.fromkeys((*clone.groups, *request.groups)))

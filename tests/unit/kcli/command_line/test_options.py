@@ -49,14 +49,14 @@ def words(words: tuple[str, ...], verbose: bool, version_mapping: str | None) ->
 
 @click.group(cls=options.ToolGroup)
 @click.option("--text")
-@click.pass_context
+@click.pass_context  # noqa: TID251
 def group(ctx: click.Context, text: str | None) -> None:
     ctx.obj = text
 
 
 @group.command()
 @click.option("--more")
-@click.pass_obj
+@click.pass_obj  # noqa: TID251
 def inner(text: str | None, more: str | None) -> Any:
     return text, more
 
