@@ -166,7 +166,10 @@ def _explain_values(words: Sequence[str]) -> str:
 @click.option("--print-offsets", is_flag=True, help="Report the partition and offset of each record that was sent.")
 @click.option("--reader-config", metavar="FILE", help="A file of line reader properties.")
 @click.option(
-    "--line-reader", metavar="CLASS", default=LINE_READERS[0], help=f"{LINE_READERS[0]}, or one of Confluent's."
+    "--line-reader",
+    metavar="CLASS",
+    default=LINE_READERS[0],
+    help=f"The class that parses each line: {LINE_READERS[0]}, or one of Confluent's.",
 )
 @click.option(
     "--command-property",

@@ -42,7 +42,12 @@ def declare(*, automatic: str, value_schema: str, key_schema: str) -> Decorator:
     names = click.Choice(formats.NAMES)
     others = ", ".join(formats.NAMES[1:])
     return together(
-        click.option("--value-format", type=names, metavar="FORMAT", help=f"{others}. Default: {automatic}."),
+        click.option(
+            "--value-format",
+            type=names,
+            metavar="FORMAT",
+            help=f"How values are serialized: {others}. Default: {automatic}.",
+        ),
         click.option("--value-schema", metavar="SCHEMA", shell_complete=subjects_or_files, help=value_schema),
         click.option(
             "--value-type", metavar="MESSAGE", help="The Protobuf message type of the values. Default: the first."
