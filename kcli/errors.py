@@ -108,6 +108,10 @@ class HungUp(Unreachable):
     """
 
 
+class TunnelFailed(Unreachable):
+    """No connection could be made through the proxy, or to the address of --connect-to."""
+
+
 def unsupported_groups(kind: str) -> ConfigurationError:
     """Return the error for a cluster that does not support groups of this kind: share or streams."""
     return ConfigurationError(
@@ -119,17 +123,6 @@ def too_old_for_topologies() -> ConfigurationError:
     """Return the error for a cluster that does not store Kafka Streams topologies."""
     return ConfigurationError(
         "This cluster does not store Streams topologies.", "That requires Apache Kafka 4.4 or later."
-    )
-
-
-def wrong_advertised_address(failure: Unreachable, broker: int, reported_by: str) -> Unreachable:
-    """Return the error for a broker that cannot be reached at its advertised address.
-
-    reported_by  the address of the broker that reported the advertised address
-    """
-    return Unreachable(
-        f"{failure.message} (the address of broker {broker}, as the broker at {reported_by} reports it)",
-        f"If broker {broker} is up, check its advertised.listeners: they must be reachable from this machine.",
     )
 
 

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 
 from kcli.client import admin as admin_client
 from kcli.client.connection import Connection
-from kcli.client.transport.sockets import ROUTES
+from kcli.client.connection.routes import CONNECT_TO
 from kcli.cluster import node_configs
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_directory import RUNNING, NodeDirectory
@@ -29,7 +29,7 @@ def own_connection(cluster: LocalCluster, configs: Mapping[str, str] = {}) -> Co
     addresses = tuple(map(node_configs.address, brokers))
     own_configs = {**brokers[0].credentials, **configs, "client.id": CONTROL_CLIENT_ID}
     if routes := ",".join(filter(None, map(_route, running))):
-        own_configs[ROUTES] = routes
+        own_configs[CONNECT_TO] = routes
     return Connection(addresses, own_configs)
 
 

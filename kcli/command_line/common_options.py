@@ -20,6 +20,7 @@ def add_to(command: DeclaredCommand) -> None:
     params[:0] = [_action_option(name, action) for name, action in command.actions.items()]
     if command.connects and (bootstrap := next((param for param in params if param.name == "bootstrap_server"), None)):
         params.insert(params.index(bootstrap) + 1, _context_option())
+        params += _route_options()
         # A few commands wait for something else with an option of this name.
         if not command.option("--wait"):
             params.append(_wait_option())
@@ -81,6 +82,34 @@ def _context_option() -> click.Option:
         shell_complete=contexts.complete_name,
         help="Use this context's cluster and credentials (see kcli context --help).",
     )
+
+
+def _route_options() -> list[click.Option]:
+    def keep_proxy(ctx: click.Context, param: click.Parameter, value: str | None) -> None:
+        if value is not None:
+            invocation.of(ctx).proxy = value
+
+    def keep_rules(ctx: click.Context, param: click.Parameter, values: tuple[str, ...]) -> None:
+        line = invocation.of(ctx)
+        line.connect_to = tuple(dict.fromkeys((*line.connect_to, *values)))
+
+    return [
+        click.Option(
+            ["--proxy"],
+            metavar="URL",
+            expose_value=False,
+            callback=keep_proxy,
+            help="Connect through a SOCKS5 proxy, such as ssh -D: socks5://localhost:1080.",
+        ),
+        click.Option(
+            ["--connect-to"],
+            metavar="ADVERTISED=ACTUAL",
+            multiple=True,
+            expose_value=False,
+            callback=keep_rules,
+            help="Reach one HOST:PORT at another: kafka:9092=localhost:19092; can be repeated.",
+        ),
+    ]
 
 
 def _wait_option() -> click.Option:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 
 import click
 
-from kcli.client.connection import Connection, target
+from kcli.client.connection import Connection, routes, target
 from kcli.command_line.connecting import connect_to, open_admin
 from kcli.errors import Failure
 
@@ -59,4 +59,5 @@ def named_cluster(ctx: click.Context, prefix: str | None = None) -> Connection:
     # `--from` takes an address, too. No context has a colon in its name.
     if context and ":" in context:
         context, address = None, context
-    return target.connection(address, config, (), context)
+    route = routes.from_options(typed.get(f"{prefix}_proxy"), typed.get(f"{prefix}_connect_to") or ())
+    return target.connection(address, config, (), context, route)

@@ -15,11 +15,11 @@ from typing import Any, overload
 import click
 
 from kcli.client import admin as admin_client
-from kcli.client.connection import Connection, contexts, target
+from kcli.client.connection import Connection, contexts, routes, target
 from kcli.client.transport import request_trace
 from kcli.command_line import cluster_names, invocation, protection, waiting
 from kcli.command_line.option_types import LONG
-from kcli.command_line.suggestions import cluster_options, store_cluster_options
+from kcli.command_line.suggestions import address_options, cluster_options, store_cluster_options
 from kcli.errors import ConfigurationError, Failure
 from kcli.printing import print_message
 
@@ -194,7 +194,8 @@ def connect_to(
     """
     context = invocation.click_context()
     context_name = invocation.current().context_name
-    typed = (bootstrap, config, tuple(overrides), context_name)
+    route = routes.from_options(invocation.current().proxy, invocation.current().connect_to)
+    typed = (bootstrap, config, tuple(overrides), context_name, route)
     connection = target.connection(*typed)
     if context is not None:
         is_typed = bootstrap is not None or context_name is not None
@@ -202,9 +203,9 @@ def connect_to(
         cluster_names.remember(cluster_names.cluster_name(cluster_options(), connection.named))
         connection = protection.use_connection(waiting.with_wait(connection))
     if request_trace.tracer is not None:
-        request_trace.tracer.cluster = (f"--bootstrap-{'controller' if controllers else 'server'}", connection.named)
+        request_trace.tracer.cluster = address_options(connection, controllers=controllers)
     if connection.configs:
-        has_address = bootstrap is not None or target.BOOTSTRAP in connection.configs or typed[-1] is not None
+        has_address = bootstrap is not None or target.BOOTSTRAP in connection.configs or context_name is not None
         check_configs(connection.configs, has_address=has_address)
     if RESOLVE_TIMEOUT in connection.configs and not (context and context.resilient_parsing):
         _wait_for_names(connection)
@@ -222,7 +223,7 @@ def _wait_for_names(connection: Connection) -> None:
     from kcli.client.transport import bootstrap_names
 
     timeout_ms = TypedConfigs(connection.configs).number(RESOLVE_TIMEOUT, 0, bits=LONG_BITS)
-    if timeout_ms:
+    if timeout_ms and connection.direct_bootstrap == connection.bootstrap:
         bootstrap_names.wait_for_names(connection, timeout_ms)
 
 
@@ -252,6 +253,12 @@ def check_configs(configs: Iterable[str], *, has_address: bool) -> None:
 def chosen_context() -> str | None:
     """Return the value of --context."""
     return invocation.current().context_name
+
+
+def choose_route(proxy: str | None, rules: tuple[str, ...]) -> None:
+    """Connect as if the line had these values of --proxy and --connect-to."""
+    invocation.current().proxy = proxy
+    invocation.current().connect_to = rules
 
 
 def choose_context(name: str) -> None:

@@ -30,7 +30,7 @@ SHORT_OPTIONS = {
 # This flag stands for `--output json`.
 JSON = "--json"
 # Listing options that Kafka's tools lack. Like a short form, each lets a piped command omit its action.
-OWN_OPTIONS = ("-b", "--context", "--output", "--sizes", "--internal")
+OWN_OPTIONS = ("-b", "--context", "--proxy", "--connect-to", "--output", "--sizes", "--internal")
 
 
 # An option's metavar determines its units. For a duration, these are the milliseconds that a bare number stands for.
@@ -56,4 +56,11 @@ NOTHING_CHANGED = "Nothing was changed."
 PAIR_ADVICE = "Pass client configs with --command-property."
 
 # The common options that were added after a release, with their ranks for abbreviations: see `Spellings`.
-LATER_OPTIONS = {"--help-all": 1, "--wait": 1}
+LATER_OPTIONS = {
+    "--help-all": 1,
+    "--wait": 1,
+    "--proxy": 3,
+    "--connect-to": 3,
+    "--from-proxy": 3,
+    "--from-connect-to": 3,
+}

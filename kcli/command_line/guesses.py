@@ -125,7 +125,7 @@ LINES = {
     **dict.fromkeys(("search _ _", "grep _ _"), "consume {0} --grep={1} --until=latest"),
 }
 # Other programs take these before the command.
-LEADING_OPTIONS = ("-b", "--bootstrap-server", "--brokers", "--context")
+LEADING_OPTIONS = ("-b", "--bootstrap-server", "--brokers", "--context", "--proxy", "--connect-to")
 
 KEY_SEPARATORS = ("-K", "--key-separator", "--key-delimiter", "--separator")
 # The options that all commands accept, with the words that take their place; a command declares further ones. A guess

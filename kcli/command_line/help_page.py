@@ -18,6 +18,8 @@ CONNECTION_OPTIONS = (
     "context",
     "command-config",
     "command-property",
+    "proxy",
+    "connect-to",
     "wait",
 )
 GENERAL_OPTIONS = ("explain", "debug", "version", "help", "help-all")

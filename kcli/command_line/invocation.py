@@ -14,8 +14,10 @@ class Invocation:
     def __init__(self) -> None:
         # The options of the command that was parsed last.
         self.given = GivenOptions()
-        # The values of --context and --wait.
+        # The values of --context, --proxy, --connect-to and --wait.
         self.context_name: str | None = None
+        self.proxy: str | None = None
+        self.connect_to: tuple[str, ...] = ()
         self.wait_s: float | None = None
         self.is_dry_run = False
         # Whether the user has agreed at a prompt. After that, the command may make only the changes that it showed.

@@ -70,7 +70,7 @@ class CommandGuard:
         connection = connection or self._connection
         if connection is None:
             return None
-        key = (connection.context, connection.bootstrap, registry and registry.urls)
+        key = (connection.context, connection.bootstrap, connection.route.options, registry and registry.urls)
         with self._lock:
             if key not in self._marks:
                 find_id = partial(self._cluster_id, connection, may_be_down=registry is not None)

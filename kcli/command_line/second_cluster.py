@@ -10,6 +10,7 @@ from typing import NamedTuple
 import click
 
 from kcli.client.connection import Connection, contexts, properties, target
+from kcli.client.connection.routes import Route
 from kcli.client.transport import request_trace
 from kcli.command_line import cluster_names, connecting, suggestions, waiting
 from kcli.command_line.advice_lines import advice_line
@@ -51,14 +52,14 @@ class NamedCluster(NamedTuple):
             raise
         finally:
             if tracer is not None:
-                cluster = "--bootstrap-server", self.connection.named
+                cluster = suggestions.address_options(self.connection)
                 tracer.assign(list(tracer.findings)[previous_findings:], cluster, self.connection.configs)
 
 
 def cluster_options(prefix: str, role: str) -> connecting.Decorator:
     """Return a decorator that adds the options to select a second cluster.
 
-    The options are --PREFIX-context, --PREFIX-bootstrap-server and --PREFIX-config.
+    The options are --PREFIX-context, --PREFIX-bootstrap-server, --PREFIX-config, and those of `route_options`.
     """
     return connecting.together(
         click.option(
@@ -71,11 +72,24 @@ def cluster_options(prefix: str, role: str) -> connecting.Decorator:
             f"--{prefix}-bootstrap-server", metavar="HOST:PORT,...", help=f"The {role} cluster's bootstrap servers."
         ),
         click.option(f"--{prefix}-config", metavar="FILE", help=f"Client properties file for the {role} cluster."),
+        route_options(prefix, role),
+    )
+
+
+def route_options(prefix: str, role: str) -> connecting.Decorator:
+    return connecting.together(
+        click.option(f"--{prefix}-proxy", metavar="URL", help=f"The SOCKS5 proxy that leads to the {role} cluster."),
+        click.option(
+            f"--{prefix}-connect-to",
+            metavar="ADVERTISED=ACTUAL",
+            multiple=True,
+            help=f"Reach one HOST:PORT of the {role} cluster at another; can be repeated.",
+        ),
     )
 
 
 def named_cluster(
-    prefix: str, label: str, context: str | None, bootstrap: str | None, config: str | None
+    prefix: str, label: str, context: str | None, bootstrap: str | None, config: str | None, route: Route
 ) -> NamedCluster | None:
     """Return the cluster that the --PREFIX options specify; None if none of them was given.
 
@@ -86,12 +100,14 @@ def named_cluster(
             f"--{prefix}-context and --{prefix}-bootstrap-server both specify a cluster", "Use only one of them."
         )
     if context is None and bootstrap is None:
+        advice = f"Add --{prefix}-bootstrap-server HOST:PORT, or --{prefix}-context NAME."
+        if config is None and route.configs:
+            raise ConfigurationError(f"--{prefix}-proxy and --{prefix}-connect-to need a cluster", advice)
         if config is None:
             return None
         if target.BOOTSTRAP not in properties.load(config):
-            advice = f"Add --{prefix}-bootstrap-server HOST:PORT, or --{prefix}-context NAME."
             raise ConfigurationError(f"{config} has no {target.BOOTSTRAP}", advice)
-    connection = target.connection(bootstrap, config, (), context)
+    connection = target.connection(bootstrap, config, (), context, route)
     connecting.check_configs(connection.configs, has_address=True)
     connection = waiting.with_wait(connection)
-    return NamedCluster(connection, target.options(bootstrap, config, (), context), label)
+    return NamedCluster(connection, target.options(bootstrap, config, (), context, route), label)

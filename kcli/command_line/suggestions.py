@@ -8,7 +8,7 @@ import os
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 
-from kcli.client.connection import target
+from kcli.client.connection import Connection, routes, target
 from kcli.client.connection.properties import SECRET, hide_url_passwords
 from kcli.command_line import invocation
 from kcli.command_line.kafka_scripts import is_script_call
@@ -37,6 +37,12 @@ def printable_options(options: Sequence[str]) -> tuple[str, ...]:
     """Return cluster options without passwords, and without files that only this process can read."""
     pairs = zip(options[::2], options[1::2], strict=True)
     return tuple(word for name, value in pairs if not _is_temporary(value) for word in (name, _without_secret(value)))
+
+
+def address_options(connection: Connection, *, controllers: bool = False) -> tuple[str, ...]:
+    """Return the options that lead to a cluster without this user's credentials and contexts."""
+    option = "--bootstrap-controller" if controllers else "--bootstrap-server"
+    return printable_options((option, connection.named, *connection.route.options))
 
 
 def without_implied(options: Sequence[str]) -> tuple[str, ...]:
@@ -82,13 +88,14 @@ def remember_cluster(values: Callable[[str], Sequence[str]]) -> None:
 
     values  returns the values given for an option, by its long name
     """
-    address, config, context = (
-        next(reversed(values(name)), None) for name in ("bootstrap-server", "command-config", "context")
+    address, config, context, proxy = (
+        next(reversed(values(name)), None) for name in ("bootstrap-server", "command-config", "context", "proxy")
     )
     # ConfigurationError means that the line selects no cluster.
     with suppress(ConfigurationError):
         if invocation.current().cluster_options is None:
-            options = target.options(address, config, values("command-property"), context)
+            route = routes.from_options(proxy, values("connect-to"))
+            options = target.options(address, config, values("command-property"), context, route)
             store_cluster_options(options, is_typed=address is not None or context is not None)
 
 

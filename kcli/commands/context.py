@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 
 import click
 
-from kcli.client.connection import contexts, marks, registry_configs, target
+from kcli.client.connection import contexts, marks, registry_configs, routes, target
 from kcli.client.connection.contexts import Contexts
 from kcli.client.connection.properties import parse_addresses
 from kcli.command_line import options, protection
@@ -27,11 +27,18 @@ SET_EXAMPLES = """
     kcli context set prod --bootstrap-server a:9092 --command-config prod.properties
     kcli context set prod --read-only
     kcli context set prod --protected
+    kcli context set prod --proxy socks5://localhost:1080
     kcli context set prod --placement-rules placement.json
     kcli context set prod --throttle 50MB
     kcli context set prod --writable
 """
-SHOWN_KEYS = (*contexts.SOURCE_KEYS, contexts.PLACEMENT_RULES, contexts.THROTTLE, contexts.PROTECTION)
+SHOWN_KEYS = (
+    *contexts.SOURCE_KEYS,
+    *contexts.ROUTE_KEYS,
+    contexts.PLACEMENT_RULES,
+    contexts.THROTTLE,
+    contexts.PROTECTION,
+)
 MARK_OPTIONS = ("read-only", "protected", "writable")
 # An unreachable cluster must not keep the user from marking its context as read-only or protected.
 LOOKUP_TIMEOUT_MS = 3_000
@@ -65,6 +72,13 @@ def _check_set_options(given: options.GivenOptions) -> None:
 @click.option("--bootstrap-server", metavar="HOST:PORT,...", help="The cluster's bootstrap servers.")
 @click.option("--command-config", metavar="FILE", help="Client properties file with the cluster's credentials.")
 @click.option("--schema-registry", metavar="URL", help="The cluster's schema registry; an empty string removes it.")
+@click.option("--proxy", metavar="URL", help="The SOCKS5 proxy that leads to the cluster; an empty string removes it.")
+@click.option(
+    "--connect-to",
+    metavar="ADVERTISED=ACTUAL",
+    multiple=True,
+    help="Reach one HOST:PORT at another; can be repeated. Replaces the saved rules; an empty string removes them.",
+)
 @click.option("--placement-rules", metavar="FILE", help="Placement rules for all plans of 'kcli reassign'.")
 @click.option("--no-placement-rules", is_flag=True, help="Remove the placement rules.")
 @click.option("--throttle", metavar="BYTES/S", help="The default throttle of plans, such as 50MB, 'auto' or 'none'.")
@@ -79,6 +93,8 @@ def set_(
     bootstrap_server: str | None,
     command_config: str | None,
     schema_registry: str | None,
+    proxy: str | None,
+    connect_to: Sequence[str],
     placement_rules: str | None,
     no_placement_rules: bool,
     throttle: str | None,
@@ -92,7 +108,7 @@ def set_(
     """
     if not name.strip():
         raise UsageError("A context needs a name.")
-    updates = _source_configs(bootstrap_server, command_config, schema_registry)
+    updates = _source_configs(bootstrap_server, command_config, schema_registry) | _route_configs(proxy, connect_to)
     if placement_rules or no_placement_rules:
         updates[contexts.PLACEMENT_RULES] = _checked_rules(placement_rules) if placement_rules else ""
     if throttle is not None:
@@ -136,6 +152,14 @@ def _source_configs(
     if schema_registry is not None:
         configs["schema-registry"] = _registry_address(schema_registry.strip())
     return configs
+
+
+def _route_configs(proxy: str | None, connect_to: Sequence[str]) -> dict[str, str]:
+    """Return the context configs for --proxy and --connect-to. Raises ConfigurationError: a value is invalid."""
+    rules = [*filter(None, connect_to)]
+    routes.require_storable(routes.from_options(proxy or None, rules), "--command-config")
+    configs = {} if proxy is None else {"proxy": proxy}
+    return {**configs, "connect-to": ",".join(rules)} if connect_to else configs
 
 
 def _checked_rules(path: str) -> str:

@@ -162,11 +162,12 @@ def broker_clocks(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
 def open_transactions(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
     """Query the transactions that hold back committed records; other transactions do no harm."""
     topics = admin.describe_topics() if snapshot.topics is None else [topic.topic for topic in snapshot.topics]
+    reachable = snapshot.reachable
     partitions = [
         TopicPartition(topic.name, partition.id)
         for topic in topics
         for partition in topic.partitions
-        if partition.leader in snapshot.reachable
+        if partition.leader in reachable
     ]
     records_held_back = _records_held_back(admin, partitions, failed) if partitions else {}
     producers = _successful(admin.describe_producers([*records_held_back]), failed) if records_held_back else {}
@@ -258,7 +259,8 @@ def machine(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
         # The query for the log directories reports the errors.
         return {broker: [log_dir.path for log_dir in log_dirs] for broker, log_dirs in successes(results).items()}
 
-    machine = processes.local_machine([broker for broker in snapshot.brokers if not broker.fenced], log_dirs_of)
+    direct = [broker for broker in snapshot.brokers if admin.route.is_direct((broker.host, broker.port))]
+    machine = processes.local_machine([broker for broker in direct if not broker.fenced], log_dirs_of)
     return lambda snapshot: snapshot._replace(machine=machine)
 
 

@@ -80,13 +80,13 @@ def take_snapshot(
 
     def other_addresses() -> Sequence[Address]:
         previous = earlier.previous
-        return previous.reachable_addresses if previous else default_cluster.other_brokers(connection.bootstrap)
+        return previous.reachable_addresses if previous else default_cluster.other_brokers(connection.direct_bootstrap)
 
     problems: dict[str, tuple[str, ...]] = {}
     # Fault injection rules are local files, so they can be read even if they keep all brokers from responding.
     if plan.FAULTS in parts:
         try:
-            snapshot = snapshot._replace(faults=local_faults.active_faults(connection.bootstrap))
+            snapshot = snapshot._replace(faults=local_faults.active_faults(connection.direct_bootstrap))
         except Failure as failure:
             problems[plan.FAULTS] = (failure.message.rstrip("."),)
     snapshot = reachability.contact_brokers(snapshot, connect, connection, other_addresses)
@@ -94,7 +94,7 @@ def take_snapshot(
         missing = [part for part in plan.OPTIONAL_PARTS if part in parts and part != plan.FAULTS]
         return snapshot._replace(unknown={**dict.fromkeys(missing, ("No broker can be reached",)), **problems})
     if any(broker.fenced for broker in snapshot.brokers):
-        snapshot = snapshot._replace(start_commands=local_faults.start_commands(connection.bootstrap))
+        snapshot = snapshot._replace(start_commands=local_faults.start_commands(connection.direct_bootstrap))
     connection = connection._replace(bootstrap=snapshot.reachable_addresses)
     if plan.CERTIFICATES in parts:
         snapshot = snapshot._replace(certificates=reachability.certificates(snapshot, connection))

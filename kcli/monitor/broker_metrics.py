@@ -7,6 +7,7 @@ from functools import partial
 
 from kcli.brokers.plan import jmx
 from kcli.client.admin import Admin, metrics_listener
+from kcli.client.connection.routes import Route
 from kcli.client.model import Broker, ConfigResource
 from kcli.client.transport import parallel
 from kcli.errors import BrokerError, Failure
@@ -34,7 +35,7 @@ class BrokerMetricsReader:
             self._ports, is_complete = self._metrics_ports(brokers)
             self._brokers, self._configs_read_at = brokers, now_ms if is_complete else None
         requests = {
-            broker.id: partial(_read_counters, broker.host, self._ports[broker.id])
+            broker.id: partial(_read_counters, self._admin.route, broker.host, self._ports[broker.id])
             for broker in brokers
             if broker.id in self._ports
         }
@@ -62,10 +63,10 @@ class BrokerMetricsReader:
         return ports, not any(isinstance(configs, BrokerError) for configs in results.values())
 
 
-def _read_counters(host: str, port: int) -> TrafficCounters | None:
+def _read_counters(route: Route, host: str, port: int) -> TrafficCounters | None:
     """Fetch a broker's traffic counters. Returns None on failure, in which case the traffic is estimated."""
     try:
-        page = metrics_listener.samples(host, port, traffic.METRICS, METRICS_TIMEOUT_S)
+        page = metrics_listener.samples(route, host, port, traffic.METRICS, METRICS_TIMEOUT_S)
         return traffic.parse_counters(page, time.monotonic_ns() // 1_000_000)
     # The parser raises ValueError or IndexError for a page that it cannot read.
     except (Failure, ValueError, IndexError):

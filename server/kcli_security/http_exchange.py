@@ -8,6 +8,7 @@ import io
 import socket
 import ssl
 import time
+from collections.abc import Callable
 from functools import partial
 from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
 from typing import Any, NamedTuple
@@ -15,6 +16,7 @@ from urllib.error import HTTPError, URLError
 from urllib.request import HTTPHandler, HTTPSHandler, ProxyHandler, Request, build_opener
 
 MAX_BODY_BYTES = 1 << 20
+Connect = Callable[[tuple[str, int], float], socket.socket]  # gets an address, and a timeout in seconds
 
 
 class RequestFailed(Exception):
@@ -32,16 +34,20 @@ def send_request(
     tls: ssl.SSLContext | None = None,
     max_bytes: int = MAX_BODY_BYTES,
     proxy: str | None = None,
+    connect: Connect | None = None,
 ) -> Response:
     """Send a request and read the response, with any status.
 
-    tls     for https; None: trust the system's certificates
-    proxy   HOST:PORT of an HTTP proxy; None: use the environment's proxy, if any
-    raises  RequestFailed: the server cannot be reached or is too slow, or its response exceeds `max_bytes`
+    tls      for https; None: trust the system's certificates
+    proxy    HOST:PORT of an HTTP proxy; None: use the environment's proxy, if any, unless `connect` is given
+    connect  opens the sockets, in place of a direct connection
+    raises   RequestFailed: the server cannot be reached or is too slow, or its response exceeds `max_bytes`
     """
     deadline = time.monotonic() + seconds
     opener = build_opener(
-        _PlainHandler(deadline), _TlsHandler(deadline, tls), _NamedProxy(proxy) if proxy else ProxyHandler()
+        _PlainHandler(deadline, connect or _connect),
+        _TlsHandler(deadline, connect or _connect, tls),
+        _NamedProxy(proxy) if proxy else ProxyHandler({} if connect else None),
     )
     try:
         try:
@@ -71,42 +77,48 @@ class _NamedProxy(ProxyHandler):
 
 
 class _PlainHandler(HTTPHandler):
-    def __init__(self, deadline: float) -> None:
+    def __init__(self, deadline: float, connect: Connect) -> None:
         super().__init__()
-        self._connection: Any = partial(_connection, HTTPConnection, deadline)
+        self._connection: Any = partial(_connection, HTTPConnection, deadline, connect)
 
     def http_open(self, request: Request) -> Any:
         return self.do_open(self._connection, request)
 
 
 class _TlsHandler(HTTPSHandler):
-    def __init__(self, deadline: float, tls: ssl.SSLContext | None) -> None:
+    def __init__(self, deadline: float, connect: Connect, tls: ssl.SSLContext | None) -> None:
         # Loading the system's certificates takes longer than most requests, so it is deferred until an HTTPS request.
         super().__init__(context=ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT))
-        self._connection: Any = partial(_connection, HTTPSConnection, deadline)
+        self._connection: Any = partial(_connection, HTTPSConnection, deadline, connect)
         self._tls = tls
 
     def https_open(self, request: Request) -> Any:
         return self.do_open(self._connection, request, context=self._tls or ssl.create_default_context())
 
 
-def _connection(connection_class: Any, deadline: float, *args: Any, **kwargs: Any) -> Any:
+def _connection(connection_class: Any, deadline: float, connect: Connect, *args: Any, **kwargs: Any) -> Any:
     """Create a urllib connection that obeys the deadline. OpenSSL applies a socket's timeout to the whole handshake."""
+
+    def open_socket(address: tuple[str, int], *_: object) -> socket.socket:
+        opened = connect(address, _remaining_s(deadline))
+        opened.settimeout(max(deadline - time.monotonic(), 0.001))  # for the TLS handshake and the request
+        return opened
+
     connection = connection_class(*args, **kwargs)
-    connection._create_connection = partial(_connect, deadline)
+    connection._create_connection = open_socket
     connection.response_class = partial(_response, deadline)
     return connection
 
 
-def _connect(deadline: float, address: tuple[str, int], *_: object) -> socket.socket:
-    """Try each address of a host, all within the deadline."""
+def _connect(address: tuple[str, int], timeout_s: float) -> socket.socket:
+    """Try each address of a host, all within the timeout."""
+    deadline = time.monotonic() + timeout_s
     failure: OSError = OSError("the host name does not resolve")
     for family, kind, protocol, _name, socket_address in socket.getaddrinfo(*address, type=socket.SOCK_STREAM):
         connection = socket.socket(family, kind, protocol)
         try:
             connection.settimeout(_remaining_s(deadline))
             connection.connect(socket_address)
-            connection.settimeout(_remaining_s(deadline))  # for the TLS handshake and the request
             return connection
         except OSError as error:
             connection.close()

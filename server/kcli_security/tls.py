@@ -6,10 +6,12 @@ Source: KIP-651, SslConfigs and DefaultSslEngineFactory of Apache Kafka.
 import os
 import ssl
 import tempfile
+import threading
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Any, TypeVar
+from weakref import WeakValueDictionary
 
 from kcli_security import ciphers, stores
 from kcli_security.security_error import SecurityError
@@ -79,6 +81,8 @@ class ServerContext(ssl.SSLContext):
 
 
 Context = TypeVar("Context", bound=ssl.SSLContext)
+_shared_contexts = WeakValueDictionary[object, ssl.SSLContext]()
+_sharing = threading.Lock()
 
 
 def client_context(configs: Mapping[str, str]) -> ssl.SSLContext:
@@ -90,6 +94,19 @@ def client_context(configs: Mapping[str, str]) -> ssl.SSLContext:
         raise _trust_error(configs, error) from error
     context.check_hostname = _verifies_hostname(configs)
     return _configure(context, configs)
+
+
+def shared_client_context(configs: Mapping[str, str]) -> ssl.SSLContext:
+    """Like `client_context`, but reuse the context of an open connection, unless its keystores have been replaced.
+
+    Loading the system's CAs takes a tenth of a second, and a client may connect to hundreds of brokers at once.
+    """
+    tls_configs = frozenset((name, text) for name, text in configs.items() if name.startswith("ssl."))
+    paths = sorted(text for name, text in tls_configs if name.endswith(".location") and os.path.exists(text))
+    key = (tls_configs, *map(os.path.getmtime, paths))
+    with _sharing:
+        context = _shared_contexts[key] = _shared_contexts.get(key) or client_context(configs)
+    return context
 
 
 def _verifies_hostname(configs: Mapping[str, str]) -> bool:

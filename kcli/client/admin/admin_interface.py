@@ -15,6 +15,7 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Protocol, Self
 
 if TYPE_CHECKING:  # importing these classes takes longer than most commands
+    from kcli.client.connection.routes import Route
     from kcli.client.model import (
         Cluster,
         ConfigChange,
@@ -415,6 +416,8 @@ class Admin(
     Protocol,
 ):
     """A connection to one cluster. Nothing is sent before the first call."""
+
+    route: Route  # also leads to the other listeners of the brokers
 
     def __enter__(self) -> Self: ...
 

@@ -20,7 +20,6 @@ from functools import partial
 from types import TracebackType
 from typing import Any, NamedTuple, Self, TypeVar
 
-from kcli import errors
 from kcli.client.admin import response_values
 from kcli.client.admin.api_codecs import codec_of
 from kcli.client.admin.blocking_connection import (
@@ -36,8 +35,8 @@ from kcli.client.connection.broker_wait import is_unknown_host
 from kcli.client.connection.cluster_pin import ClusterPin
 from kcli.client.connection.properties import advice_on_value
 from kcli.client.model import Cluster, Topic
-from kcli.client.transport import cluster_check, parallel, request_kinds
-from kcli.errors import NO_BROKER, ConfigurationError, Failure, HungUp, Unreachable
+from kcli.client.transport import cluster_check, parallel, request_kinds, sockets
+from kcli.errors import NO_BROKER, ConfigurationError, Failure, HungUp, TunnelFailed, Unreachable
 from kcli.printing import print_message
 from kcli.waits import Wait
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
@@ -75,11 +74,12 @@ class NoSuchBroker(Unreachable):
 class BrokerConnections:
     def __init__(self, connection: Connection, ports: Ports = PORTS) -> None:
         self._connection = connection
+        self.route = connection.route
         self.ports = ports
         self.clock = ports.clock
         self._connections: dict[int, BlockingConnection] = {}  # by broker id, or ANY
         self._broker_addresses: dict[int, Address] = {}  # the listeners of the brokers
-        self._metadata_source = ""  # the address of the broker whose metadata this is
+        self._metadata_source: Address = ("", 0)  # the address of the broker whose metadata this is
         self._unreachable_brokers: set[int] = set()  # brokers that did not respond at their addresses
         self._reached_addresses: set[Address] = set()  # addresses at which a broker has responded
         self._failed_at: dict[Address, float] = {}  # when a connection there last failed
@@ -147,7 +147,7 @@ class BrokerConnections:
 
     def remember_address(self, broker: int, address: Address) -> None:
         self._broker_addresses[broker] = address
-        self._metadata_source = self._connections[ANY].named
+        self._metadata_source = self._connections[ANY].address
         self._unreachable_brokers.discard(broker)
 
     # -- queries and changes
@@ -324,7 +324,9 @@ class BrokerConnections:
                 raise
             if address in self._reached_addresses:  # it has worked before: it may be restarting
                 raise
-            raise errors.wrong_advertised_address(error, broker, self._metadata_source) from error
+            raise sockets.wrong_advertised_address(
+                error, broker, self._broker_addresses, self._metadata_source, self.route
+            ) from error
 
     def address_of(self, broker: int) -> Address:
         """The address of a broker that has been looked up."""
@@ -410,7 +412,7 @@ class BrokerConnections:
             if self.clock() >= min(deadline, start_s + retry_s):
                 break
             self.ports.sleep(PAUSE_S)
-        if len(failures) == 1:
+        if len(failures) == 1 or all(isinstance(failure, TunnelFailed) for failure in failures):
             raise NoSuchBroker(failures[0].message, failures[0].advice or NO_BROKER) from failures[0]
         cause = min(reversed(failures), key=is_unknown_host)  # a host that exists is worth waiting for
         raise NoSuchBroker(f"No broker answers at {self._connection.named}", NO_BROKER) from cause

@@ -1,11 +1,12 @@
 """HTTP requests to the metrics listener of a node: JMX objects, or the Prometheus page."""
 
 import http.client
-import socket
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from urllib.parse import urlencode
 
+from kcli.client.connection.routes import Route
+from kcli.client.transport import sockets
 from kcli.client.transport.deadlines import Deadline, LimitedSocket, in_seconds
 from kcli.errors import Failure, Unreachable
 
@@ -19,7 +20,7 @@ class NoMetrics(Failure):
     """No metrics listener responds at this address."""
 
 
-def beans(host: str, port: int, patterns: Sequence[str]) -> Beans:
+def beans(route: Route, host: str, port: int, patterns: Sequence[str]) -> Beans:
     """Fetch the matching JMX objects with their attributes.
 
     Raises Unreachable, NoMetrics, or Failure for an invalid pattern.
@@ -27,7 +28,9 @@ def beans(host: str, port: int, patterns: Sequence[str]) -> Beans:
     import orjson
 
     address = f"{host}:{port}"
-    with _http_get(host, port, f"/jmx?{urlencode([('qry', pattern) for pattern in patterns])}", TIMEOUT_S) as response:
+    with _http_get(
+        route, host, port, f"/jmx?{urlencode([('qry', pattern) for pattern in patterns])}", TIMEOUT_S
+    ) as response:
         body = response.read(MAX_BYTES + 1)
     if response.status == 400:
         raise Failure(body.decode(errors="replace").strip(), "Object names are like kafka.server:type=ReplicaManager,*")
@@ -40,14 +43,14 @@ def beans(host: str, port: int, patterns: Sequence[str]) -> Beans:
     return objects
 
 
-def samples(host: str, port: int, names: tuple[str, ...], timeout_s: float) -> str:
+def samples(route: Route, host: str, port: int, names: tuple[str, ...], timeout_s: float) -> str:
     """The lines of /metrics that begin with one of these names. Raises Unreachable, NoMetrics.
 
     A page may have 100,000 other lines, so it is read in chunks.
     """
     prefixes = tuple(name.encode() for name in names)
     lines_found, rest = list[bytes](), b""
-    with _http_get(host, port, "/metrics", timeout_s) as response:
+    with _http_get(route, host, port, "/metrics", timeout_s) as response:
         if response.status != 200:
             raise NoMetrics(f"{host}:{port} has no metrics: HTTP status {response.status}")
         while chunk := response.read1(PORTION):
@@ -57,11 +60,11 @@ def samples(host: str, port: int, names: tuple[str, ...], timeout_s: float) -> s
 
 
 @contextmanager
-def _http_get(host: str, port: int, target: str, timeout_s: float) -> Iterator[http.client.HTTPResponse]:
+def _http_get(route: Route, host: str, port: int, target: str, timeout_s: float) -> Iterator[http.client.HTTPResponse]:
     """The response to a GET, which must be read within `timeout_s`. Raises Unreachable, NoMetrics."""
     connection, deadline = http.client.HTTPConnection(host, port), Deadline(timeout_s)
     try:
-        connection.sock = LimitedSocket(socket.create_connection((host, port), timeout_s), deadline)
+        connection.sock = LimitedSocket(sockets.connect(route, (host, port), deadline), deadline)
         connection.request("GET", target)
         with connection.getresponse() as response:
             yield response

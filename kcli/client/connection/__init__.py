@@ -2,18 +2,18 @@
 
 `target` chooses the cluster; `contexts` has the clusters that a user has named, and `marks` their protection;
 `cluster_pin` detects a different cluster at the same address; `broker_wait` waits for a cluster that is starting;
-`properties` reads configs; `sasl` authenticates.
+`properties` reads configs; `routes` has proxies and replaced addresses; `sasl` authenticates.
 """
 
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, NamedTuple
 
 from kcli.client.connection.cluster_pin import ClusterPin
+from kcli.client.connection.routes import Address as Address
+from kcli.client.connection.routes import Route, format_address
 
 if TYPE_CHECKING:
     from kcli.client.connection.broker_wait import BrokerWait
-
-Address = tuple[str, int]
 
 
 class Connection(NamedTuple):
@@ -32,4 +32,13 @@ class Connection(NamedTuple):
     @property
     def named(self) -> str:
         """The bootstrap servers in the form host:port,host:port."""
-        return ",".join(f"[{host}]:{port}" if ":" in host else f"{host}:{port}" for host, port in self.bootstrap)
+        return ",".join(map(format_address, self.bootstrap))
+
+    @property
+    def route(self) -> Route:
+        return Route(self.configs)
+
+    @property
+    def direct_bootstrap(self) -> tuple[Address, ...]:
+        """The bootstrap servers that this machine resolves itself. Behind a proxy, localhost is another machine."""
+        return tuple(filter(self.route.is_direct, self.bootstrap))

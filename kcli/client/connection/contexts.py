@@ -7,6 +7,8 @@ current = "prod"
 bootstrap-server = "a:9092,b:9092"
 command-config = "/home/me/prod.properties"
 schema-registry = "https://registry:8081"
+proxy = "socks5://localhost:1080"
+connect-to = "a:9092=localhost:19092"
 placement-rules = "/home/me/placement.json"
 throttle = "50MB"
 protection = "read-only"
@@ -15,10 +17,11 @@ cluster-id = "MkU3OEVBNTcwNTJENDM2Qg"
 
 import os
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any, NamedTuple
 
+from kcli.client.connection import routes
 from kcli.errors import ConfigurationError, UnreadableFile
 from kcli.files import user_directories
 from kcli.text import spelling
@@ -28,7 +31,8 @@ PROTECTION = "protection"
 CLUSTER_ID = "cluster-id"
 PLACEMENT_RULES = "placement-rules"
 THROTTLE = "throttle"
-KEYS = (*SOURCE_KEYS, PLACEMENT_RULES, THROTTLE, PROTECTION, CLUSTER_ID)
+ROUTE_KEYS = {"proxy": routes.PROXY, "connect-to": routes.CONNECT_TO}  # with their client configs
+KEYS = (*SOURCE_KEYS, *ROUTE_KEYS, PLACEMENT_RULES, THROTTLE, PROTECTION, CLUSTER_ID)
 DEFAULT_BOOTSTRAP = "localhost:9092"
 BY_DEFAULT = "the default"
 # Environment variables.
@@ -55,6 +59,7 @@ class ClusterSource(NamedTuple):
     config: str | None
     schema_registry: str | None = None
     context: str | None = None
+    route_configs: Mapping[str, str] = {}
 
 
 def path() -> str:
@@ -92,7 +97,8 @@ def cluster_source(name: str | None = None) -> ClusterSource:
         return ClusterSource(ADDRESS, address, os.environ.get(CONFIG) or None)
     configs = configs_of(load(), context, f" (from {CHOSEN})" if name is None and os.environ.get(CHOSEN) else "")
     bootstrap, config, schema_registry = map(configs.get, SOURCE_KEYS)
-    return ClusterSource(f"context '{context}'", bootstrap, config, schema_registry, context)
+    route_configs = {config: configs[key] for key, config in ROUTE_KEYS.items() if key in configs}
+    return ClusterSource(f"context '{context}'", bootstrap, config, schema_registry, context, route_configs)
 
 
 def marked_contexts() -> dict[str, dict[str, str]]:

@@ -4,6 +4,8 @@ import ipaddress
 import socket
 from urllib.parse import urlsplit
 
+from kcli.errors import ConfigurationError
+
 DEFAULT_PORTS = {"http": 80, "https": 443}
 THIS_MACHINE = "localhost"
 
@@ -23,6 +25,15 @@ def is_same_instance(url: str, other_url: str) -> bool:
     shorter, longer = sorted((host, other_host), key=len)
     may_be_alias = _is_address(host) or _is_address(other_host) or longer.startswith(f"{shorter}.")
     return may_be_alias and not _addresses(host).isdisjoint(_addresses(other_host))
+
+
+def address_of(url: str) -> tuple[str, int]:
+    """The host and port of a registry's URL. Raises ConfigurationError."""
+    try:
+        host, port, _ = _host_and_place(url)
+    except ValueError as error:
+        raise ConfigurationError(f"Invalid URL of the schema registry: {url}", f"{error}.") from error
+    return host, port or 0
 
 
 def _host_and_place(url: str) -> tuple[str, int | None, str]:

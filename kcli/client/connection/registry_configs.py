@@ -4,6 +4,7 @@ import re
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
+from kcli.client.connection import routes
 from kcli.errors import ConfigurationError
 
 PREFIX = "schema.registry."
@@ -41,7 +42,7 @@ def override(base: Mapping[str, str], overrides: Mapping[str, str]) -> dict[str,
     """Merge two sets of configs. If `overrides` specify another registry, the credentials in `base` are dropped."""
     if URL in base and URL in overrides and instances(overrides[URL]) - instances(base[URL]):
         base = {name: value for name, value in base.items() if not name.startswith(CREDENTIAL_PREFIXES)}
-    return {**base, **overrides}
+    return routes.override(base, overrides)
 
 
 def instances(urls: str) -> set[str]:

@@ -9,8 +9,9 @@ docs/reference/connections.md describes it for users.
 import os
 from collections.abc import Iterable, Mapping
 
-from kcli.client.connection import Connection, contexts, properties, registry_configs
+from kcli.client.connection import Connection, contexts, properties, registry_configs, routes
 from kcli.client.connection.cluster_pin import ClusterPin
+from kcli.client.connection.routes import DIRECT, Route
 from kcli.errors import ConfigurationError
 
 BOOTSTRAP = "bootstrap.servers"
@@ -23,7 +24,11 @@ RELATIVE_TO_CONTEXT = (*STORES, *(registry_configs.PREFIX + name for name in STO
 
 
 def connection(
-    bootstrap: str | None, config: str | None, overrides: Iterable[str] = (), context: str | None = None
+    bootstrap: str | None,
+    config: str | None,
+    overrides: Iterable[str] = (),
+    context: str | None = None,
+    route: Route = DIRECT,
 ) -> Connection:
     """Choose the cluster and read the configs. Raises ConfigurationError.
 
@@ -32,10 +37,11 @@ def connection(
     bootstrap  the value of --bootstrap-server
     overrides  key=value strings, which take precedence over the file `config`
     context    the value of --context
+    route      the values of --proxy and --connect-to
     """
     file = {} if config is None else properties.load(config)
     explicit = registry_configs.override(file, properties.parse_pairs(overrides))
-    configs = _normalize_configs(properties.resolve_configs(explicit))
+    configs = routes.override(_normalize_configs(properties.resolve_configs(explicit)), route.configs)
     address = bootstrap if bootstrap is not None else configs.get(BOOTSTRAP)
     if address is not None and context is not None:
         source_of_address = "--bootstrap-server" if bootstrap is not None else BOOTSTRAP
@@ -60,8 +66,9 @@ def connection(
                 name: value for name, value in context_configs.items() if not name.startswith(CREDENTIAL_PREFIXES)
             }
         address = source.bootstrap or context_configs.get(BOOTSTRAP) or contexts.DEFAULT_BOOTSTRAP
-        configs = registry_configs.override(context_configs, configs)
+        configs = registry_configs.override(routes.override(context_configs, source.route_configs), configs)
         context = source.context
+    Route(configs)  # an invalid route is reported before any client starts
     return Connection(properties.parse_addresses(address), configs, context, ClusterPin())
 
 
@@ -70,6 +77,7 @@ def options(
     config: str | None,
     overrides: Iterable[str] = (),
     context: str | None = None,
+    route: Route = DIRECT,
     *,
     controllers: bool = False,
 ) -> tuple[str, ...]:
@@ -77,7 +85,7 @@ def options(
 
     The arguments are those of `connection`. With `controllers`, `bootstrap` is the address of controllers.
     """
-    prefixes = (BOOTSTRAP, *CREDENTIAL_PREFIXES, *registry_configs.CREDENTIAL_PREFIXES)
+    prefixes = (BOOTSTRAP, *routes.OPTIONS, *CREDENTIAL_PREFIXES, *registry_configs.CREDENTIAL_PREFIXES)
     relevant = [pair for pair in overrides if pair.partition("=")[0].strip().startswith(prefixes)]
     result: list[str] = []
     if bootstrap is not None:
@@ -94,7 +102,7 @@ def options(
             config = config or source.config
     if config is not None:
         result += ["--command-config", config]
-    return (*result, *(word for pair in relevant for word in ("--command-property", pair)))
+    return (*result, *route.options, *(word for pair in relevant for word in ("--command-property", pair)))
 
 
 def _of_context(path: str) -> dict[str, str]:

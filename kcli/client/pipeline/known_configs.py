@@ -9,6 +9,7 @@ Source: the configuration reference of Apache Kafka 4.4.
 from collections.abc import Callable, Collection, Container, Iterable, Mapping
 from typing import NamedTuple
 
+from kcli.client.connection import routes
 from kcli.errors import ConfigurationError
 from kcli.text.spelling import nearest
 
@@ -120,7 +121,7 @@ _OTHER_NAMES = {
     "username": "sasl.jaas.config",
 }
 BOOTSTRAP = "bootstrap.servers"
-_CONNECTION_PREFIXES = ("bootstrap.", "sasl.", "security.", "ssl.")
+_CONNECTION_PREFIXES = ("bootstrap.", routes.PROXY, routes.CONNECT_TO, "sasl.", "security.", "ssl.")
 MAX_UNKNOWN_CONFIGS = 200
 
 
@@ -145,7 +146,7 @@ def unknown_configs(
     also       returns further known names; only called if needed
     addressed  the cluster's address is given elsewhere, so a misspelled bootstrap.servers cannot affect the connection
     """
-    client_configs = PRODUCERS | CONSUMERS
+    client_configs = PRODUCERS | CONSUMERS | {*routes.OPTIONS}
     prefixes = (*_PREFIXES, *_PREFIXES_OF_OTHER_CLIENTS)
     candidates = [
         name for name in texts if name not in client_configs | _OF_OTHER_CLIENTS and not name.startswith(prefixes)

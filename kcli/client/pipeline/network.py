@@ -29,7 +29,8 @@ from kcli.client.pipeline.meter import CLIENT, Meter
 from kcli.client.pipeline.throttling import ThrottleTime
 from kcli.client.pipeline.topology import Topology
 from kcli.client.transport import cluster_check, parallel, request_kinds, sockets
-from kcli.errors import NO_BROKER, Failure, HungUp, Unreachable, wrong_advertised_address
+from kcli.client.transport.sockets import wrong_advertised_address
+from kcli.errors import NO_BROKER, Failure, HungUp, TunnelFailed, Unreachable
 from kcli.waits import Wait
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
@@ -172,7 +173,7 @@ class Network:
 
     def _unreachable(self, failure: Unreachable) -> Unreachable:
         """Build the error to raise when no bootstrap server can be reached."""
-        if len(self._connection.bootstrap) > 1:
+        if len(self._connection.bootstrap) > 1 and not isinstance(failure, TunnelFailed):
             summary = Unreachable(f"No broker answers at {self._connection.named}", failure.advice or NO_BROKER)
             summary.__cause__ = failure
             return summary
@@ -468,11 +469,13 @@ class Network:
 
         A broker that was never reached may advertise a wrong address.
         """
-        metadata_source = next((connection.named for connection in self._connections.values()), None)
+        metadata_source = next((connection.address for connection in self._connections.values()), None)
         node = _node_id(node)
         has_advice = isinstance(failure, cluster_check.WrongBroker)
         if metadata_source and node != SEED and node not in self._reached_nodes and not has_advice:
-            failure = wrong_advertised_address(failure, node, metadata_source)
+            failure = wrong_advertised_address(
+                failure, node, self.topology.nodes, metadata_source, self._connection.route
+            )
             has_advice = True
         yield f"{failure.message}; trying again"
         if has_advice:

@@ -5,18 +5,28 @@ implements TLS and SASL.
 Source: KIP-152 (SaslHandshake v1, SaslAuthenticate), KIP-368 (sessions that end).
 """
 
+import errno
 import re
 import socket
 import struct
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 from kcli.client.connection import Address
 from kcli.client.connection.properties import advice_on_value
+from kcli.client.connection.routes import GUIDE, Route, format_address
 from kcli.client.transport import request_trace
 from kcli.client.transport.deadlines import Deadline, receive, send
-from kcli.errors import AuthenticationUnavailable, ConfigurationError, Failure, HungUp, NotAuthenticated, Unreachable
+from kcli.errors import (
+    AuthenticationUnavailable,
+    ConfigurationError,
+    Failure,
+    HungUp,
+    NotAuthenticated,
+    TunnelFailed,
+    Unreachable,
+)
 from kcli_protocol import api, frames
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.buffers import Buffer
@@ -31,8 +41,6 @@ PROTOCOLS = ("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")
 ADDRESS_TIMEOUT_S = 0.5  # per address, if a name has several: longer than any round trip on earth
 MAX_SASL_RESPONSE_BYTES = 512 * 1024
 BUFFERS = {"send.buffer.bytes": socket.SO_SNDBUF, "receive.buffer.bytes": socket.SO_RCVBUF}
-# kcli's own config for clients on the host of a broker: ADVERTISED_HOST:PORT=HOST:PORT,...
-ROUTES = "kcli.routes"
 
 
 class Session(NamedTuple):
@@ -78,11 +86,33 @@ def open_session(address: Address, configs: Mapping[str, str], timeout_s: float,
 
 
 def _session(protocol: str, address: Address, configs: Mapping[str, str], timeout_s: float, is_recent: bool) -> Session:
-    sasl_exchange = _start_sasl(configs, address) if protocol.startswith("SASL") else None
+    route = Route(configs)
+    server_name = route.server_name(address)
+    sasl_exchange = _start_sasl(configs, server_name) if protocol.startswith("SASL") else None
     tls_context = _tls_context(configs) if protocol.endswith("SSL") else None
     buffer_sizes = _buffer_sizes(configs)
     deadline = Deadline(timeout_s)
-    connected = _connect(_routed(address, configs), deadline, buffer_sizes, tls_context)
+
+    def prepare(opened: socket.socket) -> socket.socket:
+        for option, size in buffer_sizes.items():
+            opened.setsockopt(socket.SOL_SOCKET, option, size)
+        opened.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if tls_context is None:
+            return opened
+        return tls_context.wrap_socket(opened, server_hostname=server_name, do_handshake_on_connect=False)
+
+    try:
+        connected = connect(route, address, deadline, prepare)
+    except socket.gaierror as error:
+        message = f"No broker answers at {route.describe(address)}: unknown host"
+        raise Unreachable(message, "Check the host name: it is not in DNS or /etc/hosts.") from error
+    except OSError as error:
+        if error.errno in (errno.EMFILE, errno.ENFILE):  # this says nothing about the broker
+            raise
+        message = f"No broker answers at {route.describe(address)}"
+        if route.is_direct(address):
+            raise Unreachable(message) from error
+        raise TunnelFailed(message, "Check that the broker and any tunnel to it are running.") from error
     try:
         if tls_context:
             _start_tls(cast("ssl.SSLSocket", connected), address, deadline)
@@ -94,13 +124,27 @@ def _session(protocol: str, address: Address, configs: Mapping[str, str], timeou
     return Session(connected)
 
 
-def _routed(address: Address, configs: Mapping[str, str]) -> Address:
-    for route in configs.get(ROUTES, "").split(","):
-        advertised, _, actual = route.partition("=")
-        if advertised == f"{address[0]}:{address[1]}":
-            host, _, port = actual.rpartition(":")
-            return host, int(port)
-    return address
+def wrong_advertised_address(
+    failure: Unreachable, broker: int, addresses: Mapping[int, Address], reported_by: Address, route: Route
+) -> Unreachable:
+    """Return the error for a broker that has never been reached at its advertised address.
+
+    addresses    the advertised addresses of all brokers
+    reported_by  the address of the broker that has reported them
+    """
+    advice = f"If broker {broker} is up, check its advertised.listeners: they must be reachable from this machine."
+    if isinstance(failure, TunnelFailed):
+        advice = f"{failure.advice}"
+    working = route.destination(reported_by)
+    # The only broker must be the one that has responded.
+    if addresses.keys() == {broker} and route.destination(addresses[broker]) != working:
+        advice += f" Or add: --connect-to {format_address(addresses[broker])}={format_address(working)}"
+    else:
+        advice += f" For --proxy and --connect-to, see {GUIDE}."
+    source = format_address(reported_by)
+    return Unreachable(
+        f"{failure.message} (the address of broker {broker}, as the broker at {source} reports it)", advice
+    )
 
 
 def client_id(configs: Mapping[str, str]) -> str:
@@ -137,16 +181,16 @@ def sasl_advice(configs: Mapping[str, str]) -> str | None:
     return f"This port may require SASL: set security.protocol=SASL_{protocol}, sasl.mechanism and sasl.jaas.config."
 
 
-def _start_sasl(configs: Mapping[str, str], address: Address) -> "SaslExchange":
+def _start_sasl(configs: Mapping[str, str], server_name: str) -> "SaslExchange":
     from kcli.client.connection import sasl  # as below
 
-    return sasl.start_authentication(configs, address[0])
+    return sasl.start_authentication(configs, server_name)
 
 
 def _tls_context(configs: Mapping[str, str]) -> "ssl.SSLContext":
     from kcli_security import tls
 
-    return tls.client_context(configs)
+    return tls.shared_client_context(configs)
 
 
 def _reason_text(reason: str) -> str:
@@ -169,48 +213,42 @@ def _buffer_sizes(configs: Mapping[str, str]) -> dict[int, int]:
     return sizes
 
 
-def _connect(
-    address: Address, deadline: Deadline, buffers: Mapping[int, int], tls_context: "ssl.SSLContext | None"
+def connect(
+    route: Route,
+    address: Address,
+    deadline: Deadline,
+    prepare: Callable[[socket.socket], socket.socket] = lambda opened: opened,
 ) -> socket.socket:
-    """Open a TCP connection. With a `tls_context`, the socket is wrapped and ready for its TLS handshake."""
-    host, port = address
-    try:
-        # As bytes: with text, getaddrinfo imports the IDNA codec, which takes longer than connecting.
-        host_name = host.encode("ascii")
-    except UnicodeEncodeError:
-        host_name = host.encode("idna")
-    last_error: OSError | None = None
-    try:
-        addresses = socket.getaddrinfo(host_name, port, type=socket.SOCK_STREAM)
-        # A name may have several addresses. Each gets a short attempt; then they share the remaining time.
-        attempts = [*addresses[:-1], *reversed(addresses)]
-        for attempt, (family, socket_type, protocol, _, socket_address) in enumerate(attempts):
-            remaining_s = deadline.left_s()
-            connected = socket.socket(family, socket_type, protocol)
-            if tls_context:
-                # Before connecting: Python 3.11 leaks a socket that it wraps after the peer has reset the connection.
-                connected = tls_context.wrap_socket(connected, server_hostname=host, do_handshake_on_connect=False)
-            connected.settimeout(
-                min(ADDRESS_TIMEOUT_S, remaining_s)
-                if attempt < len(addresses) - 1
-                else remaining_s / (len(attempts) - attempt)
-            )
-            for option, size in buffers.items():  # before connecting, when window scaling is negotiated
-                connected.setsockopt(socket.SOL_SOCKET, option, size)
-            try:
-                connected.connect(socket_address)
-            except OSError as error:
-                connected.close()
-                last_error = error
-                continue
-            connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    """Open a TCP connection to a broker, a schema registry or a metrics listener. Raises OSError, TunnelFailed.
+
+    prepare  configures or wraps a socket. Without a proxy, that precedes connecting, when window scaling is negotiated;
+             also, Python 3.11 leaks a socket that it wraps for TLS after the peer has reset the connection
+    """
+    host, port = route.destination(address)
+    if route.proxy:
+        from kcli.client.transport import socks  # its library is slow to import
+
+        return prepare(socks.connect(route.proxy, (host, port), deadline.left_s()))
+    # As bytes: with text, getaddrinfo imports the IDNA codec, which takes longer than connecting.
+    addresses = socket.getaddrinfo(host.encode("ascii" if host.isascii() else "idna"), port, type=socket.SOCK_STREAM)
+    # A name may have several addresses. Each gets a short attempt; then they share the remaining time.
+    attempts = [*addresses[:-1], *reversed(addresses)]
+    last_error = OSError("the host has no address")
+    for attempt, (family, socket_type, protocol, _, socket_address) in enumerate(attempts):
+        remaining_s = deadline.left_s()
+        connected = prepare(socket.socket(family, socket_type, protocol))
+        is_short = attempt < len(addresses) - 1
+        connected.settimeout(
+            min(ADDRESS_TIMEOUT_S, remaining_s) if is_short else remaining_s / (len(attempts) - attempt)
+        )
+        try:
+            connected.connect(socket_address)
+        except OSError as error:
+            connected.close()
+            last_error = error
+        else:
             return connected
-    except socket.gaierror as error:
-        message = f"No broker answers at {host}:{port}: unknown host"
-        raise Unreachable(message, "Check the host name: it is not in DNS or /etc/hosts.") from error
-    except TimeoutError as error:
-        last_error = last_error or error
-    raise Unreachable(f"No broker answers at {host}:{port}") from last_error
+    raise last_error
 
 
 def _start_tls(connected: "ssl.SSLSocket", address: Address, deadline: Deadline) -> None:

@@ -4,7 +4,7 @@ from contextlib import ExitStack
 from functools import partial
 from typing import NamedTuple
 
-from kcli.client.connection import Connection
+from kcli.client.connection import Connection, routes
 from kcli.command_line import second_cluster, suggestions
 from kcli.command_line.second_cluster import NamedCluster
 from kcli.commands.copy import plan
@@ -55,6 +55,8 @@ class CopyOptions(NamedTuple):
     to_context: str | None
     to_bootstrap_server: str | None
     to_config: str | None
+    to_proxy: str | None
+    to_connect_to: tuple[str, ...]
     create: bool
     schemas: bool
     keep_schema_ids: bool
@@ -110,7 +112,8 @@ def _target(typed: CopyOptions) -> NamedCluster | None:
     context = typed.to_context
     bootstrap = typed.to_bootstrap_server
     config = typed.to_config
-    target = second_cluster.named_cluster("to", "Target cluster: ", context, bootstrap, config)
+    route = routes.from_options(typed.to_proxy, typed.to_connect_to)
+    target = second_cluster.named_cluster("to", "Target cluster: ", context, bootstrap, config, route)
     if target is None:
         return None
     return target._replace(connection=target.connection._replace(configs={**DEFAULTS, **target.connection.configs}))

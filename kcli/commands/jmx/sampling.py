@@ -6,6 +6,7 @@ from kcli.brokers.plan import jmx as plan
 from kcli.client.admin import metrics_listener
 from kcli.client.admin.metrics_listener import Beans, NoMetrics
 from kcli.client.connection import Connection
+from kcli.client.connection.routes import Route
 from kcli.client.model import ConfigResource
 from kcli.clock import wall_clock_ms
 from kcli.command_line import options
@@ -34,9 +35,10 @@ def sample_metrics(
     wait: bool,
 ) -> int:
     address = _find_address(connection, node) if jmx_url is None else plan.parse_jmx_url(jmx_url)
+    route = connection.route
     names = object_name or (ALL_BEANS,)
     attribute_names = None if attributes is None else attributes.split(",")
-    beans = _wait_for_all(address, names) if wait else _query(address, names)
+    beans = _wait_for_all(route, address, names) if wait else _query(route, address, names)
     if not beans:
         raise Failure(f"No matched attributes for the queried objects [{', '.join(names)}].")
     values = render.attributes(beans, attribute_names)
@@ -53,7 +55,7 @@ def sample_metrics(
         if once:
             return SUCCESS
         time.sleep(reporting_interval / 1000)
-        values = render.attributes(_query(address, names), attribute_names)
+        values = render.attributes(_query(route, address, names), attribute_names)
 
 
 def _find_address(connection: Connection, node: int | None) -> plan.JmxAddress:
@@ -70,20 +72,20 @@ def _find_address(connection: Connection, node: int | None) -> plan.JmxAddress:
     return plan.metrics_address(broker, {config.name: config.value for config in configs})
 
 
-def _query(address: plan.JmxAddress, names: tuple[str, ...]) -> Beans:
+def _query(route: Route, address: plan.JmxAddress, names: tuple[str, ...]) -> Beans:
     try:
-        return metrics_listener.beans(address.host, address.port, names)
+        return metrics_listener.beans(route, address.host, address.port, names)
     except NoMetrics as e:
         raise Failure(f"{e.message}: only Java programs can read Apache Kafka's JMX metrics", plan.ALTERNATIVES) from e
 
 
-def _wait_for_all(address: plan.JmxAddress, names: tuple[str, ...]) -> Beans:
+def _wait_for_all(route: Route, address: plan.JmxAddress, names: tuple[str, ...]) -> Beans:
     """Query until every name matches an MBean, for at most WAIT_TIMEOUT_S."""
     polling = Polling(WAIT_TIMEOUT_S, RETRY_INTERVAL_S)
     while True:
         is_late = polling.has_timed_out()
         try:
-            beans_by_name = [_query(address, (name,)) for name in names]
+            beans_by_name = [_query(route, address, (name,)) for name in names]
             if all(beans_by_name) or is_late:
                 return [bean for beans in beans_by_name for bean in beans]
         except Unreachable:

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping
 
 from kcli.client.connection import Connection
+from kcli.client.connection.routes import GUIDE
 from kcli.client.model import Broker
 from kcli.doctor.model import (
     CRITICAL,
@@ -78,13 +79,14 @@ def _wrong_advertised_address(check: str, message: str, broker: Broker, snapshot
         facts["setting"] = f"advertised.listeners={snapshot.protocol}://{working_address}"
         advice = "Set {setting} in its server.properties and restart it. "
         advice += "Remote clients need an address that is reachable from their machines."
+        advice += f" Or add to kcli's commands: --connect-to {{address}}={working_address}"
         return Finding(check, CRITICAL, message, facts, advice)
     advice = "Start it. If it is already running, set advertised.listeners to an address that this machine can reach."
     if broker.host.startswith(LOOPBACK) and working_address and not working_address.startswith(LOOPBACK):
         advice = (
             "This is a loopback address. Set advertised.listeners in its server.properties to the broker's hostname."
         )
-    return Finding(check, CRITICAL, message, facts, advice)
+    return Finding(check, CRITICAL, message, facts, f"{advice} For --proxy and --connect-to, see {GUIDE}.")
 
 
 def authentication(snapshot: Snapshot) -> Iterator[Finding]:

@@ -10,10 +10,10 @@ from typing import Any
 
 import kafka
 
-from kcli.client.connection import Connection, sasl
+from kcli.client.connection import Connection, routes, sasl
 from kcli.client.pipeline import known_configs
 from kcli.client.pipeline.client_configs import LONG, UNSUPPORTED, TypedConfigs
-from kcli.client.transport.sockets import BUFFERS, ROUTES
+from kcli.client.transport.sockets import BUFFERS
 from kcli.errors import ConfigurationError
 from kcli_security import kerberos, oauthbearer, tls, token_sources
 from kcli_security.security_error import SecurityError
@@ -56,11 +56,13 @@ def consumer_arguments(connection: Connection, group: str | None) -> Arguments:
 
 def _arguments(connection: Connection, client_configs: Collection[str], defaults: Mapping[str, object]) -> Arguments:
     """Translate the configs in `client_configs` to kafka-python arguments. The command has warned about the rest."""
+    if route := connection.route.configs:
+        raise _unsupported(" and ".join(routes.OPTIONS[name] for name in route))
     configs = connection.configs
     names = {
         name: name.replace(".", "_")
         for name in sorted(configs.keys() - known_configs.NO_EFFECT - AT_DEFAULT)
-        if name == ROUTES or (name in client_configs and not name.startswith(CONNECTION_PREFIXES))
+        if name in client_configs and not name.startswith(CONNECTION_PREFIXES)
     }
     if unsupported := [name for name, keyword in names.items() if keyword not in defaults or name in OBJECT_CONFIGS]:
         raise _unsupported(", ".join(unsupported))

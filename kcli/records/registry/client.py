@@ -15,6 +15,7 @@ from urllib.parse import quote, urlencode
 from urllib.request import Request
 
 from kcli.client.connection.registry_configs import RegistryIdentity
+from kcli.errors import TunnelFailed
 from kcli.records.registry import LATEST, NOT_FOUND, RegistryError, RegistryUnreachable, Schema, SchemaVersion
 from kcli.records.registry.connection import USER_INFO, RegistryConnection
 from kcli.records.registry.subjects import DEFAULT_CONTEXT, context_of, qualified
@@ -248,9 +249,14 @@ class RegistryClient:
             try:
                 with Wait(f"the schema registry at {url}"):
                     response = http_exchange.send_request(
-                        request, self._connection.timeout_s, tls_context, MAX_RESPONSE_BYTES, self._connection.proxy
+                        request,
+                        self._connection.timeout_s,
+                        tls_context,
+                        MAX_RESPONSE_BYTES,
+                        proxy=self._connection.proxy,
+                        connect=self._connection.connector(url),
                     )
-            except http_exchange.RequestFailed as error:
+            except (http_exchange.RequestFailed, TunnelFailed) as error:
                 route = f" through the proxy {self._connection.proxy}" if self._connection.proxy else ""
                 problems.append(f"{url} cannot be reached{route}: {error}")
             else:

@@ -11,9 +11,14 @@ from collections.abc import Callable, Mapping
 from urllib.parse import unquote, urlsplit
 
 from kcli.client.connection import librdkafka, registry_configs
+from kcli.client.connection.registry_addresses import address_of
 from kcli.client.connection.registry_configs import PREFIX, URL
+from kcli.client.connection.routes import Route
+from kcli.client.transport import sockets
+from kcli.client.transport.deadlines import Deadline
 from kcli.errors import ConfigurationError
 from kcli_security import jaas, tls, token_sources
+from kcli_security.http_exchange import Connect
 from kcli_security.security_error import SecurityError
 
 BASIC_SOURCE = "basic.auth.credentials.source"
@@ -57,6 +62,7 @@ class RegistryConnection:
         self.urls = tuple(map(registry_configs.without_credentials, typed_urls))
         self.timeout_s = self._timeout_s()
         self.proxy = self._proxy()
+        self._route = Route(configs)
         try:
             self._authorization = self._bearer() or self._basic(typed_urls[0])
         except SecurityError as error:
@@ -69,6 +75,12 @@ class RegistryConnection:
             return {**headers, "Authorization": self._authorization()} if self._authorization else headers
         except SecurityError as error:
             raise _as_setup(error) from error
+
+    def connector(self, url: str) -> Connect | None:
+        """Return the function that opens sockets along the cluster's route; None if that does not affect `url`."""
+        if self._route.is_direct(address_of(url)):
+            return None
+        return lambda address, timeout_s: sockets.connect(self._route, address, Deadline(timeout_s))
 
     def tls_context(self) -> ssl.SSLContext:
         """The TLS context that the registry's own ssl configs describe. Raises ConfigurationError."""

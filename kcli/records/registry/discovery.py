@@ -143,7 +143,7 @@ def _local_registry(connection: Connection, brokers: Sequence[_LocalBroker]) -> 
     The client gets no credentials, since any in the client configs are meant for another registry.
     """
     urls = [_url(broker.configs[LISTENER], broker.host) for broker in brokers if LISTENER in broker.configs]
-    return _client(connection, {URL: ",".join(urls)}) if urls else None
+    return _client(connection, {URL: ",".join(urls), **connection.route.configs}) if urls else None
 
 
 def _directory_of_clone(brokers: Sequence[_LocalBroker]) -> str | None:

@@ -41,6 +41,7 @@ from unittest import mock
 from kcli import cli
 from kcli.client.admin import PAGE
 from kcli.client.connection import Connection
+from kcli.client.connection.routes import DIRECT
 from kcli.client.model import (
     INTERNAL_TOPICS,
     ZERO_ID,
@@ -99,6 +100,8 @@ class World(
     TelemetryWorld,
 ):
     """kcli.client.admin.Admin, in memory."""
+
+    route = DIRECT
 
     def __init__(self) -> None:
         Moving.__init__(self)

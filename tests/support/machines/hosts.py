@@ -178,10 +178,15 @@ def _within(host: Host) -> list[str]:
 
 def need_privileges() -> None:
     """Skip the test if this machine cannot simulate hosts."""
-    if os.getuid() != 0 or not sys.platform.startswith("linux"):
-        pytest.skip("simulated hosts need root on Linux")
     if TOP[1:] in {"tmp", "usr", "var", "run", "root"}:
         pytest.skip(f"simulated hosts have their own {TOP}, so the sources must not be there")
+    need_namespaces()
+
+
+def need_namespaces() -> None:
+    """Skip the test if this machine cannot run an ssh server in a network namespace."""
+    if os.getuid() != 0 or not sys.platform.startswith("linux"):
+        pytest.skip("simulated hosts need root on Linux")
     if not os.path.exists(SSHD):
         pytest.skip(f"simulated hosts need {SSHD}: apt-get install openssh-server")
     try:

@@ -5,10 +5,10 @@ from collections.abc import Sequence
 
 import click
 
-from kcli.client.connection import contexts
+from kcli.client.connection import contexts, routes
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import CLONE_STATE, LocalCluster
-from kcli.command_line import argparse4j, options
+from kcli.command_line import argparse4j, options, second_cluster
 from kcli.command_line.common_options import EXPLAIN_HELP
 from kcli.command_line.connecting import Body
 from kcli.commands.cluster import cluster_directory
@@ -36,6 +36,7 @@ _source_options = options.together(
         "--from-bootstrap-server", metavar="HOST:PORT,...", help="Clone from these brokers instead of a context."
     ),
     click.option("--from-config", metavar="FILE", help="Client properties for the source, such as its credentials."),
+    second_cluster.route_options("from", "source"),
 )
 _selection_options = options.together(
     click.option(
@@ -91,6 +92,8 @@ def _with_request(body: Body) -> Body:
         from_context: str | None,
         from_bootstrap_server: str | None,
         from_config: str | None,
+        from_proxy: str | None,
+        from_connect_to: tuple[str, ...],
         until: str | None,
         until_offset: int | None,
         max_size: str | None,
@@ -106,6 +109,9 @@ def _with_request(body: Body) -> Body:
         **others: object,
     ) -> object:
         origin = _origin(from_context, from_bootstrap_server, from_config)
+        routes.require_storable(routes.from_options(from_proxy, from_connect_to), "--from-config")
+        if from_proxy or from_connect_to:
+            origin = (origin or Origin())._replace(proxy=from_proxy, connect_to=from_connect_to)
         request = Request(
             origin=origin,
             topics=_names("--topic", [name for names in topic for name in names.split(",")]),

@@ -38,11 +38,13 @@ NO_COMPACTION = {"min.compaction.lag.ms": FOREVER_MS, "max.compaction.lag.ms": F
 
 
 class Origin(NamedTuple):
-    """The options that specify the source cluster: a context, bootstrap servers, or a client config file."""
+    """The options that specify the source cluster: a context, bootstrap servers, or a config file; and its route."""
 
     context: str | None = None
     bootstrap: str | None = None
     config: str | None = None
+    proxy: str | None = None
+    connect_to: tuple[str, ...] = ()
 
 
 class ClonedPartition(NamedTuple):

@@ -81,10 +81,12 @@ def _clone_and_connection(cluster: LocalCluster, request: Request) -> tuple[Clon
         raise Failure(f"The cluster in {cluster.path} is not a clone.", advice)
     if origin.context is None and origin.bootstrap is None and not _has_address(origin.config):
         if clone is None:
-            raise ConfigurationError(
-                f"{origin.config} has no {target.BOOTSTRAP}", "Add --from-bootstrap-server HOST:PORT."
+            problem = (
+                f"{origin.config} has no {target.BOOTSTRAP}" if origin.config else "No source cluster was specified."
             )
-        origin = clone.origin._replace(config=origin.config)  # only the credentials are new
+            raise ConfigurationError(problem, "Add --from-bootstrap-server HOST:PORT.")
+        # Only the credentials or the route are new.
+        origin = clone.origin._replace(**{name: value for name, value in origin._asdict().items() if value})
     if clone is None and not request.topics and not request.groups:
         raise Failure("No topic or group was selected.", "Add --topic NAME, or --group NAME for the topics of a group.")
     clone = clone or Clone(origin, None, request.isolation_level or plan.READ_COMMITTED)
@@ -92,6 +94,7 @@ def _clone_and_connection(cluster: LocalCluster, request: Request) -> tuple[Clon
         raise Failure(f"This clone uses the isolation level {clone.isolation_level}.", "Create another one with --dir.")
     if origin.context is not None:
         connecting.choose_context(origin.context)
+    connecting.choose_route(origin.proxy, origin.connect_to)
     connection = connecting.connect_to(origin.bootstrap, origin.config)
     connection = connection._replace(configs={**connection.configs, "check.crcs": "true"})
     groups = tuple(dict.fromkeys((*clone.groups, *request.groups)))
@@ -108,7 +111,7 @@ def _absolute_origin(origin: Origin) -> Origin:
     config = origin.config and os.path.abspath(origin.config)
     words = target.options(origin.bootstrap, config, (), origin.context)
     values = dict(zip(words[::2], words[1::2], strict=True))
-    return Origin(values.get("--context"), values.get("--bootstrap-server"), config)
+    return origin._replace(context=values.get("--context"), bootstrap=values.get("--bootstrap-server"), config=config)
 
 
 def _check_source(cluster: LocalCluster, clone: Clone, admin: Admin) -> Clone:

@@ -39,7 +39,13 @@ def load(cluster: LocalCluster) -> Clone | None:
         for name, topic in data["topics"].items()
     }
     return Clone(
-        origin=Origin(source["context"], source["bootstrapServer"], source["commandConfig"]),
+        origin=Origin(
+            source["context"],
+            source["bootstrapServer"],
+            source["commandConfig"],
+            source.get("proxy"),
+            tuple(source.get("connectTo", ())),
+        ),
         cluster_id=source["clusterId"],
         isolation_level=data["isolationLevel"],
         topics=topics,
@@ -54,6 +60,7 @@ def _is_newer(data: object) -> bool:
 
 def save(cluster: LocalCluster, clone: Clone) -> None:
     """Write the state of a clone into its cluster's directory. Raises Failure."""
+    route = {"proxy": clone.origin.proxy, "connectTo": clone.origin.connect_to}
     data = {
         "version": VERSION,
         "source": {
@@ -61,6 +68,7 @@ def save(cluster: LocalCluster, clone: Clone) -> None:
             "bootstrapServer": clone.origin.bootstrap,
             "commandConfig": clone.origin.config,
             "clusterId": clone.cluster_id,
+            **{name: value for name, value in route.items() if value},
         },
         "isolationLevel": clone.isolation_level,
         "groups": clone.groups,

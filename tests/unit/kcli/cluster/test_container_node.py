@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from kcli.client.transport.sockets import ROUTES
+from kcli.client.connection.routes import CONNECT_TO
 from kcli.cluster import container_node, processes
 from kcli.cluster.own_client import own_connection
 from kcli.errors import Failure
@@ -32,12 +32,15 @@ def test_container_node_is_reached_through_its_inter_broker_listener() -> None:
             "listener.security.protocol.map": "BROKER:PLAINTEXT, PLAINTEXT:PLAINTEXT",
         }
     )
-    assert (connection.bootstrap, connection.configs[ROUTES]) == ((("localhost", 9092),), "kafka:9092=localhost:9092")
+    assert (connection.bootstrap, connection.configs[CONNECT_TO]) == (
+        (("localhost", 9092),),
+        "kafka:9092=localhost:9092",
+    )
 
 
 def test_advertised_port_of_a_container_is_routed_to_its_internal_listener_port() -> None:
     connection = connection_to({"listeners": "PLAINTEXT://:9092", "advertised.listeners": "PLAINTEXT://[::1]:32771"})
-    assert connection.configs[ROUTES] == "::1:32771=localhost:9092"
+    assert connection.configs[CONNECT_TO] == "::1:32771=localhost:9092"
 
 
 def test_a_node_without_a_plaintext_listener_says_what_it_needs() -> None:

@@ -7,6 +7,7 @@ import pytest
 
 from kcli.client.admin import metrics_listener
 from kcli.client.admin.blocking_connection import BlockingConnection, Ports
+from kcli.client.connection.routes import DIRECT
 from kcli.client.pipeline.handshake import open_connection
 from kcli.client.transport import sockets
 from kcli.client.transport.deadlines import in_seconds
@@ -42,7 +43,7 @@ def administer(port: int) -> object:
 
 
 def read_metrics(port: int) -> object:
-    return metrics_listener.samples("127.0.0.1", port, ("kafka",), TIMEOUT_S)
+    return metrics_listener.samples(DIRECT, "127.0.0.1", port, ("kafka",), TIMEOUT_S)
 
 
 @pytest.mark.parametrize(

@@ -49,7 +49,8 @@ def test_unresolvable_advertised_host_suggests_the_working_address() -> None:
     assert findings("names", addresses=HERE, cluster=ONE, contact_problems=away) == [
         "critical: Broker 1 advertises kafka:9092, but that hostname does not resolve on this machine.",
         "Set advertised.listeners=PLAINTEXT://localhost:29092 in its server.properties and restart it. "
-        "Remote clients need an address that is reachable from their machines.",
+        "Remote clients need an address that is reachable from their machines. "
+        "Or add to kcli's commands: --connect-to kafka:9092=localhost:29092",
     ]
     assert findings("listeners", addresses=HERE, cluster=ONE, contact_problems=away) == []
 
@@ -58,7 +59,8 @@ def test_a_broker_must_not_advertise_localhost_to_other_machines() -> None:
     away = {2: ConnectionProblem(NO_RESPONSE, "refused")}
     assert findings("listeners", addresses={"kafka1:9092": None}, cluster=TWO, contact_problems=away) == [
         "critical: Broker 2 advertises localhost:9093, but does not respond there.",
-        "This is a loopback address. Set advertised.listeners in its server.properties to the broker's hostname.",
+        "This is a loopback address. Set advertised.listeners in its server.properties to the broker's hostname. "
+        "For --proxy and --connect-to, see docs/guides/connecting.md, 'Tunnels'.",
     ]
 
 

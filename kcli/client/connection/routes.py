@@ -1,0 +1,112 @@
+"""Where the socket for an address goes: to another address (--connect-to), and through a SOCKS5 proxy (--proxy).
+
+Both options become client configs, so they reach every client and process that gets the cluster's other configs.
+`transport/sockets.py` follows the route.
+"""
+
+import re
+from collections.abc import Iterable, Mapping
+
+from kcli.errors import ConfigurationError
+
+Address = tuple[str, int]
+
+PROXY = "kcli.proxy"
+CONNECT_TO = "kcli.routes"  # ADVERTISED_HOST:PORT=HOST:PORT,...
+OPTIONS = {PROXY: "--proxy", CONNECT_TO: "--connect-to"}
+GUIDE = "docs/guides/connecting.md, 'Tunnels'"
+SOCKS_PORT = 1080
+MAX_PORT = 65535
+_HOST = r"\[[0-9a-fA-F:.]+\]|[\w.-]+"
+# In curl, socks5h means that the proxy resolves names. Here it always does.
+_PROXY_URL = rf"(?i:socks5h?)://(?:([^/:@]+):([^/]+)@)?({_HOST})(?::([0-9]{{1,5}}))?/?"
+_ADDRESS = rf"({_HOST}|[0-9a-fA-F.]*:[0-9a-fA-F.]*:[0-9a-fA-F:.]*):([0-9]{{1,5}})"
+
+
+class Proxy:
+    """A SOCKS5 proxy. The user name and the password are percent-encoded. Raises ConfigurationError."""
+
+    def __init__(self, url: str) -> None:
+        match = re.fullmatch(_PROXY_URL, url.strip())
+        if not match or not 0 < int(match[4] or SOCKS_PORT) <= MAX_PORT:
+            # The URL is not repeated: if it is malformed, its password cannot be found and hidden.
+            raise ConfigurationError(
+                "The proxy is not a valid SOCKS5 URL",
+                "Write --proxy as socks5://[USER:PASSWORD@]HOST:PORT, with special characters percent-encoded.",
+            )
+        self.user: str | None = match[1]
+        self.password: str | None = match[2]
+        self.address: Address = match[3].strip("[]"), int(match[4] or SOCKS_PORT)
+
+
+class Route:
+    """The route that client configs specify. Raises ConfigurationError."""
+
+    def __init__(self, configs: Mapping[str, str]) -> None:
+        self.configs = {name: configs[name] for name in OPTIONS if name in configs}
+        self.proxy = Proxy(configs[PROXY]) if PROXY in configs else None
+        self._destinations = dict(map(_parse_rule, configs[CONNECT_TO].split(","))) if CONNECT_TO in configs else {}
+
+    @property
+    def options(self) -> tuple[str, ...]:
+        return tuple(word for name, value in self.configs.items() for word in (OPTIONS[name], value))
+
+    def destination(self, address: Address) -> Address:
+        """The address to which this machine, or else the proxy, connects."""
+        return self._destinations.get((address[0].lower(), address[1]), address)
+
+    def is_direct(self, address: Address) -> bool:
+        return self.proxy is None and self.destination(address) == address
+
+    def server_name(self, address: Address) -> str:
+        """The name that TLS and Kerberos verify: the advertised one, even if `address` is the near end of a tunnel."""
+        names = {host for (host, _), destination in self._destinations.items() if destination == address}
+        return names.pop() if len(names) == 1 and self.destination(address) == address else address[0]
+
+    def describe(self, address: Address) -> str:
+        """Format an address for a message, with its destination if that differs."""
+        destination = self.destination(address)
+        via = "" if destination == address else f" (via {format_address(destination)})"
+        return f"{address[0]}:{address[1]}{via}"
+
+
+DIRECT = Route({})
+
+
+def from_options(proxy: str | None, connect_to: Iterable[str]) -> Route:
+    """The route that the values of --proxy and --connect-to specify. Raises ConfigurationError."""
+    configs = {} if proxy is None else {PROXY: proxy}
+    rules = [*connect_to]
+    return Route({**configs, CONNECT_TO: ",".join(rules)} if rules else configs)
+
+
+def override(base: Mapping[str, str], overrides: Mapping[str, str]) -> dict[str, str]:
+    """Merge configs. The rules of --connect-to add up; for one address, the later rule applies."""
+    merged = {**base, **overrides}
+    if CONNECT_TO in base and CONNECT_TO in overrides:
+        merged[CONNECT_TO] = f"{base[CONNECT_TO]},{overrides[CONNECT_TO]}"
+    return merged
+
+
+def require_storable(route: Route, config_option: str) -> None:
+    """Raise ConfigurationError if a route that is to be saved has a password."""
+    if route.proxy and route.proxy.password:
+        raise ConfigurationError(
+            "The proxy's URL contains a password, which kcli does not store",
+            f"Put {PROXY}=socks5://USER:PASSWORD@HOST:PORT in the {config_option} file.",
+        )
+
+
+def format_address(address: Address) -> str:
+    host, port = address
+    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+
+
+def _parse_rule(text: str) -> tuple[Address, Address]:
+    match = re.fullmatch(f"{_ADDRESS}={_ADDRESS}", text.strip())
+    if not match or not all(0 < int(port) <= MAX_PORT for port in (match[2], match[4])):
+        raise ConfigurationError(
+            f"Invalid value of --connect-to: '{text.rpartition('@')[2]}'",
+            "Write the advertised address, then the reachable one: kafka:9092=localhost:19092",
+        )
+    return (match[1].strip("[]").lower(), int(match[2])), (match[3].strip("[]"), int(match[4]))

@@ -1,0 +1,41 @@
+"""The syntax of --proxy and --connect-to."""
+
+import pytest
+
+from kcli.client.connection import routes, target
+from kcli.errors import ConfigurationError
+
+
+@pytest.mark.parametrize(
+    ("url", "parts"),
+    [
+        ("socks5://bastion", (("bastion", 1080), None, None)),
+        ("socks5h://ann:p@ss:1@[::1]:9/", (("::1", 9), "ann", "p@ss:1")),
+    ],
+)
+def test_a_proxy_url_has_an_address_and_credentials(url, parts):
+    proxy = routes.Proxy(url)
+    assert (proxy.address, proxy.user, proxy.password) == parts
+
+
+@pytest.mark.parametrize("url", ["", "http://h:1", "ann:hunter@h:1", "socks5://ann:hunter/2@h:1", "socks5://h:65536"])
+def test_an_invalid_proxy_url_is_not_repeated(url):
+    with pytest.raises(ConfigurationError) as rejected:
+        routes.Proxy(url)
+    assert rejected.value.message == "The proxy is not a valid SOCKS5 URL"
+
+
+@pytest.mark.parametrize("rule", ["", "a:1", "a=b", "a:1:b:2", "a:1=b:0", "a:1=b:2=c:3"])
+def test_a_rule_needs_two_addresses(rule):
+    with pytest.raises(ConfigurationError, match="Invalid value of --connect-to"):
+        routes.from_options(None, [rule])
+
+
+def test_rules_add_up_and_are_not_chained():
+    typed = routes.from_options(None, ["B:2=[::1]:4"])
+    route = target.connection("a:1", None, ["kcli.routes=a:1=b:2,b:2=c:3"], None, typed).route
+    assert [*map(route.destination, [("A", 1), ("b", 2), ("b", 3)])] == [("b", 2), ("::1", 4), ("b", 3)]
+
+
+def test_localhost_behind_a_proxy_is_not_this_machine():
+    assert target.connection("localhost:9092", None, ["kcli.proxy=socks5://bastion"]).direct_bootstrap == ()
