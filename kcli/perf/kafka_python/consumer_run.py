@@ -1,6 +1,7 @@
 """A measured run of kafka-python's consumer."""
 
 import re
+import time
 from collections import Counter
 from collections.abc import Mapping
 from itertools import chain
@@ -67,13 +68,14 @@ class _Consumer(ConsumerRebalanceListener):  # type: ignore[misc]
 
     def prepare(self, wait_ms: float) -> None:
         """Poll, since nothing else lets kafka-python join, and put back the records that this returns."""
-        for partition, records in self._consumer.poll(timeout_ms=wait_ms).items():
+        fetched = self._consumer.poll(timeout_ms=wait_ms)
+        for partition, records in fetched.items():
             self._consumer.seek(partition, records[0].offset)
-            self._consumer.pause(partition)
+        if fetched:  # after pause() and resume(), kafka-python 3.0 may never return to a partition
+            time.sleep(wait_ms / 1000)
 
     def poll(self, wait_ms: float, missing_records: int) -> Poll:
         with errors_as_failures():
-            self._consumer.resume(*self._consumer.paused())
             records = [*chain.from_iterable(self._consumer.poll(timeout_ms=wait_ms).values())]
         size = sum(len(record.key or b"") + len(record.value or b"") for record in records)
         timestamps = [record.timestamp for record in records] if self._task.measures_end_to_end else []
