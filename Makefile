@@ -127,6 +127,6 @@ browser: $(READY)      ; $(BIN)/pytest tests/browser --timeout 600 $(if $(KAFKA)
 hosts: $(READY)        ; $(BIN)/pytest tests/hosts
 containers: $(READY)   ; $(BIN)/pytest tests/containers
 bench: $(READY)        ; $(BIN)/python -m benchmarks $(BENCH)
-bench-page: $(READY) compiled ; $(BIN)/python -m benchmarks.page $(BENCH)
+bench-page: $(READY)   ; $(BIN)/python -m benchmarks.page $(BENCH)
 cluster: $(READY)      ; $(BIN)/kcli cluster up --brokers $(or $(BROKERS),1)
 rewrite: $(READY)      ; $(BIN)/pytest tests/golden tests/test_reference.py --rewrite && git diff --stat

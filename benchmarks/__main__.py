@@ -1,44 +1,43 @@
 """python -m benchmarks: kcli and our broker beside Apache Kafka's tools and broker, on this machine, in turn.
 
 Prints medians and ratios (above 1: we are faster or smaller; in brackets the worst and the best round's), and asserts
-nothing. It runs the parts of docs/performance.md, unless `--only` names a group of parts (`--only cluster`) or one part
-(`--only cluster-gaps`).
+nothing.
 """
 
 import argparse
+import subprocess
 import sys
 
 from benchmarks import librdkafka, parts
-from benchmarks.measures import calibration, machine
+from benchmarks.measures import machine
 from benchmarks.parts import say
 from tests.support.apache_kafka import kafka
 
-GROUPS = {name.partition("-")[0] for name in parts.ALL}
+SMOKE_SCALE = 0.01
+# The programs of this package that are not parts of the page, at their smallest size.
+SMOKE_PROGRAMS = (f"fast_paths --rounds 1 --scale {SMOKE_SCALE}", "score_plans --seeds 1")
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m benchmarks", description=__doc__)
     parts.add_options(parser)
-    choices = sorted(GROUPS | set(parts.ALL))
-    parser.add_argument("--only", choices=choices, action="append", metavar="PART", help=", ".join(choices))
+    parser.add_argument("--smoke", action="store_true", help="Run everything that is installed, at its smallest size.")
     options = parser.parse_args()
-    selected = set(options.only or ())
-    names = [name for name in parts.ALL if {name, name.partition("-")[0]} & selected] or parts.OF_THE_PAGE
-    try:
-        kafka.libs()
-    except kafka.Unavailable as error:
-        say(str(error))
-        return 1
-    say(f"{machine()}; CRC-32C {calibration():.1f} GB/s. Medians of {options.rounds} rounds, scale {options.scale:g}.")
-    say(f"{'':52}  {'kcli':>10} {'other':>10}        ratio  (rounds)      memory, MB")
-    exit_code = 0
-    for name in names:
+    rounds, scale = (1, SMOKE_SCALE) if options.smoke else (options.rounds, options.scale)
+    say(f"{machine()}. Medians at scale {scale:g}.")
+    say(f"{'':52}  {'kcli':>10} {'other':>10}        ratio  (rounds)")
+    has_skipped = False
+    for name in options.only or parts.PARTS:
         try:
-            parts.measure(name, options.rounds, options.scale, options.directory)
-        except librdkafka.Unavailable as error:
+            if parts.PARTS[name].needs_kafka:
+                kafka.libs()
+            list(parts.measure(name, rounds, scale, options.directory))
+        except (kafka.Unavailable, librdkafka.Unavailable) as error:
             say(f"{name} was not measured: {error}")
-            exit_code = 1
-    return exit_code
+            has_skipped = True
+    for program in SMOKE_PROGRAMS if options.smoke else ():
+        subprocess.run([sys.executable, "-m", *f"benchmarks.{program}".split()], check=True)
+    return 1 if has_skipped and not options.smoke else 0
 
 
 if __name__ == "__main__":

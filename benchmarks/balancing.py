@@ -1,9 +1,9 @@
-"""python -m benchmarks --only balance: the planning time and plan quality for synthetic clusters.
+"""The planning time and plan quality for synthetic clusters.
 
 Kafka has no such planner, so the rows have no comparison.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from time import process_time
 
 from benchmarks.bench import Bench, Row, Table
@@ -18,23 +18,12 @@ CLUSTERS = {
     "Expansion from 54 to 60 brokers": {"partitions": 50_000, "brokers": 60, "empty_brokers": 6},
 }
 
-# Four times the largest of CLUSTERS, to show how the time grows.
-HUGE_CLUSTERS = {"Expansion from 54 to 60 brokers": {"partitions": 200_000, "brokers": 60, "empty_brokers": 6}}
-
 # Larger clusters are planned once: that takes long, and varies little.
 MAX_REPEATED_PARTITIONS = 10_000
 
 
 def plans(bench: Bench) -> Iterator[Row]:
-    yield from _plans(bench, CLUSTERS)
-
-
-def huge_plans(bench: Bench) -> Iterator[Row]:
-    yield from _plans(bench, HUGE_CLUSTERS)
-
-
-def _plans(bench: Bench, clusters: Mapping[str, dict[str, float]]) -> Iterator[Row]:
-    for name, shape in clusters.items():
+    for name, shape in CLUSTERS.items():
         partitions = max(1_000, round(shape["partitions"] * bench.scale))
         goal = MIXED_DISKS_GOAL if "large_disks" in shape else GOAL
         seconds, shares, misses = [], [], {}

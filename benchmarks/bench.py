@@ -11,14 +11,15 @@ from pathlib import Path
 from statistics import median
 from typing import NamedTuple, TypeVar
 
-from benchmarks.measures import Ran, level
+from benchmarks.measures import level
 from benchmarks.stock import StockKafka
 from tests.support.servers.broker import Broker
 from tests.support.servers.nodes import Node
 
 K = TypeVar("K")
 T = TypeVar("T")
-AT_ONCE = {"log.segment.delete.delay.ms": "1000"}  # the data of one round is deleted before the next round
+# The data of one round is deleted before the next round.
+QUICK_DELETION = {"log.segment.delete.delay.ms": "100", "log.initial.task.delay.ms": "100"}
 Figures = tuple[Sequence[float], Sequence[float]]  # ours and Kafka's, one value per round
 
 
@@ -35,11 +36,11 @@ class Table(StrEnum):
         table.columns = columns
         return table
 
+    TOOLS = "tools", "Tools, with the same broker", "kcli", "Apache Kafka"
+    PERF_TESTS = "perf_tests", "Performance tests, with the same broker", "kcli", "Apache Kafka"
+    TOOL_CPU = "tool_cpu", "Tool CPU time per record", "kcli", "Apache Kafka"
     BROKER = "broker", "Brokers, with the same client", "kcli", "Apache Kafka"
     BROKER_CPU = "broker_cpu", "Broker CPU time per producer flush", "kcli", "Apache Kafka"
-    TOOLS = "tools", "Tools, with the same broker", "kcli", "Apache Kafka"
-    PRODUCERS = "producers", "producer-perf-test and other tools, with the same broker", "kcli", "Other tool"
-    TOOL_CPU = "tool_cpu", "Tool CPU time per record", "kcli", "Apache Kafka"
     LIBRDKAFKA = "librdkafka", "Tools and librdkafka, with the same broker", "kcli", "librdkafka"
     SQL = "sql", "SQL on a topic, and DuckDB on a file", "kcli sql", "DuckDB"
     PLANNER = "planner", "The reassignment planner"
@@ -49,25 +50,17 @@ class Row(NamedTuple):
     """One line of the results, with a figure for each round.
 
     more_is_better  it is a throughput, and not a time or a size
-    table           where docs/performance.md shows it, if at all
+    table           where docs/performance.md shows it
     headline        its label in the README, if it is shown there
-    compiled        the figures of the compiled build, if it was measured
     """
 
     what: str
     unit: str
     figures: Figures  # Kafka's series is empty if Kafka has no equivalent
     more_is_better: bool = False
-    memory: Figures | None = None  # in MB, where it is meaningful
     note: str = ""
     table: Table | None = None
     headline: str = ""
-    compiled: Sequence[float] = ()
-
-    @property
-    def of_compiled_build(self) -> "Row":
-        """The same comparison for the compiled build."""
-        return self._replace(figures=(self.compiled, self.figures[1]), compiled=())
 
     @property
     def ratio(self) -> float:
@@ -87,15 +80,12 @@ class Row(NamedTuple):
     def __str__(self) -> str:
         ours, theirs = self.figures
         start = f"{self.what:52}  {median(ours):10.2f} "
-        memory = "  {:6.0f} {:6.0f}".format(*map(median, self.memory)) if self.memory else ""
         note = f"  {self.note}" if self.note else ""
         if not theirs:
             return f"{start}{'-':>10} {self.unit}{note}"
         low, high = self.spread
         spread = f"({low:.1f}..{high:.1f})"
-        if self.compiled:
-            note = f"  compiled: {median(self.compiled):.2f} {self.unit}, {self.of_compiled_build.ratio:.2f}x{note}"
-        return f"{start}{median(theirs):10.2f} {self.unit:4} {self.ratio:6.2f}x {spread:14}{memory}{note}".rstrip()
+        return f"{start}{median(theirs):10.2f} {self.unit:4} {self.ratio:6.2f}x {spread:14}{note}".rstrip()
 
 
 def in_turn(
@@ -120,28 +110,20 @@ def in_turns(rounds: int, sides: Mapping[K, Callable[[], T]], *, written: int = 
     return runs
 
 
-def each(runs: tuple[Sequence[T], Sequence[T]], pick: Callable[[T], float]) -> Figures:
+def figures_of(runs: tuple[Sequence[T], Sequence[T]], pick: Callable[[T], float]) -> Figures:
     """Return one figure from each run of both sides."""
     ours, theirs = runs
     return [pick(run) for run in ours], [pick(run) for run in theirs]
-
-
-def processes(what: str, runs: tuple[Sequence[Ran], Sequence[Ran]]) -> Row:
-    """Return a row with the duration and the peak memory of whole processes."""
-    return Row(what, "s", each(runs, lambda run: run.seconds), False, each(runs, lambda run: run.peak_mb))
-
-
-def rates(what: str, size_mb: float, runs: tuple[Sequence[Ran], Sequence[Ran]]) -> Row:
-    """Return a row with the throughput for `size_mb`, and the peak memory."""
-    speeds, memory = each(runs, lambda run: size_mb / run.seconds), each(runs, lambda run: run.peak_mb)
-    return Row(what, "MB/s", speeds, True, memory)
 
 
 class Bench:
     """The context of a benchmark section: its directory, its scale, and a lazily started node of each system."""
 
     def __init__(self, stack: ExitStack, directory: Path, rounds: int, scale: float) -> None:
-        self.rounds, self.scale, self.directory, self.stack = rounds, scale, directory, stack
+        self.rounds = rounds
+        self.scale = scale
+        self.directory = directory
+        self.stack = stack
         self._nodes: dict[type[Node], Node] = {}
 
     def records(self, count: int) -> int:
@@ -156,14 +138,9 @@ class Bench:
     def theirs(self) -> Node:
         return self._node(StockKafka)
 
-    def both(self, do: Callable[[Node], T], *, written: int = 0) -> tuple[list[T], list[T]]:
-        """Call `do` with our node and with Kafka's, alternately (see `in_turn`)."""
-        ours, theirs = self.ours, self.theirs
-        return in_turn(self.rounds, lambda: do(ours), lambda: do(theirs), written=written)
-
     def _node(self, kind: type[Node]) -> Node:
         if kind not in self._nodes:
-            self._nodes[kind] = self.stack.enter_context(kind(self.directory / kind.__name__, AT_ONCE))
+            self._nodes[kind] = self.stack.enter_context(kind(self.directory / kind.__name__, QUICK_DELETION))
         return self._nodes[kind]
 
 

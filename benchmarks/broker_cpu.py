@@ -1,17 +1,13 @@
 """The CPU time of warm brokers under application loads. All brokers get the same requests from Kafka's Java clients."""
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from functools import partial
 from typing import NamedTuple
 
 from benchmarks.applications import Applications, Load
 from benchmarks.bench import Bench, Row, Table
-from benchmarks.builds import COMPILED_KCLI, CompiledBroker
 from benchmarks.cpu_time import CpuTime, Side, compare, measuring
-from benchmarks.stock import StockKafka
-from benchmarks.trio import Trio
-from tests.support.servers.broker import Broker
 from tests.support.servers.nodes import Node
 from tests.support.workloads.clients import create_topic
 
@@ -26,7 +22,7 @@ class Case(NamedTuple):
     flushes: int
 
 
-ONE_BROKER = [
+CASES = [
     Case("70 records without keys, 1 partition", Load(partitions=1, records=70, keys=0), flushes=3_000),
     Case("100 keyed records, 12 partitions", Load(partitions=12, records=100), flushes=1_500),
     Case("100 keyed records, 100 partitions", Load(partitions=100, records=100), flushes=500),
@@ -41,59 +37,24 @@ ONE_BROKER = [
         flushes=150,
     ),
 ]
-THREE_BROKERS = [
-    Case("100 keyed records, 12 partitions", Load(partitions=12, records=100), flushes=300),
-    Case("100 keyed records, 100 partitions", Load(partitions=100, records=100), flushes=120),
-]
 
 
-def single(bench: Bench) -> Iterator[Row]:
-    brokers = {side: bench.stack.enter_context(kind(bench.directory / side.name)) for side, kind in _kinds().items()}
-    yield from _rows(bench, "1 broker", brokers, ONE_BROKER)
-
-
-def cluster(bench: Bench) -> Iterator[Row]:
-    trios = {
-        side: bench.stack.enter_context(Trio(kind, bench.directory / side.name)) for side, kind in _kinds().items()
-    }
-    yield from _rows(bench, "3 brokers", trios, THREE_BROKERS)
-
-
-def _kinds() -> dict[Side, type[Node]]:
-    compiled = {Side.COMPILED_BUILD: CompiledBroker} if COMPILED_KCLI.exists() else {}
-    return {Side.DEFAULT_BUILD: Broker, **compiled, Side.KAFKA: StockKafka}
-
-
-def _rows(bench: Bench, size: str, clusters: Mapping[Side, Node | Trio], cases: Sequence[Case]) -> Iterator[Row]:
+def brokers(bench: Bench) -> Iterator[Row]:
     applications = Applications(bench)
-    for case in cases:
-        flushes = max(MIN_FLUSHES, int(case.flushes * bench.scale))
+    for name, load, full_flushes in CASES:
+        flushes = max(MIN_FLUSHES, int(full_flushes * bench.scale))
         with ExitStack() as stack:
             sides = {}
-            for side, brokers in clusters.items():
-                topic = _create_topic(brokers, case.load)
-                produce = stack.enter_context(applications.running(brokers.bootstrap, topic, case.load, flushes))
-                sides[side] = partial(_cpu_time, _nodes(brokers), produce)
-            row = compare(bench, f"{size}, {case.name}", Table.BROKER_CPU, sides, units=flushes)
+            for side, node in {Side.KCLI: bench.ours, Side.KAFKA: bench.theirs}.items():
+                # The topic is not deleted, as that would add work to the next row.
+                topic = create_topic(node.bootstrap, partitions=load.partitions, cleanup_policy=load.cleanup_policy)
+                produce = stack.enter_context(applications.running(node.bootstrap, topic, load, flushes))
+                sides[side] = partial(_cpu_time, node, produce)
+            row = compare(bench, name, Table.BROKER_CPU, sides, units=flushes)
         yield row
 
 
-def _nodes(brokers: Node | Trio) -> Sequence[Node]:
-    return brokers.nodes if isinstance(brokers, Trio) else [brokers]
-
-
-def _create_topic(brokers: Node | Trio, load: Load) -> str:
-    """Create a topic with a replica on each broker. It is not deleted, as that would add work to the next row."""
-    replicas = len(_nodes(brokers))
-    topic = create_topic(
-        brokers.bootstrap, partitions=load.partitions, replicas=replicas, cleanup_policy=load.cleanup_policy
-    )
-    if isinstance(brokers, Trio):
-        brokers.wait_in_sync(load.partitions, [topic])
-    return topic
-
-
-def _cpu_time(nodes: Sequence[Node], produce: Callable[[], object]) -> CpuTime:
-    with measuring(*(node.pid for node in nodes)) as cpu_time:
+def _cpu_time(node: Node, produce: Callable[[], object]) -> CpuTime:
+    with measuring(node.pid) as cpu_time:
         produce()
     return cpu_time

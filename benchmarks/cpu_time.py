@@ -1,4 +1,4 @@
-"""Measures the CPU time that Apache Kafka and both builds of kcli need for the same work.
+"""Measures the CPU time that Apache Kafka and kcli need for the same work.
 
 The time of Java's JIT compiler is left out, because compilation stops in a long-running process. That time shows
 whether a JVM is warm.
@@ -23,8 +23,7 @@ COMPILER_THREADS = ("C1 Compiler", "C2 Compiler")
 
 
 class Side(Enum):
-    DEFAULT_BUILD = auto()
-    COMPILED_BUILD = auto()
+    KCLI = auto()
     KAFKA = auto()
 
 
@@ -48,10 +47,9 @@ def compare(bench: Bench, what: str, table: Table, sides: Mapping[Side, Callable
     return Row(
         what,
         "µs",
-        (microseconds[Side.DEFAULT_BUILD], microseconds[Side.KAFKA]),
+        (microseconds[Side.KCLI], microseconds[Side.KAFKA]),
         note="" if is_warm[Side.KAFKA] or runs[Side.KAFKA][0].is_warm else NOT_WARM,
         table=table,
-        compiled=microseconds.get(Side.COMPILED_BUILD, ()),
     )
 
 

@@ -14,10 +14,10 @@ from time import sleep
 from typing import NamedTuple
 
 from benchmarks import tools
-from benchmarks.bench import AT_ONCE
+from benchmarks.bench import QUICK_DELETION
+from benchmarks.loads import BATCHES, RECORD_BYTES, topic
 from benchmarks.measures import fetch
 from benchmarks.parts import say
-from benchmarks.throughput import BATCHES, RECORD_BYTES, topic
 from benchmarks.trio import Trio
 from tests.support.servers.broker import Broker
 from tests.support.servers.nodes import Node
@@ -91,7 +91,7 @@ def _ours(cluster: Cluster, count: int) -> float:
 
 
 def _librdkafka(cluster: Cluster, count: int) -> float:
-    return fetch(cluster.nodes[0], TO_READ, count).seconds
+    return fetch(cluster.nodes[0], TO_READ, count)
 
 
 def _gb(records: int) -> float:
@@ -110,7 +110,7 @@ def measured(work: Work, rounds: int, scale: float, directory: Path) -> Iterator
     with ExitStack() as stack:
         clusters: dict[str, Cluster] = {}
         for off in (AS_IT_IS, *work.paths):
-            configs = {**AT_ONCE, "fast.paths.off": off}
+            configs = {**QUICK_DELETION, "fast.paths.off": off}
             if work.nodes == 1:
                 node = stack.enter_context(Broker(directory / f"without-{off}", configs))
                 clusters[off] = Cluster([node], node.bootstrap)

@@ -7,32 +7,30 @@ the records is excluded, and with it startup and connection time.
 import re
 import shutil
 import subprocess
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from functools import partial
 
 from benchmarks import tools
 from benchmarks.bench import Bench, Row, Table, in_turn
+from benchmarks.loads import (
+    BATCHES,
+    MIN_READ_RECORDS,
+    RECORD_BYTES,
+    Configs,
+    produce_to_new_topic,
+    throughput_row,
+    topic,
+)
 from benchmarks.measures import level, output
-from benchmarks.steady import MIN_READ_RECORDS, ONE_PARTITION, QUICK_DELETION, System
-from benchmarks.throughput import LARGE, RECORD_BYTES, speeds
-from benchmarks.tools import WARMUP_SHARE, Measurement, Tool
-from tests.support.servers.broker import Broker
+from benchmarks.tools import WARMUP_SHARE, Measurement
 
 PROGRAM = "rdkafka_performance"
-WRITTEN_RECORDS, READ_RECORDS = 400_000, 800_000
+WRITTEN_RECORDS, READ_RECORDS = 250_000, 500_000
 # Even at a small scale, a producer must run for several reporting intervals.
 MIN_WRITTEN_RECORDS = 100_000
-IN_FLIGHT = "max.in.flight.requests.per.connection"
-Configs = Mapping[str, object]
-
-# Kafka's default, and so ours. librdkafka's is 1,000,000.
-DEFAULT_IN_FLIGHT = 5
-SMALL: Configs = {"acks": 1, "batch.size": 16_384, "linger.ms": 5}
-WRITTEN: Mapping[str, Configs] = {
-    "16 KB batches, 100 requests in flight": {**SMALL, IN_FLIGHT: 100},
-    "900 KB batches, 5 requests in flight": {**LARGE, IN_FLIGHT: DEFAULT_IN_FLIGHT},
-}
-READ: Mapping[str, Configs] = {"16 KB batches": SMALL, "900 KB batches": LARGE}
+# Kafka's defaults, which librdkafka does not share.
+ACKS_1: Configs = {**BATCHES["16 KB batches"], "max.in.flight.requests.per.connection": 5}
+WRITTEN = {"`acks=1`": ACKS_1, "idempotence": {**ACKS_1, "acks": "all", "enable.idempotence": "true"}}
 
 # Both check every CRC. By default librdkafka stops fetching for a second whenever its queue is full.
 CONSUMER_CONFIGS: Configs = {"check.crcs": "true", "fetch.queue.backoff.ms": 1}
@@ -58,44 +56,32 @@ def version() -> str:
 
 def librdkafka(bench: Bench) -> Iterator[Row]:
     version()
-    system = System(bench.stack.enter_context(Broker(bench.directory / "broker", QUICK_DELETION)), tools.ours)
-
     # Reading first warms up the broker for the producers.
-    for label, configs in READ.items():
-        yield speeds(f"Consumer throughput, {label}", _read(bench, system, configs))._replace(table=Table.LIBRDKAFKA)
+    for label, configs in BATCHES.items():
+        yield throughput_row(f"Consumer throughput, {label}", Table.LIBRDKAFKA, *_consume(bench, configs))
     for label, configs in WRITTEN.items():
-        yield speeds(f"Producer throughput, {label}", _written(bench, system, configs))._replace(table=Table.LIBRDKAFKA)
+        yield throughput_row(f"Producer throughput, {label}", Table.LIBRDKAFKA, *_produce(bench, configs))
 
 
-def _read(bench: Bench, system: System, configs: Configs) -> tuple[list[Measurement], list[Measurement]]:
+def _consume(bench: Bench, configs: Configs) -> tuple[list[Measurement], list[Measurement]]:
     """Measure both tools reading the same topic, which is written with these configs."""
-    records = max(MIN_READ_RECORDS, bench.records(READ_RECORDS))
-    with system.topic(ONE_PARTITION) as topic:
-        tools.produce(tools.ours, system.bootstrap, topic, records, configs)
+    with topic(bench.ours) as name:
+        source = bench.ours.bootstrap, name, max(MIN_READ_RECORDS, bench.records(READ_RECORDS))
+        tools.produce(tools.ours, *source, configs)
         level(0)
-        ours = partial(tools.consume_steadily, tools.ours, system.bootstrap, topic, records)
-        theirs = partial(_run, system.bootstrap, topic, records, CONSUMER_CONFIGS, "-C", "-o", "beginning")
-        return in_turn(bench.rounds, partial(system.measure, ours), partial(system.measure, theirs))
+        theirs = partial(_run, *source, CONSUMER_CONFIGS, "-C", "-o", "beginning")
+        return in_turn(bench.rounds, partial(tools.consume_steadily, tools.ours, *source), theirs)
 
 
-def _written(bench: Bench, system: System, configs: Configs) -> tuple[list[Measurement], list[Measurement]]:
+def _produce(bench: Bench, configs: Configs) -> tuple[list[Measurement], list[Measurement]]:
     records = max(MIN_WRITTEN_RECORDS, bench.records(WRITTEN_RECORDS))
-    ours = partial(write_with_perf_test, system, tools.ours, records, configs)
-    theirs = partial(write_with_librdkafka, system, records, configs)
+
+    def theirs() -> Measurement:
+        with topic(bench.ours) as name:
+            return _run(bench.ours.bootstrap, name, records, configs, "-P", "-s", str(RECORD_BYTES))
+
+    ours = partial(produce_to_new_topic, tools.ours, bench.ours, records, configs)
     return in_turn(bench.rounds, ours, theirs, written=records * RECORD_BYTES)
-
-
-def write_with_perf_test(system: System, tool: Tool, records: int, configs: Configs) -> Measurement:
-    """Produce to a new topic with the producer-perf-test of kcli or of Kafka."""
-    with system.topic(ONE_PARTITION) as topic:
-        result = system.measure(partial(tools.produce, tool, system.bootstrap, topic, records, configs))
-    return tools.with_backlog(result, records)
-
-
-def write_with_librdkafka(system: System, records: int, configs: Configs) -> Measurement:
-    """Produce to a new topic with librdkafka's tool."""
-    with system.topic(ONE_PARTITION) as topic:
-        return system.measure(partial(_run, system.bootstrap, topic, records, configs, "-P", "-s", str(RECORD_BYTES)))
 
 
 def _run(bootstrap: str, topic: str, records: int, configs: Configs, *options: str) -> Measurement:

@@ -4,18 +4,12 @@ import os
 import platform
 import re
 import subprocess
-import tempfile
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
-from itertools import cycle, islice
 from mmap import MADV_HUGEPAGE, MAP_ANONYMOUS, MAP_PRIVATE, PAGESIZE, mmap
 from pathlib import Path
-from resource import struct_rusage
 from time import perf_counter
-from typing import Any, NamedTuple
 
-import confluent_kafka
-import crc32c
 from confluent_kafka import TopicPartition
 
 from tests.support.servers.nodes import Node
@@ -25,12 +19,6 @@ MB = 1_000_000
 WAIT_S = 120
 MOST_OF_FREE = 0.5
 PROCESSES = 1_000 * MB  # memory used by the benchmark's own processes
-RESET_PEAK_MEMORY = "5"
-
-
-class Ran(NamedTuple):
-    seconds: float
-    peak_mb: float
 
 
 def machine() -> str:
@@ -39,18 +27,6 @@ def machine() -> str:
     memory_gb = os.sysconf("SC_PHYS_PAGES") * PAGESIZE / 2**30
     cores = len(os.sched_getaffinity(0))
     return f"{cores} cores ({models[0] if models else platform.machine()}), {memory_gb:.0f} GB of memory, Linux"
-
-
-def calibration() -> float:
-    """The speed of CRC-32C for 1 MB in GB/s, as a measure of the machine."""
-    data = os.urandom(MB)
-    best = 0.0
-    for _ in range(20):
-        started = perf_counter()
-        for _ in range(10):
-            crc32c.crc32c(data)
-        best = max(best, 10 * MB / (perf_counter() - started) / 1e9)
-    return best
 
 
 def level(size: int) -> None:
@@ -69,46 +45,26 @@ def level(size: int) -> None:
         for at in range(0, len(memory), PAGESIZE):
             memory[at] = 1
 
-    # Reset the peak RSS, which child processes would otherwise report as their own.
-    Path("/proc/self/clear_refs").write_text(RESET_PEAK_MEMORY)
 
-
-def process(command: Sequence[str], stdin: bytes = b"") -> Ran:
-    """Run a process to completion, and return its wall time and peak memory. Raises RuntimeError if it fails."""
+def run_time_s(command: Sequence[str]) -> float:
+    """Run a process to completion, and return its wall time. Raises RuntimeError if it fails."""
     started = perf_counter()
-    _, usage = _finished(command, stdin)
-    return Ran(perf_counter() - started, usage.ru_maxrss / 1000)
+    output(command)
+    return perf_counter() - started
 
 
 def output(command: Sequence[str]) -> tuple[str, float]:
     """Run a process, and return its output and CPU seconds. Raises RuntimeError if it fails."""
-    text, usage = _finished(command)
-    return text, usage.ru_utime + usage.ru_stime
-
-
-def _finished(command: Sequence[str], stdin: bytes = b"") -> tuple[str, struct_rusage]:
-    with tempfile.TemporaryFile() as stdin_file, tempfile.TemporaryFile() as printed:
-        stdin_file.write(stdin)
-        stdin_file.seek(0)
-        child = subprocess.Popen(command, stdin=stdin_file, stdout=printed, stderr=subprocess.STDOUT)
-        _, status, usage = os.wait4(child.pid, 0)
-        child.returncode = os.waitstatus_to_exitcode(status)
-        printed.seek(0)
-        text = printed.read().decode(errors="replace")
+    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as child:
+        try:
+            text = child.stdout.read().decode(errors="replace")
+            _, status, usage = os.wait4(child.pid, 0)
+            child.returncode = os.waitstatus_to_exitcode(status)
+        finally:
+            child.kill()
     if child.returncode:
         raise RuntimeError(f"{' '.join(command)}: exit {child.returncode}\n{text[-2000:]}")
-    return text, usage
-
-
-def start_up(node: Node) -> Ran:
-    """Start a formatted node, return the time until it responds and its idle memory, and stop it again."""
-    started = perf_counter()
-    node.launch()
-    node.wait_ready()
-    seconds = perf_counter() - started
-    idle_mb = resident_mb(node.pid)
-    node.stop()
-    return Ran(seconds, idle_mb)
+    return text, usage.ru_utime + usage.ru_stime
 
 
 def resident_mb(pid: int) -> float:
@@ -124,48 +80,8 @@ def cpu_s(pid: int) -> float:
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
-def produce(
-    bootstrap: str,
-    topic: str,
-    records: int,
-    size: int,
-    config: Mapping[str, Any],
-    *,
-    partitions: int = 1,
-    keys: Sequence[bytes] = (),
-) -> float:
-    """Send with librdkafka until all records are acknowledged; return the seconds.
-
-    partitions  the number of partitions to cycle through; ignored if there are keys
-    """
-    producer = confluent_kafka.Producer(
-        {
-            "bootstrap.servers": bootstrap,
-            "queue.buffering.max.messages": 1_000_000,
-            "queue.buffering.max.kbytes": 1_000_000,
-            **config,
-        }
-    )
-    payload = os.urandom(size)
-    producer.list_topics(topic, timeout=WAIT_S)
-    started = perf_counter()
-    destinations: Iterable[dict[str, Any]] = cycle(
-        [{"key": key} for key in keys] or [{"partition": partition} for partition in range(partitions)]
-    )
-    for where in islice(destinations, records):
-        while True:
-            try:
-                producer.produce(topic, payload, **where)
-                break
-            except BufferError:
-                producer.poll(0.01)
-    unsent = producer.flush(WAIT_S)
-    assert not unsent, f"{unsent} records were not acknowledged"
-    return perf_counter() - started
-
-
-def fetch(node: Node, topic: str, records: int) -> Ran:
-    """Read with librdkafka, CRCs checked."""
+def fetch(node: Node, topic: str, records: int) -> float:
+    """Read with librdkafka, which checks the CRCs, and return the seconds."""
     with librdkafka_consumer(
         node.bootstrap,
         {
@@ -183,4 +99,4 @@ def fetch(node: Node, topic: str, records: int) -> Ran:
             messages = consumer.consume(10_000, WAIT_S)
             assert messages, f"{got} of {records} records came"
             got += sum(not message.error() for message in messages)
-        return Ran(perf_counter() - started, resident_mb(node.pid))
+        return perf_counter() - started

@@ -1,8 +1,8 @@
 """python -m benchmarks.page: run the benchmarks of docs/performance.md, and write its tables and those of the README.
 
-All figures come from one run on one machine. Each finished part is kept in a file and written to the pages at once.
-A part that has failed or was interrupted can be repeated alone with `--only PART`; until then the pages say that it was
-not measured.
+All figures come from one run on one machine. Each finished row is kept in a file and written to the pages at once.
+A part that has failed or was interrupted can be repeated alone with `--only PART`; until then the pages say that it is
+incomplete.
 """
 
 import argparse
@@ -11,7 +11,6 @@ import re
 import subprocess
 import sys
 import traceback
-from collections.abc import Mapping
 from pathlib import Path
 from time import monotonic, strftime
 
@@ -28,13 +27,6 @@ PAGES = ("docs/performance.md", "README.md")
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m benchmarks.page", description=__doc__)
     parts.add_options(parser)
-    parser.add_argument(
-        "--only",
-        choices=parts.OF_THE_PAGE,
-        action="append",
-        metavar="PART",
-        help="Repeat this part, with the rounds and the scale of its run.",
-    )
     parser.add_argument("--results", type=Path, default=ROOT / "build" / "bench-page.json", metavar="FILE")
     options = parser.parse_args()
     try:
@@ -42,11 +34,8 @@ def main() -> int:
     except (kafka.Unavailable, CannotContinue) as error:
         say(str(error))
         return 1
-    for name in options.only or parts.OF_THE_PAGE:
-        _measure(run, name, options.directory)
-        options.results.parent.mkdir(parents=True, exist_ok=True)
-        options.results.write_text(run.to_json())
-        _write(blocks(run))
+    for name in options.only or parts.PARTS:
+        _measure(run, name, options.directory, options.results)
     say(f"Wrote {' and '.join(PAGES)}.")
     if run.missing:
         only = " ".join(f"--only {name}" for name in run.missing)
@@ -58,7 +47,7 @@ class CannotContinue(Exception):
     """There is no run to which a part could be added; the message says why."""
 
 
-def _new_run(rounds: int, scale: float) -> Run:
+def _new_run(rounds: int | None, scale: float) -> Run:
     kafka.libs()
     java = subprocess.run(kafka.java("-version"), capture_output=True, text=True, check=True).stderr
     java_version = re.findall(r'version "([^"]+)"', java)[0]
@@ -67,7 +56,9 @@ def _new_run(rounds: int, scale: float) -> Run:
         software += f", librdkafka {librdkafka.version()}"
     except librdkafka.Unavailable as error:
         say(f"{error}\nThe other parts do not need it.")
-    return Run(strftime("%Y-%m-%d"), machine(), software, rounds, scale, dict.fromkeys(parts.OF_THE_PAGE))
+    return Run(
+        strftime("%Y-%m-%d"), machine(), software, rounds, scale, {name: [] for name in parts.PARTS}, finished=[]
+    )
 
 
 def _earlier_run(path: Path) -> Run:
@@ -79,17 +70,25 @@ def _earlier_run(path: Path) -> Run:
     return run
 
 
-def _measure(run: Run, name: str, directory: Path | None) -> None:
+def _measure(run: Run, name: str, directory: Path | None, results: Path) -> None:
     started = monotonic()
-    run.rows[name] = None
+    run.rows[name] = []
+    run.finished = [part for part in run.finished if part != name]
     try:
-        run.rows[name] = parts.measure(name, run.rounds, run.scale, directory)
-    except Exception:
+        for row in parts.measure(name, run.rounds, run.scale, directory):
+            run.rows[name].append(row)
+            _save(run, results)
+        run.finished.append(name)
+    except Exception:  # the other parts can still run
         traceback.print_exc()
-    say(f"{name}: {'failed' if run.rows[name] is None else 'done'} after {monotonic() - started:.0f} s")
+    _save(run, results)
+    say(f"{name}: {'done' if name in run.finished else 'failed'} after {monotonic() - started:.0f} s")
 
 
-def _write(texts: Mapping[str, str]) -> None:
+def _save(run: Run, results: Path) -> None:
+    results.parent.mkdir(parents=True, exist_ok=True)
+    results.write_text(run.to_json())
+    texts = blocks(run)
     for page in PAGES:
         path = ROOT / page
         path.write_text(fill(path.read_text(), texts))

@@ -1,114 +1,66 @@
 """The benchmark parts by name, and the function that runs a part."""
 
 import argparse
+import signal
 import sys
 import tempfile
+from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path
+from typing import NamedTuple
 
-from benchmarks import (
-    balancing,
-    broker_cpu,
-    cloning,
-    cluster,
-    compaction,
-    copying,
-    cores,
-    credentials,
-    crowd,
-    first_record,
-    groups,
-    librdkafka,
-    manifests,
-    power,
-    producer_tools,
-    reassign,
-    searching,
-    secured,
-    shares,
-    single,
-    slow_readers,
-    sql,
-    stalls,
-    steady,
-    throughput,
-    tool_cpu,
-    transactions,
-)
+from benchmarks import balancing, broker_cpu, commands, first_record, librdkafka, sql, throughput, tool_cpu
 from benchmarks.bench import Bench, Row, Section
 
-# In the order of their rows in docs/performance.md.
-OF_THE_PAGE: dict[str, Section] = {
-    "cpu-single": broker_cpu.single,
-    "cpu-cluster": broker_cpu.cluster,
-    "cpu-tools": tool_cpu.tools,
-    "steady-single": steady.single,
-    "steady-cluster": steady.cluster,
-    "producers": producer_tools.producer_tools,
-    "librdkafka": librdkafka.librdkafka,
-    "topics": single.topics,
-    "start": single.starting,
-    "start-group": first_record.first_record,
-    "sql": sql.counting,
-    "balance-plans": balancing.plans,
-}
-ALL: dict[str, Section] = OF_THE_PAGE | {
-    "clients": single.clients,
-    "console": single.console,
-    "search": searching.search,
-    "sql-parquet": sql.exporting,
-    "produce": throughput.produce,
-    "kafka": throughput.against_kafka,
-    "compression": throughput.compression,
-    "copy": copying.copy,
-    "partitions": throughput.partitions,
-    "secured": secured.secured,
-    "secured-cluster": secured.replicated,
-    "credentials": credentials.credentials,
-    "crowd-consumers": crowd.consumers,
-    "crowd-producers": crowd.producers,
-    "slow": slow_readers.slow_readers,
-    "cores": cores.cores,
-    "stalls": stalls.stalls,
-    "compaction": compaction.compaction,
-    "clone": cloning.cloning,
-    "cluster-start": cluster.starting,
-    "cluster-gaps": cluster.gaps,
-    "cluster-librdkafka": cluster.librdkafka,
-    "cluster-many": cluster.many,
-    "cluster-power": power.power,
-    "manifests": manifests.manifests,
-    "balance-huge": balancing.huge_plans,
-    "reassign-plan": reassign.planning,
-    "reassign-tools": reassign.tools,
-    "groups-consumers": groups.consumers,
-    "groups-commits": groups.commits,
-    "groups-tools": groups.tools,
-    "shares": shares.shares,
-    "transactions-single": transactions.single,
-    "transactions-cluster": transactions.cluster,
+# A part that yields no row for this long is stuck.
+ROW_TIMEOUT_S = 600
+
+
+class Part(NamedTuple):
+    section: Section
+    rounds: int = 3
+    needs_kafka: bool = True
+
+
+# The parts of the README's table come first, so that an interrupted run has them.
+PARTS = {
+    "commands": Part(commands.commands, rounds=5),
+    "throughput": Part(throughput.throughput, rounds=5),
+    "first-record": Part(first_record.first_record),
+    "tool-cpu": Part(tool_cpu.tools),
+    "broker-cpu": Part(broker_cpu.brokers),
+    "librdkafka": Part(librdkafka.librdkafka, needs_kafka=False),
+    "sql": Part(sql.counting, needs_kafka=False),
+    "planner": Part(balancing.plans, needs_kafka=False),
 }
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--rounds", type=int, default=3, help="How often each side is measured.")
+    parser.add_argument("--rounds", type=int, help="How often each side is measured. Default: 3 or 5, by part.")
+    parser.add_argument("--only", choices=PARTS, action="append", metavar="PART", help=", ".join(PARTS))
     parser.add_argument("--scale", type=float, default=1.0, help="Below 1: fewer records, and shorter runs.")
     parser.add_argument("--directory", type=Path, help="For the data of both systems. Default: a temporary one.")
 
 
-def measure(name: str, rounds: int, scale: float, data_directory: Path | None) -> list[Row]:
-    """Run a part, and print its rows as they come, under the subject of their table."""
-    rows: list[Row] = []
+def measure(name: str, rounds: int | None, scale: float, data_directory: Path | None) -> Iterator[Row]:
+    """Run a part, and print and yield its rows as they come. Raises TimeoutError if it is stuck."""
+
+    def time_out(*_: object) -> None:
+        raise TimeoutError(f"{name} has measured nothing for {ROW_TIMEOUT_S} s")
+
+    part = PARTS[name]
+    say(f"\n{name}")
     with (
         tempfile.TemporaryDirectory(prefix=f"kcli-perf-{name}-", dir=data_directory) as directory,
         ExitStack() as stack,
     ):
-        for row in ALL[name](Bench(stack, Path(directory), rounds, scale)):
-            if not rows or row.table != rows[-1].table:
-                say(f"\n{row.table.subject if row.table else name}")
+        signal.signal(signal.SIGALRM, time_out)
+        signal.alarm(ROW_TIMEOUT_S)
+        stack.callback(signal.alarm, 0)
+        for row in part.section(Bench(stack, Path(directory), rounds or part.rounds, scale)):
+            signal.alarm(ROW_TIMEOUT_S)
             say(str(row))
-            rows.append(row)
-    return rows
+            yield row
 
 
 def say(line: str) -> None:

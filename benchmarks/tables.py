@@ -18,21 +18,22 @@ CPU_TABLES = (Table.BROKER_CPU, Table.TOOL_CPU)
 
 @dataclass
 class Run:
-    """One run of the benchmarks. `rows` has each part's results, or None for a part that was not measured."""
+    """One run of the benchmarks. `rows` has each part's results, which are complete for the `finished` parts."""
 
     date: str
     machine: str
     software: str
-    rounds: int
+    rounds: int | None
     scale: float
-    rows: dict[str, list[Row] | None]
+    rows: dict[str, list[Row]]
+    finished: list[str]
 
     @property
     def missing(self) -> list[str]:
-        return [name for name, rows in self.rows.items() if rows is None]
+        return [name for name in self.rows if name not in self.finished]
 
     def rows_of(self, table: Table) -> list[Row]:
-        return [row for rows in self.rows.values() for row in rows or () if row.table == table]
+        return [row for rows in self.rows.values() for row in rows if row.table == table]
 
     def to_json(self) -> str:
         return json.dumps(asdict(self))
@@ -40,7 +41,7 @@ class Run:
     @classmethod
     def from_json(cls, text: str) -> Self:
         run = cls(**json.loads(text))
-        run.rows = {name: rows and [Row(*row) for row in rows] for name, rows in run.rows.items()}
+        run.rows = {name: [Row(*row) for row in rows] for name, rows in run.rows.items()}
         return run
 
 
@@ -58,15 +59,15 @@ def blocks(run: Run) -> dict[str, str]:
 
 
 def _description(run: Run) -> str:
-    options = f"--rounds {run.rounds}" + (f" --scale {run.scale:g}" if run.scale != 1 else "")
+    options = (f" --rounds {run.rounds}" if run.rounds else "") + (f" --scale {run.scale:g}" if run.scale != 1 else "")
     lines = [
         f"- Date: {run.date}",
         f"- Machine: {run.machine}",
         f"- Software: {run.software}",
-        f'- Command: `make bench-page BENCH="{options}"`',
+        f'- Command: `make bench-page BENCH="{options.strip()}"`' if options else "- Command: `make bench-page`",
     ]
     if run.missing:
-        lines.append(f"- **Not measured, so their rows are missing: {', '.join(run.missing)}**")
+        lines.append(f"- **Not finished, so rows are missing: {', '.join(run.missing)}**")
     return "\n".join(lines)
 
 
@@ -75,31 +76,24 @@ def _table(table: Table, rows: Sequence[Row]) -> str:
         return "Not measured in this run."
     if table is Table.PLANNER:
         return _markdown(("Cluster", "CPU time", "Plan"), ((row.what, *_figures(row), row.note) for row in rows))
-    if table in CPU_TABLES:
-        return _markdown(("Load", *table.columns, "Ratio", "kcli, compiled", "Ratio, compiled"), map(_cpu_cells, rows))
-    cells = ((row.what, *_figures(row), _ratio_and_spread(row)) for row in rows)
+    cells = (
+        (f"{row.what} ({row.note})" if row.note else row.what, *_figures(row), _ratio_and_spread(row)) for row in rows
+    )
     return _markdown(("Benchmark", *table.columns, "Ratio"), cells)
 
 
-def _cpu_cells(row: Row) -> Sequence[str]:
-    label = f"{row.what} ({row.note})" if row.note else row.what
-    compiled = row.of_compiled_build
-    compiled_cells = (_figures(compiled)[0], _ratio_and_spread(compiled)) if row.compiled else ("not measured", "")
-    return label, *_figures(row), _ratio_and_spread(row), *compiled_cells
-
-
 def _headlines(run: Run) -> str:
-    """Render the headline rows, plus the worst load in which kcli is behind: the broker's, or else the tools'."""
-    rows = [row for table in Table for row in run.rows_of(table) if row.headline]
-    for table in CPU_TABLES:
+    """Render the headline rows, and the row of each CPU table in which kcli is furthest behind."""
+    rows = []
+    for table in Table:
+        rows += [row for row in run.rows_of(table) if row.headline]
         worst = min(filter(_is_behind, run.rows_of(table)), key=attrgetter("ratio"), default=None)
-        if worst:
+        if worst and table in CPU_TABLES:
             rows.append(worst._replace(headline=f"{table.subject}: {worst.what}"))
-            break
     titles = ("Benchmark", "kcli", "Apache Kafka", "Ratio (above 1: kcli is better)")
     warning = f"\n\nNot measured: {', '.join(run.missing)}." if run.missing else ""
     markdown = _markdown(titles, ((row.headline, *_figures(row), _ratio_and_spread(row)) for row in rows))
-    return f"{markdown}\n\nMachine: {run.machine}. Rounds: {run.rounds}.{warning}"
+    return f"{markdown}\n\nMachine: {run.machine}.{warning}"
 
 
 def _is_behind(row: Row) -> bool:

@@ -8,7 +8,7 @@ import json
 import os
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing
-from functools import partial
+from functools import cache, partial
 from itertools import cycle, islice
 from pathlib import Path
 from random import Random
@@ -16,10 +16,10 @@ from typing import NamedTuple
 
 from benchmarks.applications import KEY_COUNT, Applications, Load, json_values
 from benchmarks.bench import Bench, Row, Table
-from benchmarks.builds import COMPILED_KCLI, DEFAULT_KCLI
 from benchmarks.cpu_time import CpuTime, Side, compare, measuring
 from benchmarks.measures import output
 from benchmarks.stock import WarmTools
+from benchmarks.tools import ours
 from tests.support.workloads.clients import create_topic
 
 RECORDS, FEW_RECORDS = 200_000, 100
@@ -53,12 +53,10 @@ def tools(bench: Bench) -> Iterator[Row]:
             bench, partitions=12, options=("--compression-codec", "lz4"), lines=_value_line
         ),
         "`produce --input json`, keys, 12 partitions": _produce_json(bench, partitions=12),
-        **_consume_cases(bench, records),
+        **_consume_cases(bench),
     }
     java = bench.stack.enter_context(closing(WarmTools()))
-    runners = {Side.DEFAULT_BUILD: partial(_run_kcli, DEFAULT_KCLI), Side.KAFKA: partial(_run_kafka, java)}
-    if COMPILED_KCLI.exists():
-        runners[Side.COMPILED_BUILD] = partial(_run_kcli, COMPILED_KCLI)
+    runners = {Side.KCLI: _run_kcli, Side.KAFKA: partial(_run_kafka, java)}
     for what, calls in cases.items():
         sides = {
             side: partial(_without_start, run, calls(side, FEW_RECORDS), calls(side, records))
@@ -73,9 +71,9 @@ def _without_start(run: Callable[[Call], CpuTime], short_call: Call, long_call: 
     return CpuTime(total.work_s - start_s, total.compiler_s)
 
 
-def _run_kcli(kcli: Path, call: Call) -> CpuTime:
+def _run_kcli(call: Call) -> CpuTime:
     redirected = ["sh", "-c", 'exec "$@" < "$0" > /dev/null', str(call.stdin)]
-    messages, cpu_s = output([*redirected, str(kcli), call.tool, *call.args])
+    messages, cpu_s = output([*redirected, *ours(call.tool, *call.args)])
     _check(call, messages)
     return CpuTime(cpu_s)
 
@@ -138,7 +136,7 @@ def _json_line(key: str, value: str) -> str:
     return json.dumps({"key": key, "value": value})
 
 
-def _consume_cases(bench: Bench, records: int) -> dict[str, Calls]:
+def _consume_cases(bench: Bench) -> dict[str, Calls]:
     applications = Applications(bench)
     bootstrap = bench.ours.bootstrap
 
@@ -149,17 +147,23 @@ def _consume_cases(bench: Bench, records: int) -> dict[str, Calls]:
             produce()
         return topic
 
+    @cache
+    def source(load: Load, count: int) -> tuple[str, ...]:
+        """The short run has a short topic: otherwise it would fetch many megabytes, too."""
+        return "--bootstrap-server", bootstrap, "--topic", filled_topic(load, count)
+
     def consume(load: Load) -> Calls:
-        # The short run has a short topic: otherwise it would fetch many megabytes, too.
-        topics = {count: filled_topic(load, count) for count in (FEW_RECORDS, records)}
-        options = ("--bootstrap-server", bootstrap, "--from-beginning", "--timeout-ms", "60000")
         return lambda _, count: Call(
             "console-consumer",
-            (*options, "--topic", topics[count], "--max-messages", str(count)),
+            (*source(load, count), "--from-beginning", "--timeout-ms", "60000", "--max-messages", str(count)),
             expected_message=f"Processed a total of {count} messages",
         )
+
+    def perf_test(_: Side, count: int) -> Call:
+        return Call("consumer-perf-test", (*source(SMALL_BATCHES, count), "--timeout=60000", f"--num-records={count}"))
 
     return {
         "`consume`, batches of about 50 records, 12 partitions": consume(FULL_BATCHES),
         "`consume`, batches of 1 or 2 records, 100 partitions": consume(SMALL_BATCHES),
+        "`consumer-perf-test`, batches of 1 or 2 records, 100 partitions": perf_test,
     }

@@ -30,13 +30,12 @@ _DETAILED = ("--show-detailed-stats", "--reporting-interval", "10")
 
 
 class Measurement(NamedTuple):
-    """A tool's summary, with the CPU time of its process and of the broker."""
+    """A tool's summary, with the CPU time of its process."""
 
     mb_per_s: float
     records_per_s: float
     p99_ms: float
     cpu_s: float
-    broker_s: float = 0
     mean_latency_ms: float = 0
 
 

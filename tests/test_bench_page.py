@@ -9,13 +9,14 @@ AHEAD = Row("produced", "MB/s", ([1200, 1500, 1300], [600, 500, 650]), True, tab
 DETAIL = Row("memory", "MB", ([45], [900]), table=Table.BROKER)
 PLAIN = Row("no keys", "µs", ([50], [100]), table=Table.BROKER_CPU, note="not warm")
 KEYED = Row("12 partitions", "µs", ([250], [200]), table=Table.BROKER_CPU)
-SPREAD = Row("100 partitions", "µs", ([800, 1000], [400, 600]), table=Table.BROKER_CPU, compiled=[400, 400])
+SPREAD = Row("100 partitions", "µs", ([800, 1000], [400, 600]), table=Table.BROKER_CPU)
 TOOL = Row("JSON input", "µs", ([8.0], [2.0]), table=Table.TOOL_CPU)
 
 
-def run_with(**rows: list[Row] | None) -> Run:
+def run_with(**rows: list[Row]) -> Run:
     """Build a benchmark run, round-tripped through JSON as if read from its file."""
-    return Run.from_json(Run("2026-01-02", "2 cores", "Python 3.11", 3, 1.0, rows).to_json())
+    finished = [name for name, part in rows.items() if part]
+    return Run.from_json(Run("2026-01-02", "2 cores", "Python 3.11", 3, 1.0, rows, finished).to_json())
 
 
 def test_benchmark_table_shows_medians_and_the_ratio_to_kafka_with_its_range() -> None:
@@ -27,34 +28,27 @@ def test_benchmark_table_shows_medians_and_the_ratio_to_kafka_with_its_range() -
     ]
 
 
-def test_cpu_time_table_shows_pure_python_and_compiled_builds() -> None:
-    assert blocks(run_with(cpu=[SPREAD, PLAIN]))["broker_cpu"].splitlines() == [
-        "| Load | kcli | Apache Kafka | Ratio | kcli, compiled | Ratio, compiled |",
-        "|---|---|---|---|---|---|",
-        "| 100 partitions | 900 µs | 500 µs | **0.56x** (0.50 to 0.60) | 400 µs | 1.2x (1.0 to 1.5) |",
-        "| no keys (not warm) | 50 µs | 100 µs | 2.0x | not measured |  |",
+def test_a_lost_row_is_bold_and_a_note_follows_its_label() -> None:
+    assert blocks(run_with(cpu=[SPREAD, PLAIN]))["broker_cpu"].splitlines()[2:] == [
+        "| 100 partitions | 900 µs | 500 µs | **0.56x** (0.50 to 0.60) |",
+        "| no keys (not warm) | 50 µs | 100 µs | 2.0x |",
     ]
 
 
-def test_readme_shows_the_main_benchmarks_and_the_brokers_worst_cpu_result() -> None:
+def test_readme_leads_with_the_tools_and_shows_the_worst_cpu_results() -> None:
     assert blocks(run_with(steady=[AHEAD, DETAIL], cpu=[PLAIN, KEYED, SPREAD, TOOL]))["begin"].splitlines()[2:] == [
+        "| Tool CPU time per record: JSON input | 8.0 µs | 2.0 µs | **0.25x** |",
         "| Throughput | 1,300 MB/s | 600 MB/s | 2.2x (2.0 to 3.0) |",
         "| Broker CPU time per producer flush: 100 partitions | 900 µs | 500 µs | **0.56x** (0.50 to 0.60) |",
         "",
-        "Machine: 2 cores. Rounds: 3.",
-    ]
-
-
-def test_readme_shows_the_worst_cli_benchmark_if_the_broker_always_beats_kafka() -> None:
-    assert blocks(run_with(cpu=[PLAIN, TOOL]))["begin"].splitlines()[2:-2] == [
-        "| Tool CPU time per record: JSON input | 8.0 µs | 2.0 µs | **0.25x** |",
+        "Machine: 2 cores.",
     ]
 
 
 def test_failed_benchmark_is_listed_as_not_measured() -> None:
-    texts = blocks(run_with(steady=[AHEAD], sql=None))
+    texts = blocks(run_with(steady=[AHEAD], sql=[]))
     assert texts["sql"] == "Not measured in this run."
-    assert texts["run"].endswith("**Not measured, so their rows are missing: sql**")
+    assert texts["run"].endswith("**Not finished, so rows are missing: sql**")
     assert texts["begin"].endswith("Not measured: sql.")
 
 
