@@ -19,7 +19,8 @@ COUNT_ONLY = ("--count-only",)  # kcli only: measures the broker, not the consum
 Command = Callable[..., list[str]]
 Tool = Command | WarmTools
 _PRODUCED = re.compile(
-    r"^(\d+) steady state records sent, ([\d.]+) records/sec \(([\d.]+) MB/sec\), ([\d.]+) ms avg .* (\d+) ms 99th",
+    r"^(\d+) steady state records sent, ([\d.]+) records/sec \(([\d.]+) MB/sec\), ([\d.]+) ms avg "
+    r".* (\d+) ms 50th.* (\d+) ms 99th",
     re.MULTILINE,
 )
 _CONSUMED = re.compile(r"^\d{4}-.*$", re.MULTILINE)
@@ -37,6 +38,7 @@ class Measurement(NamedTuple):
     p99_ms: float
     cpu_s: float
     mean_latency_ms: float = 0
+    median_ms: float = 0
 
 
 def ours(name: str, *args: str) -> list[str]:
@@ -55,9 +57,10 @@ def produce(
     *,
     payload: Sequence[str] = ("--record-size", "1000"),
     throughput: int = -1,
+    warmup: int | None = None,
 ) -> Measurement:
     """Run a producer-perf-test; all records have to arrive."""
-    warmup = records // WARMUP_SHARE
+    warmup = warmup or records // WARMUP_SHARE
     properties = (f"{name}={value}" for name, value in configs.items())
     text, cpu_s = _run(
         tool,
@@ -69,7 +72,14 @@ def produce(
     match = _PRODUCED.search(text)
     assert match, f"no summary:\n{text[-2000:]}"
     assert int(match[1]) == records - warmup, f"{match[1]} of {records - warmup} records arrived:\n{text[-2000:]}"
-    return Measurement(float(match[3]), float(match[2]), float(match[5]), cpu_s, mean_latency_ms=float(match[4]))
+    return Measurement(
+        float(match[3]),
+        float(match[2]),
+        float(match[6]),
+        cpu_s,
+        mean_latency_ms=float(match[4]),
+        median_ms=float(match[5]),
+    )
 
 
 def with_backlog(result: Measurement, records: int) -> Measurement:
@@ -110,7 +120,7 @@ def _consumed(
 ) -> tuple[list[list[str]], float]:
     """Run a consumer-perf-test, and return its output rows and its CPU time."""
     source = ("--bootstrap-server", bootstrap, "--topic", topic, "--num-records", str(records))
-    text, cpu_s = _run(tool, "consumer-perf-test", *source, "--hide-header", *options)
+    text, cpu_s = _run(tool, "consumer-perf-test", *source, "--hide-header", "--timeout=120000", *options)
     rows = [line.split(", ") for line in _CONSUMED.findall(text)]
     assert rows, f"no row:\n{text[-2000:]}"
     return rows, cpu_s
