@@ -229,7 +229,8 @@ class ConsumerStats:
         time_ms = self._clock()
         waited_ms = time_ms - self._waiting_since_ms
         was_waiting = self._timed_out or waited_ms > IDLE_SHARE * (time_ms - self._total.start_ms)
-        was_idle = was_waiting and self._records_of_all and not self._is_complete and has_run_out()
+        may_be_idle = self._records_of_all and not (self._is_complete or isinstance(stopped, Failure))
+        was_idle = was_waiting and may_be_idle and has_run_out()
         ends_with_last_record = self._total.records and (was_idle or self._is_complete)
         for stats in filter(None, (self._total, self._steady)):
             stats.finish(self._waiting_since_ms if ends_with_last_record else time_ms)

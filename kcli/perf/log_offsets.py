@@ -58,29 +58,29 @@ def has_reached_ends(positions: Mapping[TopicPartition, int], offsets: Mapping[T
 
 
 class LogGrowth:
-    """Counts the offsets that are appended to some topics from now on. If it cannot, it calls `warn`."""
+    """Counts the offsets that are appended to some topics from now on."""
 
-    def __init__(self, connection: Connection, topics: Sequence[str], warn: Callable[[str], None]) -> None:
+    def __init__(self, connection: Connection, topics: Sequence[str]) -> None:
         self._connection = connection
         self._selection = select_topics(topics)
-        self._warn = warn
         self._initial = self._sum_of_ends()
 
-    def shortfall(self, records: int) -> int:
+    def shortfall(self, records: int, warn: Callable[[str], None]) -> int:
         """Wait while the logs grow, and return how many of `records` are known to be missing."""
         missing = records
         polling = Polling(SETTLED_S, CHECK_INTERVAL_S)
-        while self._initial is not None and (ends := self._sum_of_ends()) is not None:
+        ends = self._initial
+        while isinstance(self._initial, int) and isinstance(ends := self._sum_of_ends(), int):
             if (remaining := max(self._initial + records - ends, 0)) < missing:
                 missing = remaining
                 polling = Polling(SETTLED_S, CHECK_INTERVAL_S)
             if not (missing and polling.pause()):
                 return missing
+        warn(f"With acks=0, it is unknown whether the records were stored: {ends}")
         return 0
 
-    def _sum_of_ends(self) -> int | None:
+    def _sum_of_ends(self) -> int | Failure:
         try:
             return sum(offsets.stop for offsets in read_offsets(self._connection, self._selection).values())
         except Failure as failure:
-            self._warn(f"With acks=0, it is unknown whether the records are stored: {failure.message}")
-            return None
+            return failure

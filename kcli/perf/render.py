@@ -1,4 +1,4 @@
-"""The output of Kafka's performance tools, exactly as they print it."""
+"""The output of Kafka's performance tools, exactly as they print it, and the lines that kcli adds to it."""
 
 from collections.abc import Mapping
 from decimal import ROUND_HALF_UP, Decimal

@@ -159,6 +159,18 @@ def test_values_of_a_mixed_run_compress_like_random_letters(kcli, perf):
     assert 0.55 < stored_bytes / 200_000 < 0.8
 
 
+@pytest.mark.long
+def test_the_consumers_of_a_search_ignore_the_records_of_other_producers(cluster, perf):
+    other_load = ["perf", "produce", "orders", "--duration=1m", "--throughput=2k", "--record-size=10"]
+    with subprocess.Popen([sys.executable, "-m", "kcli", *other_load, "-b", cluster.bootstrap]) as other:
+        try:
+            next(cluster.consumer("orders"))
+            search = perf("max orders --groups 1 --p99 20s --max-rate 100 --duration 1s")
+        finally:
+            other.kill()
+    assert 0 < search["steps"][-1]["read_per_second"] < 200
+
+
 def test_two_mixed_runs_count_only_their_own_records(kcli):
     with ThreadPoolExecutor() as pool:
         runs = pool.map(kcli, ["perf mixed orders --num-records 100 --throughput 200 --record-size 8"] * 2)

@@ -107,6 +107,6 @@ def _measure(
     # With acks=0, only the end offsets show whether the records have arrived. Other runs need no consumer modules.
     from kcli.perf import log_offsets
 
-    growth = log_offsets.LogGrowth(connection, plan.loads[0].topics, listener.warn)
+    growth = log_offsets.LogGrowth(connection, plan.loads[0].topics)
     result = ProducerResult.merged(*run_workers(runs, connection, listener))
-    return result._replace(missing_from_log=growth.shortfall(result.run.total.records))
+    return result._replace(missing_from_log=growth.shortfall(result.run.total.records, listener.warn))
