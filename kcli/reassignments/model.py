@@ -62,6 +62,7 @@ class Policy(NamedTuple):
     excluded   the brokers that keep the replicas and leaders that they have, and get no others
     demoted    the brokers that get only leaderships that no other broker can take
     drained    the brokers that get no replicas, although they have no cordon
+    receivers  the only brokers to which a balance may copy; empty: all
     rules      the placement rules, by topic
     """
 
@@ -71,6 +72,7 @@ class Policy(NamedTuple):
     demoted: frozenset[int] = frozenset()
     rules: Mapping[str, TopicRule] = {}
     drained: frozenset[int] = frozenset()
+    receivers: frozenset[int] = frozenset()
 
 
 class ReplicaLayout(NamedTuple):

@@ -43,6 +43,7 @@ SET_RF_EXAMPLES = """
 BALANCE_EXAMPLES = """
     kcli reassign balance
     kcli reassign balance --leaders-only --execute
+    kcli reassign balance --to 54,55
     kcli reassign balance --disks
     kcli reassign balance --tolerance 10% --max-disk 80%
     kcli reassign balance --exclude-brokers 7,8 --exclude-topic 'tmp-.*'
@@ -185,6 +186,8 @@ class BalanceRequest(NamedTuple):
         for option, value in (("--max-bytes", self.scope.max_bytes), ("--tolerance", self.scope.tolerance)):
             if self.by == "replicas" and value is not None:
                 raise UsageError(f"{option} cannot be used with --by replicas")
+        if self.scope.to and (self.disks or self.leaders_only or self.by == "replicas"):
+            raise UsageError("--to cannot be used with --disks, --leaders-only or --by replicas")
         if self.disks and (self.leaders_only or self.by == "replicas"):
             raise UsageError("--disks cannot be used with --leaders-only or --by replicas")
 
@@ -210,7 +213,8 @@ class BalanceRequest(NamedTuple):
         is_balancing = (
             len(move.adding) == len(move.removing) and {*move.adding, *move.removing} <= layout.eligible_brokers
         )
-        return is_balancing and not self.leaders_only and move.topic in self.scope.topics(layout)
+        is_allowed = not self.scope.to or self.scope.to.issuperset(move.adding)
+        return is_balancing and is_allowed and not self.leaders_only and move.topic in self.scope.topics(layout)
 
     def must_lead(self, layout: ReplicaLayout) -> Iterator[TopicPartition]:
         """Yield the partitions that need a preferred leader election for --leaders-only.
@@ -232,6 +236,8 @@ class BalanceRequest(NamedTuple):
             return
         yield from obstacles.unknown_weights(comparison.after.layout)
         restriction = " and ".join([*self.scope.restrictions(), *(["--leaders-only"] if self.leaders_only else [])])
+        if not restriction:
+            yield from obstacles.expansion_costs(comparison)
         yield from obstacles.missed_goals(comparison.after, restriction or None, leaders_only=self.leaders_only)
 
 
@@ -239,7 +245,9 @@ def _parse_brokers(context: click.Context, parameter: click.Parameter, texts: tu
     try:
         return frozenset(options.INT(word) for text in texts for word in text.replace(",", " ").split())
     except ValueError as error:
-        raise UsageError(f"--exclude-brokers {' '.join(texts)} is not a list of broker ids", "Example: 7,8.") from error
+        raise UsageError(
+            f"{parameter.opts[0]} {' '.join(texts)} is not a list of broker ids", "Example: 7,8."
+        ) from error
 
 
 @click.command(cls=options.Tool, examples=BALANCE_EXAMPLES)
@@ -270,6 +278,13 @@ def _parse_brokers(context: click.Context, parameter: click.Parameter, texts: tu
     multiple=True,
     callback=_parse_brokers,
     help="Do not move replicas or leaders to or from these brokers.",
+)
+@click.option(
+    "--to",
+    metavar="ID,...",
+    multiple=True,
+    callback=_parse_brokers,
+    help="Copy only to these brokers, such as new ones.",
 )
 @click.option(
     "--tolerance",

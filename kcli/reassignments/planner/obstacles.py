@@ -1,7 +1,7 @@
 """Sentences about what a plan could not know or could not reach, and what would help."""
 
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator
 
 from kcli.client.model import TopicPartition
@@ -9,6 +9,7 @@ from kcli.errors import few_of
 from kcli.reassignments.model import Moves, Policy, ReplicaLayout
 from kcli.reassignments.planner.balancing import copyable_partitions, reorderable_partitions
 from kcli.reassignments.planner.balancing.assignment import NEGLIGIBLE_BYTES
+from kcli.reassignments.planner.balancing.expansion import NEW_BROKER
 from kcli.reassignments.planner.balancing.skew import Overload, UnevenLeaders
 from kcli.reassignments.planner.comparison import Balance, Comparison
 from kcli.reassignments.plans.broker_health import brokers_text, problem_sentences
@@ -19,6 +20,8 @@ MAX_NAMED = 3
 LEADER_TRAFFIC = "leader traffic"
 # A partition with this part of a broker's share of traffic leaves its leader too little room for other topics.
 _HOT_PARTITION = 0.5
+# A smaller part of the copies, or of a share, is not worth a sentence.
+_NOTABLE = 0.1
 # Brokers, Streams, Connect and MirrorMaker keep state in topics with such names, and find it by the partition count.
 _STATE_TOPIC = re.compile(
     r"_.*|.*[-.](changelog|repartition|internal)|.*-subscription-.*-topic"
@@ -142,11 +145,48 @@ def missed_goals(balance: Balance, restriction: str | None, *, leaders_only: boo
     # One partition is often the cause of several overloads; the first of them is enough.
     causes = dict[TopicPartition, Overload]()
     for overload in balance.skew.overloads:
-        if overload.load == LEADER_TRAFFIC or not leaders_only:
+        if (overload.load == LEADER_TRAFFIC or not leaders_only) and not _is_doubtful(overload, balance.layout):
             causes.setdefault(overload.partition, overload)
     yield from (_overload_text(overload, advice) for overload in causes.values())
     if balance.skew.uneven_leaders and not causes:
         yield _uneven_leaders_text(balance.skew.uneven_leaders, advice)
+
+
+def _is_doubtful(overload: Overload, layout: ReplicaLayout) -> bool:
+    """Whether the sampled rates, which the preview shows but a share of traffic leaves out, outweigh an overload."""
+    sampled_rate = sum(layout.rates.get(partition, 0) for partition in layout.sampled)
+    return overload.load == "traffic" and sampled_rate >= (overload.ratio - 1) * overload.share
+
+
+def expansion_costs(comparison: Comparison) -> Iterator[str]:
+    """Yield what a plan for new brokers copies beyond filling them, or how empty it leaves them."""
+    before, after = comparison
+    if before.skew is None or after.skew is None:
+        return
+    new_brokers = [
+        broker
+        for broker, ratio in before.skew.disk_ratios.items()
+        if ratio < NEW_BROKER and ratio < after.skew.disk_ratios.get(broker, 0)
+    ]
+    if not new_brokers:
+        return
+    option = f"--to {','.join(map(str, new_brokers))}"
+    received = Counter[int]()
+    for partition, replicas in before.layout.partitions.items():
+        for broker in {*after.layout.partitions[partition]}.difference(replicas):
+            received[broker] += before.layout.sizes.get(partition, 0)
+    between_old = received.total() - sum(received[broker] for broker in new_brokers)
+    lowest, emptiest = min((after.skew.disk_ratios[broker], broker) for broker in new_brokers)
+    if between_old > _NOTABLE * received.total():
+        yield (
+            f"Spreading each topic and the load evenly over the old brokers costs {format_size(between_old)} of these "
+            f"copies. To copy only to the new brokers, add {option}."
+        )
+    elif lowest < 1 - _NOTABLE and not after.skew.overloads:
+        yield (
+            f"Broker {emptiest} gets {lowest:.0%} of its fair share of data, which is enough to relieve the others. "
+            f"To fill the new brokers as far as possible, add {option}."
+        )
 
 
 def _uneven_leaders_text(uneven: UnevenLeaders, advice: str | None) -> str:

@@ -16,7 +16,7 @@ BAR_WIDTH = 30
 MIN_BAR_WIDTH = 10
 MAX_NAMED = 10  # partitions in a line
 MAX_ROWS = 20  # of a table or message with a line for each partition
-MAX_TERMINAL_ROWS = 12  # a preview has to fit 24 lines
+MAX_TERMINAL_ROWS = 10  # a preview has to fit 24 lines
 
 
 def names(partitions: Sequence[TopicPartition]) -> str:

@@ -6,6 +6,7 @@ from typing import NamedTuple
 from kcli.errors import Failure
 from kcli.reassignments.model import TOLERANCE, ReplicaLayout
 from kcli.reassignments.planner import replica_placement
+from kcli.reassignments.plans.broker_health import brokers_text, problem_sentences
 
 
 class BalanceScope(NamedTuple):
@@ -14,11 +15,12 @@ class BalanceScope(NamedTuple):
     topic: str | None
     exclude_topic: tuple[str, ...]
     exclude_brokers: frozenset[int]
+    to: frozenset[int]
 
     def restrict(self, layout: ReplicaLayout) -> ReplicaLayout:
-        """Return `layout` with the tolerance and the excluded brokers of these options applied.
+        """Return `layout` with the tolerance and the brokers of these options applied.
 
-        Raises Failure if an excluded broker is unknown, or if no broker is left to balance.
+        Raises Failure if a broker is unknown or cannot receive replicas, or if no broker is left to balance.
         """
         replica_placement.check_brokers(layout, self.exclude_brokers, " in --exclude-brokers")
         if layout.brokers.keys() <= layout.cordoned:
@@ -29,7 +31,14 @@ class BalanceScope(NamedTuple):
             raise Failure(
                 "All brokers are excluded, cordoned or drained: there is nothing to balance", "Exclude fewer brokers."
             )
-        return layout
+        replica_placement.check_brokers(layout, self.to, " in --to")
+        if closed := self.to - layout.open_brokers:
+            problems = " ".join(problem_sentences(layout, layout.unhealthy.keys() & closed))
+            raise Failure(
+                f"No replicas can go to {brokers_text(closed)}",
+                problems or "Remove excluded, cordoned and drained brokers from --to.",
+            )
+        return layout.with_policy(receivers=self.to)
 
     def topics(self, layout: ReplicaLayout) -> set[str]:
         """Return the topics whose replicas may be moved, according to --topic and --exclude-topic."""
@@ -43,3 +52,5 @@ class BalanceScope(NamedTuple):
             yield "--topic"
         if self.exclude_topic:
             yield "--exclude-topic"
+        if self.to:
+            yield "--to"

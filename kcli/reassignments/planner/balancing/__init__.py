@@ -11,6 +11,7 @@ the total replica and leader counts. It is deterministic.
     goals     the limits of a balance          replicas      the hard rules; room: the space in log directories
     skew      the measures of a layout         leaders       the order of each partition's replicas
     noise     which gains are worth copies     fewer_copies  a cheaper way to an equally good result
+                                               expansion     the prices that fill new brokers
 """
 
 import math
@@ -19,6 +20,7 @@ from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
 from kcli.reassignments.model import Moves, Placement, ReplicaLayout, Replicas
+from kcli.reassignments.planner.balancing import expansion
 from kcli.reassignments.planner.balancing.assignment import Assignment
 from kcli.reassignments.planner.balancing.fewer_copies import MAX_PARTITIONS, cheaper_replicas
 from kcli.reassignments.planner.balancing.leaders import (
@@ -211,11 +213,13 @@ def _search_once(layout: ReplicaLayout, scope: _Scope) -> _Pass:
     def report_replicas() -> None:
         scope.report(f"{len(replicas.log):,} moves of replicas tried")
 
+    if new_brokers := numbered.receivers or expansion.brokers_to_fill(replicas):
+        expansion.set_prices(replicas, new_brokers)
     pinned = leaders_by_rule(numbered, replicas.assigned)
     if numbered.has_mixed_disks and replicas.violation():
         more_pinned = leaders_to_pin(numbered, balance_leaders(replicas.assigned)) | pinned
         Search(replicas, copyable, report_replicas, pinned=more_pinned).balance()
-    search = Search(replicas, copyable, report_replicas, pinned=pinned)
+    search = Search(replicas, copyable, report_replicas, pinned=pinned, is_frugal=bool(new_brokers))
     search.balance()
     leaders = _make_room_for_leaders(search, balance_leaders)
     moves = _moves(numbered, replicas.assigned, leaders, [move.partition for move in replicas.log], reorderable)

@@ -114,6 +114,12 @@ class Load:
     def raise_price(self, factor: float) -> None:
         self.prices = [price * factor for price in self.prices]
 
+    def lower_free_load(self, ratio: float) -> None:
+        """Let a load cost something from this ratio on, unless it already does."""
+        step = max(0, self._free - ratio)
+        self._free -= step
+        self.excess = [excess + step * scale for excess, scale in zip(self.excess, self.scales, strict=True)]
+
     def ratios(self) -> list[float]:
         """Return each broker's load divided by its fair share; 0 for a broker without a share."""
         return [scale and self._free + excess / scale for excess, scale in zip(self.excess, self.scales, strict=True)]

@@ -30,6 +30,7 @@ class NumberedLayout:
         self._broker_numbers = {broker_id: number for number, broker_id in enumerate(self.broker_ids)}
         self.open = frozenset(self.numbers(open_brokers))
         self.demoted = frozenset(self.numbers(layout.policy.demoted))
+        self.receivers = frozenset(self.numbers(layout.policy.receivers))
         self.unhealthy = frozenset(self.numbers(layout.unhealthy))
         self.unchanged = self.unhealthy.union(self.numbers(layout.policy.excluded))
         self.racks = _numbered(map(layout.rack, self.broker_ids))

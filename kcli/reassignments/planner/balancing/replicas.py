@@ -54,6 +54,8 @@ class ReplicaAssignment(Assignment):
                 assigned[partition].remove(broker)
                 room.change(partition, broker, -layout.sizes[partition])
         limits = MIXED_DISKS_REPLICA_LIMITS if layout.has_mixed_disks else REPLICA_LIMITS
+        if layout.receivers:  # copies to a few brokers cannot spread every topic, and trying would overfill them
+            limits = limits._replace(mean_topic=math.inf)
         problem = Problem(
             original=layout.replicas,
             assigned=assigned,
@@ -86,10 +88,16 @@ class ReplicaAssignment(Assignment):
         if other_racks & rack_bits[source]:
             others = [rack_bits[broker] for broker in self.assigned[partition] if broker != source]
             other_racks = sum({rack for rack in others if others.count(rack) > others.count(rack_bits[source])})
-        brokers = self._brokers_outside(other_racks, partition)
+        brokers = self._receiving(partition, self._brokers_outside(other_racks, partition))
         if self._last_resorts and source not in self._last_resorts:
             brokers = self._healthy(brokers)
         return self._keeping_a_leader(partition, brokers, source) if self._layout.demoted else brokers
+
+    def _receiving(self, partition: int, brokers: list[int]) -> list[int]:
+        """Apply the policy's list of receivers. A move back to an original broker copies nothing, and is allowed."""
+        if not (receivers := self._layout.receivers):
+            return brokers
+        return [broker for broker in brokers if broker in receivers or broker in self.original[partition]]
 
     def _healthy(self, brokers: Iterable[int]) -> list[int]:
         return [broker for broker in brokers if broker not in self._last_resorts]
@@ -173,7 +181,8 @@ class ReplicaAssignment(Assignment):
         for partition in faulty:
             while (sources := self.faulty_replicas(partition)) and self.sizes[partition] <= self.spare_bytes:
                 source = self._least_needed(partition, sources)
-                _, destination = self.cheapest(partition, self._brokers_in_emptiest_racks(partition, source))
+                destinations = self._receiving(partition, self._brokers_in_emptiest_racks(partition, source))
+                _, destination = self.cheapest(partition, destinations)
                 if destination is None:
                     break
                 self.move(partition, source, destination)

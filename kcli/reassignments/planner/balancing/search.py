@@ -42,10 +42,8 @@ _PATIENCE = 6
 _NOTICEABLE = 0.002
 # A move is made ahead of better-looking ones if it has this fraction of their gain per byte. That saves most sorting.
 _GOOD_ENOUGH = 0.5
-# A large cluster offers far more good moves than it needs, and most time would go into pricing those that lose. So a
-# round takes its partitions in batches. More batches leave each too little choice, and the plan then copies more.
-_PARTITIONS_PER_BATCH = 3000
-_MAX_BATCHES = 8
+# Searching in batches saves time, but leaves less choice, so the plan copies more. This many take about a minute.
+_PARTITIONS_PER_BATCH = 100_000
 # Swaps and rotations take long, so only later rounds try them, and only for the most overloaded brokers.
 _FIRST_ROUND_WITH_SWAPS = 3
 _BROKERS_WITH_SWAPS = 3
@@ -63,9 +61,10 @@ def is_improvement(before: float, after: float) -> bool:
 class Search:
     """Improves an assignment by moving `partitions`.
 
-    report    is called from time to time during a long search
-    new_only  whether a partition may leave only those brokers that the plan has added
-    pinned    for some partitions, a broker that they may not leave
+    report     is called from time to time during a long search
+    new_only   whether a partition may leave only those brokers that the plan has added
+    pinned     for some partitions, a broker that they may not leave
+    is_frugal  whether a round that only has to spread topics ends as soon as they are even enough
     """
 
     def __init__(
@@ -76,12 +75,14 @@ class Search:
         *,
         new_only: bool = False,
         pinned: Mapping[int, int] = {},
+        is_frugal: bool = False,
     ) -> None:
         self.assignment = assignment
         self._partitions = partitions
         self._report = report
         self._new_only = new_only
         self._pinned = pinned
+        self._is_frugal = is_frugal
         self._raises = Counter[tuple[str, int]]()
 
     def balance(self) -> None:
@@ -103,10 +104,11 @@ class Search:
         aims = assignment.limits.aims()
         best_log_length = len(assignment.log)
         best_round = 0
+        missed_goals = list[str]()
         self._spread_large_replicas()
         for round_number in range(_MAX_ROUNDS):
             for batch in self._batches():
-                self._make_best_moves(batch)
+                self._make_best_moves(batch, until_aims=self._is_frugal and missed_goals == ["mean_topic"])
                 self._report()
             if assignment.measures().has_uneven_topics(aims):
                 self._make_chains()
@@ -178,10 +180,10 @@ class Search:
         """
         if self.assignment.spare_bytes < math.inf:
             return [self._partitions]
-        count = min(_MAX_BATCHES, math.ceil(len(self._partitions) / _PARTITIONS_PER_BATCH))
+        count = math.ceil(len(self._partitions) / _PARTITIONS_PER_BATCH)
         return [self._partitions[first::count] for first in range(count)]
 
-    def _make_best_moves(self, partitions: Sequence[int]) -> None:
+    def _make_best_moves(self, partitions: Sequence[int], *, until_aims: bool) -> None:
         """Make the moves that gain something, those with the most gain per byte first.
 
         A move mostly lowers the gain of other moves. So the queue keeps old estimates, and only its head is repriced.
@@ -214,6 +216,8 @@ class Search:
                     assignment.move(partition, source, destination)
                     if len(assignment.log) % _MOVES_PER_REPORT == 0:
                         self._report()
+                        if until_aims and not assignment.measures().above(assignment.limits.aims()):
+                            return
                     continue
             if gain > MIN_GAIN:
                 heapq.heappush(queue, (-gain / move_costs[partition], partition, source))

@@ -1,6 +1,6 @@
 """How well a cluster is balanced, by the planner's metrics, and which partitions prevent a better balance."""
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
@@ -58,6 +58,7 @@ class Skew(NamedTuple):
 
     in_uneven_racks  the partitions that could be spread more evenly over the racks
     misplaced        the partitions with a replica on a broker that their placement rule does not allow
+    disk_ratios      the bytes of each broker that has a share, divided by that share
     """
 
     replicas: Measures
@@ -68,6 +69,7 @@ class Skew(NamedTuple):
     misplaced: tuple[TopicPartition, ...]
     overloads: tuple[Overload, ...]
     uneven_leaders: UnevenLeaders | None
+    disk_ratios: Mapping[int, float]
 
 
 def measure_skew(layout: ReplicaLayout) -> Skew:
@@ -92,6 +94,11 @@ def measure_skew(layout: ReplicaLayout) -> Skew:
             *_overload("leader traffic", numbered, leaders, leaders.traffic, leaders.rates),
         ),
         uneven_leaders=_uneven_leaders(numbered, leaders),
+        disk_ratios={
+            numbered.broker_ids[broker]: ratio
+            for broker, ratio in enumerate(replicas.disk.ratios())
+            if replicas.disk.shares[broker]
+        },
     )
 
 
@@ -128,7 +135,7 @@ def _overload(
             load=name,
             broker=layout.broker_ids[broker],
             share=round(load.shares[broker]),
-            ratio=peak,
+            ratio=1 + (peak - 1) * load.scales[broker] / load.shares[broker],
             limit=load.limit,
             partition=layout.topic_partitions[heaviest],
             amount=amounts[heaviest],

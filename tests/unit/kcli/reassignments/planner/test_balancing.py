@@ -30,7 +30,7 @@ KINDS = {
     "skewed": {"brokers": 12, "partitions": 700},
     "racks ignored": {"misplaced": 0.2},
     "mixed disks": {"brokers": 12, "partitions": 1000, "large_disks": 3},
-    "searched in batches": {"brokers": 24, "empty_brokers": 3, "partitions": 6500},
+    "few brokers added to many": {"brokers": 30, "empty_brokers": 3, "partitions": 3000},
 }
 
 
@@ -60,6 +60,24 @@ def test_balance_plan_evens_out_the_cluster_so_that_a_second_plan_is_empty(kind,
 def test_balance_copies_little_more_than_a_fair_share_of_data_to_new_brokers():
     before = uneven_cluster(1, empty_brokers=3)
     assert 0.29 < copied_share(before, balance(before)) < 0.36
+
+
+def test_copies_that_spread_topics_also_fill_the_new_brokers():
+    before = uneven_cluster(0, 2000, 30, empty_brokers=3)
+    stored = stored_bytes(before.after(balance(before)))
+    assert min(stored[broker] for broker in (27, 28, 29)) > 0.9 * sum(stored.values()) / 30
+
+
+@pytest.mark.parametrize(("partitions", "misplaced"), [(100, 0), (400, 0), (400, 0.2)])
+def test_balance_copies_only_to_its_receivers_and_fills_them(partitions, misplaced):
+    before = uneven_cluster(1, partitions, 12, empty_brokers=3, misplaced=misplaced)
+    before = before.with_policy(receivers=frozenset({9, 10, 11}))
+    moves = balance(before)
+    assert {broker for tp in moves for broker in moves[tp] if broker not in before.partitions[tp]} == {9, 10, 11}
+    after = carried_out(before, moves)
+    stored = stored_bytes(after)
+    assert 0.9 < (stored[9] + stored[10] + stored[11]) / (sum(stored.values()) / 4) < 1.1
+    assert copied_bytes(after, balance(after)) == 0
 
 
 def test_balance_plan_does_not_depend_on_topic_names_or_partition_order():

@@ -6,7 +6,7 @@ from kcli.client.model import Broker, TopicPartition
 from kcli.reassignments.model import ReplicaLayout
 from kcli.reassignments.planner.balancing import balance
 from kcli.reassignments.planner.comparison import compare
-from kcli.reassignments.planner.obstacles import held_by_successor, missed_goals
+from kcli.reassignments.planner.obstacles import expansion_costs, held_by_successor, missed_goals
 
 GB = 10**9
 
@@ -59,3 +59,32 @@ def test_partition_is_blamed_only_if_it_causes_the_imbalance():
         "Broker 0 remains at 1.50 times its fair share of data (1.3 GB). "
         "No possible reassignment improves the balance enough to justify copying the data."
     )
+
+
+def test_an_overload_is_not_reported_if_sampled_rates_may_make_up_for_it():
+    brokers = {broker: Broker(broker, "", 0, None) for broker in range(2)}
+    orders, load = TopicPartition("orders", 0), TopicPartition("load", 0)
+    rates = {orders: 100_000, load: 100_000}
+    layout = ReplicaLayout(brokers, {orders: (0,), load: (1,)}, rates=rates, sampled=frozenset({load}))
+    assert [*missed_goals(compare(layout, layout).after, None)] == []
+
+
+@pytest.mark.parametrize(
+    ("destinations", "beginnings"),
+    [
+        ([3] * 30, []),
+        ([3] * 26, ["Broker 3 gets 87% of its fair share of data, which is enough to relieve the others"]),
+        (
+            [3] * 30 + [1, 2, 0] * 2,
+            ["Spreading each topic and the load evenly over the old brokers costs 6.0 GB of these copies"],
+        ),
+    ],
+)
+def test_an_expansion_says_when_to_copy_only_to_the_new_brokers(destinations, beginnings):
+    brokers = {broker: Broker(broker, "", 0, None) for broker in range(4)}
+    partitions = {TopicPartition("t", index): (index % 3,) for index in range(120)}
+    layout = ReplicaLayout(brokers, partitions, dict.fromkeys(partitions, GB)).with_policy(tolerance=0.1)
+    moves = {TopicPartition("t", index): (broker,) for index, broker in enumerate(destinations)}
+    notes = [*expansion_costs(compare(layout, layout.after(moves)))]
+    assert [note.split(". To ")[0] for note in notes] == beginnings
+    assert all(note.endswith("add --to 3.") for note in notes)
