@@ -1,11 +1,21 @@
+import errno
+import io
 import os
 from contextlib import closing, redirect_stderr, redirect_stdout
 from io import StringIO
 
-import click
 import pytest
 
-from kcli.printing import message_wrapping, print_message, print_result, show_progress
+from kcli.presentation import Presentation
+from kcli.printing import (
+    finish_output,
+    message_wrapping,
+    presenting,
+    print_message,
+    print_result,
+    print_stream,
+    show_progress,
+)
 from tests.support.running.terminal import Terminal, TerminalText
 
 TEXT = "GROUP\tSTATE\nevil\x1b]0;x\x07\tgn\u202eorder\n"
@@ -53,14 +63,12 @@ def test_messages_are_wrapped_on_a_terminal_unless_that_is_turned_off(monkeypatc
     assert terminal.getvalue() == printed
 
 
-@pytest.mark.parametrize(("output", "streams"), [("text", ("Querying\nrows\n", "")), ("json", ("", "Querying\n"))])
+@pytest.mark.parametrize(("output", "streams"), [("text", ("Querying\n", "")), ("json", ("", "Querying\n"))])
 def test_messages_go_to_standard_error_if_the_output_format_is_machine_readable(
     capsys, output: str, streams: tuple[str, str]
 ) -> None:
-    with click.Context(click.Command("tool")) as context:
-        context.params["output"] = output
+    with presenting(Presentation(output)):
         print_message("Querying", on_stdout=True)
-        print_result("rows", text_only=True)
     assert capsys.readouterr() == streams
 
 
@@ -71,3 +79,24 @@ def test_a_closed_standard_error_fails_only_a_required_message() -> None:
         with pytest.raises(BrokenPipeError):
             print_message("The plan", required=True)
         print_message("A note")
+
+
+def unbuffered(file):
+    return io.TextIOWrapper(io.FileIO(file, "w"), write_through=True)
+
+
+def test_a_closed_output_ends_only_a_stream() -> None:
+    reader, writer = os.pipe()
+    os.close(reader)
+    with unbuffered(writer) as stream, redirect_stdout(stream):
+        print_result("The plan")
+        with pytest.raises(BrokenPipeError):
+            print_stream("A record")
+        assert finish_output() is None
+
+
+def test_a_full_disk_is_reported_when_the_command_has_finished() -> None:
+    with unbuffered("/dev/full") as stream, redirect_stdout(stream):
+        print_result("The plan")
+        print_result("Its result")
+        assert finish_output().errno == errno.ENOSPC
