@@ -66,7 +66,7 @@ def test_command_help_starts_with_examples_and_lists_connection_options_on_one_l
 def test_the_help_of_an_action_has_only_its_examples_and_options(tmp_path: Path, line: str) -> None:
     out, err, code = run(line.split(), None, tmp_path)
     assert (out.splitlines()[:2], err, code) == (
-        ["Usage: kcli topics create [TOPIC] [OPTIONS]", "Create a topic."],
+        ["Usage: kcli topics create [TOPIC...] [OPTIONS]", "Create topics."],
         "",
         0,
     )
