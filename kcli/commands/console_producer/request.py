@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.records.consoles.format_options import FormatOptions
 
 CLIENT_ID = "console-producer"
@@ -67,7 +68,7 @@ def producer_configs(configs: Mapping[str, str], tuning: TuningOptions) -> dict[
     merged = {"client.id": CLIENT_ID} | dict(configs)
     for name, typed, default in (
         ("batch.size", tuning.batch_size, 16384),
-        ("retries", tuning.message_send_max_retries, RETRIES if tuning.is_short_form else KAFKA_RETRIES),
+        ("retries", tuning.message_send_max_retries, KAFKA_RETRIES),
         ("retry.backoff.ms", tuning.retry_backoff_ms, 100),
         ("linger.ms", tuning.timeout, 1000),
         ("acks", tuning.request_required_acks, "-1"),
@@ -82,4 +83,8 @@ def producer_configs(configs: Mapping[str, str], tuning: TuningOptions) -> dict[
         merged[name] = merged.get(name, str(default)) if typed is None else str(typed)
     if tuning.max_partition_memory_bytes is not None:
         merged["batch.size"] = str(tuning.max_partition_memory_bytes)
+    has_default_retries = tuning.message_send_max_retries is None and "retries" not in configs
+    # Without idempotence, each further retry could store the records once more.
+    if tuning.is_short_form and has_default_retries and ProducerConfig.of(merged, transactions=True).idempotence:
+        merged["retries"] = str(RETRIES)
     return merged

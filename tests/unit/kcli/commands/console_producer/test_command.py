@@ -419,6 +419,12 @@ def test_short_form_retries_longer_than_kafkas_tool(kcli: Kcli) -> None:
     assert kcli.cluster.values() == [b"a"]
 
 
+def test_producer_without_idempotence_keeps_kafkas_three_retries(kcli: Kcli) -> None:
+    kcli.cluster.troubles.extend([LOSE] * 6)
+    assert kcli(f"produce t --acks 1 {QUICK_RETRIES}", b"a\n")[2] == 1
+    assert kcli.cluster.values() == [b"a"] * 4
+
+
 def test_file_names_after_the_topic_get_advice_about_standard_input(kcli: Kcli) -> None:
     _, err, code = kcli("produce t a.txt b.json")
     assert ("cat a.txt b.json | kcli produce t" in err, code) == (True, 1)
