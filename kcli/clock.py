@@ -1,4 +1,4 @@
-"""The wall clock. Pure code takes the time as an argument, and durations are measured with a monotonic clock."""
+"""The wall clock for timestamps, and the monotonic clock for durations. Pure code takes the time as an argument."""
 
 import time
 
@@ -6,3 +6,7 @@ import time
 def wall_clock_ms() -> int:
     """The time in milliseconds since 1970, as in Kafka's timestamps."""
     return time.time_ns() // 1_000_000
+
+
+def monotonic_ms() -> int:
+    return int(time.monotonic() * 1000)

@@ -10,6 +10,7 @@ from kcli.access.hidden import HIDDEN_TOPICS, has_hidden_topics
 from kcli.client.admin import Admin
 from kcli.client.model.moves import PlanProgress
 from kcli.client.model.results import successes
+from kcli.clock import monotonic_ms
 from kcli.command_line import options, suggestions
 from kcli.errors import Failure, few_of
 from kcli.presentation import Presentation
@@ -22,7 +23,6 @@ from kcli.reassignments.runs import journal, live_entry, policy, render_runs, th
 from kcli.reassignments.runs.output import ProgressBar
 from kcli.reassignments.runs.plan.next_batch import BROKER_TIMEOUT_MS
 from kcli.reassignments.runs.plan.status import ClusterReading, State, Status, StatusMeter
-from kcli.reassignments.runs.run import monotonic_ms
 from kcli.report import Report
 from kcli.text.tables import wrapped_text
 from kcli.text.units import count_of, format_size

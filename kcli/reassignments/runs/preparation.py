@@ -6,6 +6,7 @@ from typing import NamedTuple
 from kcli.client.admin import Admin
 from kcli.client.model import Cluster, TopicPartition
 from kcli.client.model.moves import ReassignmentPlan, RecordedReassignment
+from kcli.clock import monotonic_ms
 from kcli.reassignments import queries
 from kcli.reassignments.plans import checks
 from kcli.reassignments.plans.copies import Copy
@@ -19,7 +20,6 @@ from kcli.reassignments.runs.plan.copies_in_flight import partition_sizes
 from kcli.reassignments.runs.plan.observation import Observation
 from kcli.reassignments.runs.plan.run_state import ClusterHealth, Decision, Goal, RunState
 from kcli.reassignments.runs.plan.stages import is_moving_to
-from kcli.reassignments.runs.run import monotonic_ms
 from kcli.reassignments.throttles import throttle_claims
 from kcli.reassignments.throttles.auto_throttle import AutoThrottle
 from kcli.reassignments.throttles.throttle_claims import Throttle

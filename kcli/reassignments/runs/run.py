@@ -4,7 +4,6 @@ A first run, a resumed run, a rollback and `stop` differ only in their goal. Eac
 the claims of throttles are in that entry before the throttles change, so a run can be killed at any moment.
 """
 
-import time
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 
@@ -12,6 +11,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ReplicaKey
 from kcli.client.model.results import require
+from kcli.clock import monotonic_ms
 from kcli.command_line import suggestions
 from kcli.errors import BrokerError, ClusterChanged, Failure
 from kcli.printing import print_message
@@ -371,7 +371,3 @@ def _raise_transient(responses: Mapping[TopicPartition, BrokerError | None]) -> 
     for rejection in responses.values():
         if rejection and queries.is_transient(rejection):
             raise rejection
-
-
-def monotonic_ms() -> int:
-    return int(time.monotonic() * 1000)

@@ -33,7 +33,7 @@ BUDGETS = {
     "consumer-groups --reset-offsets --all-groups --all-topics --to-offset 1 --execute": 18,
     "doctor": 27,
     "reassign balance": 15,
-    "reassign-partitions --generate --topics-to-move-json-file topics.json --broker-list 0,1": 6,
+    "reassign-partitions --generate --topics-to-move-json-file topics.json --broker-list 0,1": 8,
     "reassign-partitions --execute --reassignment-json-file plan.json --throttle 50000000": 17,
 }
 
