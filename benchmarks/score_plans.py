@@ -17,7 +17,7 @@ from random import Random
 from statistics import fmean
 from time import process_time
 
-from kcli.commands.reassign_partitions.planning import read_snapshot
+from kcli.commands.reassign_partitions.plan_input import read_snapshot
 from kcli.reassignments.model import ReplicaLayout
 from kcli.reassignments.planner.balancing import balance
 from kcli.text.tables import table_text

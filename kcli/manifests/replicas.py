@@ -31,10 +31,7 @@ def plan_moves(admin: Admin, changes: Sequence[Change]) -> tuple[ClusterLayout, 
     factors = {change.resource.name: int(str(change.new[REPLICAS])) for change in changes}
     in_progress = moves_in_progress(admin)
     current = query_layout(admin, window_ms=None)
-    begun = {
-        partition: tuple(broker for broker in move.replicas if broker not in move.removing)
-        for partition, move in in_progress.items()
-    }
+    begun = {partition: move.target for partition, move in in_progress.items()}
     if others := sorted(
         partition for partition, replicas in begun.items() if factors.get(partition.topic) != len(replicas)
     ):

@@ -222,19 +222,22 @@ def play_guides(version: str, directory: Path, *, keeps_home: bool) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("versions", nargs="*", metavar="VERSION", default=RELEASES)
+    parser.add_argument("--only", choices=["throttle", "guides"])
+    options = parser.parse_args()
     failed_versions = []
-    for version in parser.parse_args().versions:
+    for version in options.versions:
         with tempfile.TemporaryDirectory(prefix="kcli-releases-") as name:
             try:
-                with ReleaseCluster(version, Path(name), brokers=3, properties=BROKER_CONFIGS) as cluster:
-                    Campaign(cluster, Path(name)).run()
-                if version != ZOOKEEPER_RELEASE:
+                if options.only != "guides":
+                    with ReleaseCluster(version, Path(name), brokers=3, properties=BROKER_CONFIGS) as cluster:
+                        Campaign(cluster, Path(name)).run()
+                if options.only != "throttle" and version != ZOOKEEPER_RELEASE:
                     play_guides(version, Path(name, "one-home"), keeps_home=True)
                     play_guides(version, Path(name, "new-homes"), keeps_home=False)
             except (AssertionError, TimeoutError):
                 traceback.print_exc()
                 failed_versions.append(version)
-    print_result(f"Failed on {', '.join(failed_versions)}." if failed_versions else "The throttle held.")
+    print_result(f"Failed on {', '.join(failed_versions)}." if failed_versions else "All releases passed.")
     return 1 if failed_versions else 0
 
 

@@ -9,6 +9,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, LogDirectory, ReassignmentPlan, TargetReplicas
 from kcli.commands.reassign_partitions.plan.balance_scope import BalanceScope
+from kcli.commands.reassign_partitions.plan_input import moves_in_progress
 from kcli.commands.reassign_partitions.planning import PlanOptions, read_cluster, write_and_execute
 from kcli.errors import Failure, UsageError
 from kcli.reassignments.model import ClusterLayout
@@ -68,7 +69,7 @@ def drain_disks(admin: Admin | None, paths_by_broker: Cordons, plan_options: Pla
 def balance_disks(admin: Admin | None, scope: BalanceScope, plan_options: PlanOptions) -> Report:
     cluster, log_dirs = _read_directories(admin, plan_options)
     if not log_dirs:
-        raise Failure("The log directories of all brokers are unknown", SNAPSHOT_ADVICE if admin is None else None)
+        raise Failure("No broker has reported its log directories", SNAPSHOT_ADVICE if admin is None else None)
     if admin is None:
         _check_snapshot(cluster, log_dirs)
     layout = scope.restrict(cluster.layout)
@@ -96,7 +97,9 @@ def _read_directories(
         raise UsageError(
             "--add-brokers cannot be used for moves between log directories", "These moves stay within one broker."
         )
-    cluster = read_cluster(admin, plan_options).cluster
+    cluster, _, moves = read_cluster(admin, plan_options)
+    if admin and moves:
+        raise moves_in_progress(admin, moves)
     return cluster, {broker: directories for broker, directories in cluster.layout.log_dirs.items() if directories}
 
 

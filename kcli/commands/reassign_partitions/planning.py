@@ -1,13 +1,11 @@
 """Shared by all planners: their options, and the steps from reading a cluster or a snapshot to carrying out a plan."""
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Set
 from functools import partial, wraps
 from typing import NamedTuple
 
 import click
 
-from kcli.access.hidden import HIDDEN_TOPICS
-from kcli.brokers.offered import is_not_offered
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection
 from kcli.client.model import Reassignment, TopicPartition
@@ -18,21 +16,19 @@ from kcli.command_line.progress import ProgressLine
 from kcli.command_line.prompts import can_prompt
 from kcli.commands.reassign_partitions.plan import snapshots
 from kcli.commands.reassign_partitions.plan_files import write_plan
-from kcli.errors import BrokerError, Failure, UsageError
-from kcli.files import documents
+from kcli.commands.reassign_partitions.plan_input import PlanInput, moves_in_progress, query_cluster, read_snapshot
+from kcli.errors import Failure, UsageError
 from kcli.presentation import Presentation
-from kcli.printing import print_message, print_result
+from kcli.printing import print_result
 from kcli.reassignments import cordons, render
-from kcli.reassignments.layout import disputed_partitions, query_layout, unregistered_brokers
-from kcli.reassignments.model import ClusterLayout, Moves, ReplicaLayout
+from kcli.reassignments.model import Moves, ReplicaLayout
 from kcli.reassignments.planner import adoption, obstacles, render_preview, replica_placement
 from kcli.reassignments.planner.comparison import Comparison, compare
 from kcli.reassignments.planner.preview import copy_warnings, disk_limit_warnings, preview
 from kcli.reassignments.plans.directories import layout_after, order_moves
 from kcli.reassignments.plans.end_state import EndState, partitions_of, with_wrong_leader
 from kcli.reassignments.plans.partition_status import leaders_by_partition
-from kcli.reassignments.queries import min_in_sync_replicas
-from kcli.reassignments.rates import WINDOW_MS, current_write_rates
+from kcli.reassignments.rates import current_write_rates
 from kcli.reassignments.runs import journal, live_entry, policy, render_runs
 from kcli.reassignments.runs.apply_options import ApplyOptions, Task
 from kcli.reassignments.runs.applying import apply_plan
@@ -40,7 +36,6 @@ from kcli.reassignments.runs.options import with_apply_options
 from kcli.reassignments.runs.policy import RulesFile
 from kcli.report import Report
 from kcli.text.quantities import parse_duration_ms
-from kcli.text.units import count_of
 from kcli.waits import Wait
 
 MAX_ADDED_BROKERS = 1000
@@ -175,13 +170,6 @@ class Planner(NamedTuple):
     arguments: tuple[str, ...] = ()
 
 
-class PlanInput(NamedTuple):
-    """A reassignment planner's input: the layout of a cluster or snapshot, and each topic's min.insync.replicas."""
-
-    cluster: ClusterLayout
-    min_isr: Mapping[str, int]
-
-
 def planner_options(body: Callable[..., Report]) -> options.Body:
     """Decorate a command with the options shared by all commands that plan a reassignment.
 
@@ -217,132 +205,36 @@ def planner_options(body: Callable[..., Report]) -> options.Body:
     )(connect)
 
 
-def query_cluster(
-    admin: Admin, window_ms: int | None, *, allows_moves: bool = False, adopted: Collection[Reassignment] | None = None
-) -> PlanInput:
-    """Query a cluster's layout, sizes and produce rates, as they were before the `adopted` moves.
-
-    Without `adopted` and `allows_moves`, fail if reassignments are in progress.
-    """
-    adopted_partitions = {move.topic_partition for move in adopted or ()}
-    moving = frozenset(_list_moves(admin) if adopted is None or allows_moves else ())
-    if moving and not allows_moves:
-        raise _moves_in_progress(admin, moving)
-    with ProgressLine() as progress:
-        progress.show("Measuring the sizes and produce rates of all partitions")
-        cluster = query_layout(admin, window_ms=window_ms or WINDOW_MS, before=adopted or ())
-    if cluster.has_hidden_topics:
-        print_message(f"Warning: these results are incomplete. {HIDDEN_TOPICS}.")
-    if allows_moves:
-        moving = moving.union(_list_moves(admin))
-    disputed = disputed_partitions(admin, cluster.layout._replace(moving=moving | adopted_partitions))
-    if disputed and not allows_moves:
-        raise Failure(
-            f"The brokers disagree about the replicas of {render_runs.names(sorted(disputed))}",
-            "A reassignment has just changed them. Repeat the command in a few seconds.",
-        )
-    layout = cluster.layout._replace(moving=moving | disputed)
-    absent = policy.remembered_brokers(cluster.cluster_id) - layout.brokers.keys()
-    policy.forget_brokers(cluster.cluster_id, unregistered_brokers(admin, layout.release, absent))
-    layout = policy.with_maintenance(layout, cluster.cluster_id)
-    min_isr = min_in_sync_replicas(admin, {topic for topic, _ in layout.partitions})
-    return PlanInput(cluster._replace(layout=layout), min_isr)
-
-
-def _moves_in_progress(admin: Admin, moving: Collection[TopicPartition]) -> Failure:
-    message = f"{count_of(len(moving), 'reassignment')} in progress: a plan made now would soon be outdated"
-    if entry := journal.unfinished_entry(admin.cluster_id(), moving):
-        if live_entry.is_running(entry.id):
-            return Failure(message, f"Wait for the run {entry.id}:", command=("reassign", "status", "--watch"))
-        advice = f"The run {entry.id} is no longer active. To resume it:"
-        return Failure(message, advice, command=("reassign", "apply", entry.id))
-    return Failure(message, "Wait for them:", command=("reassign", "status", "--watch"))
-
-
-def _list_moves(admin: Admin) -> dict[TopicPartition, Reassignment]:
-    try:
-        return {move.topic_partition: move for move in admin.list_partition_reassignments()}
-    except BrokerError as error:
-        if not is_not_offered(admin, error):
-            raise
-        return {}
-
-
-def read_snapshot(path: str) -> PlanInput:
-    document = documents.load(path, "snapshot")
-    for warning in (*documents.mistyped_fields(document, "snapshot", path), *snapshots.capacity_warnings(document)):
-        print_message(warning)
-    cluster = snapshots.parse_snapshot(document, path)
-    return PlanInput(cluster, document.get("minInsyncReplicas", {}))
-
-
-def read_cluster(
-    admin: Admin | None,
-    plan_options: PlanOptions,
-    *,
-    allows_moves: bool = False,
-    adopted: Collection[Reassignment] | None = None,
-) -> PlanInput:
+def read_cluster(admin: Admin | None, plan_options: PlanOptions, *, only_reorders: bool = False) -> PlanInput:
     """Read the cluster, or the snapshot that the options specify, and apply the --max-disk limit to its layout."""
     if admin is None:
         with Wait("the snapshot to be read"):
             source = read_snapshot(str(plan_options.snapshot))
     else:
-        source = query_cluster(admin, plan_options.window_ms, allows_moves=allows_moves, adopted=adopted)
+        source = query_cluster(admin, plan_options.window_ms, only_reorders=only_reorders)
     layout = source.cluster.layout.with_policy(max_disk=plan_options.apply_options.max_disk)
     return source._replace(cluster=source.cluster._replace(layout=layout))
 
 
 def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOptions) -> Report:
     """Compute a reassignment plan and show its effects; then save or execute it if the options request that."""
-    in_progress = {} if admin is None or planner.only_reorders else _list_moves(admin)
-    current, min_isr = read_cluster(
-        admin, plan_options, allows_moves=planner.only_reorders, adopted=in_progress.values()
-    )
+    source = read_cluster(admin, plan_options, only_reorders=planner.only_reorders)
+    current = source.cluster
     layout = planner.restrict(snapshots.with_added_brokers(current.layout, plan_options.add_brokers))
     if rules_file := plan_options.rules_file:
         # It must be possible to demote an unhealthy broker even if the rules are out of date.
         if not planner.only_reorders:
             replica_placement.check_rules(layout, rules_file.rules)
         layout = replica_placement.with_rules(layout, rules_file.rules)
-    adopted = _adopt(admin, planner, layout, in_progress) if admin and in_progress else {}
-    with ProgressLine() as progress:
-        progress.show("Planning")
-        moves = adoption.plan_around(layout, adopted, planner.make_moves)
-    leaderless = current.leaderless & moves.keys() if planner.skip_leaderless else frozenset()
-    rejected, rejections = obstacles.rejected_moves(layout, moves)
-    failures = (*render_runs.skipped(sorted(leaderless)), *rejections)
-    moves = {
-        partition: replicas
-        for partition, replicas in moves.items()
-        if partition not in leaderless and partition not in rejected
-    }
+    adopted = _adopt(admin, planner, layout, source.moves) if admin and source.moves else {}
+    moves, failures = _possible_moves(planner, layout, adopted, current.leaderless)
     with Wait("a safe order of the moves"):
         order = order_moves(layout, moves)
     order.check(layout.policy.max_disk)
-
-    throttle = plan_options.apply_options.fixed_rate or None
-    rates = None if admin is None or throttle is None else _rates_of_copies(admin, layout, moves)
-    effects = preview(
-        layout if rates is None else layout._replace(rates=rates),
-        moves,
-        throttle=throttle,
-        moves_per_broker=plan_options.apply_options.pace.moves_per_broker,
-        min_isr=min_isr,
-    )
     planned_layout = layout_after(layout, order) if moves else layout
-    is_limit_given = plan_options.apply_options.disk_limit is not None
-    disk_warnings = disk_limit_warnings(planned_layout, effects.brokers, is_limit_given=is_limit_given)
-    effects = effects._replace(warnings=(*effects.warnings, *copy_warnings(layout, moves), *disk_warnings))
-    with Wait("the preview"):
-        comparison = compare(layout, planned_layout)
-    notes = [
-        *obstacles.added_brokers(current.layout, layout),
-        *_origin_of_rules(plan_options.rules_file),
-        *obstacles.brokers_in_maintenance(layout.policy, {*planner.demoted, *planner.promoted}, planner.cordons),
-        *planner.explain(comparison),
-    ]
-    plan_options.show(render_preview.preview_text(planner.title, effects, comparison, notes, throttle))
+    data = _show_preview(
+        admin, planner, plan_options, source, layout=layout, moves=moves, planned_layout=planned_layout
+    )
 
     previous = {partition: layout.partitions[partition] for partition in moves}
     # The new replicas of an adopted move stay in the log directories that they are in.
@@ -351,7 +243,6 @@ def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOp
         for target in order.targets
     )
     plan = ReassignmentPlan(targets, current.cluster_id, previous, planner.cordons, demoted=planner.demoted)
-    data = {"action": planner.action, "preview": render_preview.preview_data(effects, comparison, notes)}
     elections = set[TopicPartition]()
     if admin is not None and plan_options.apply_options.elect:
         # The run itself elects a preferred leader that the plan changes.
@@ -365,6 +256,55 @@ def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOp
     )
     plan = plan.for_topics(current.topic_ids)
     return write_and_execute(admin, plan, data, plan_options, task, failures=failures, on_success=planner.on_success)
+
+
+def _possible_moves(
+    planner: Planner, layout: ReplicaLayout, adopted: Moves, leaderless: Set[TopicPartition]
+) -> tuple[Moves, tuple[str, ...]]:
+    """Return the planned moves that the cluster can carry out, and sentences about the others."""
+    with ProgressLine() as progress:
+        progress.show("Planning")
+        moves = adoption.plan_around(layout, adopted, planner.make_moves)
+    skipped = moves.keys() & leaderless if planner.skip_leaderless else set()
+    rejected, rejections = obstacles.rejected_moves(layout, moves)
+    impossible = skipped | rejected
+    possible = {partition: replicas for partition, replicas in moves.items() if partition not in impossible}
+    return possible, (*render_runs.skipped(sorted(skipped)), *rejections)
+
+
+def _show_preview(
+    admin: Admin | None,
+    planner: Planner,
+    plan_options: PlanOptions,
+    source: PlanInput,
+    *,
+    layout: ReplicaLayout,
+    moves: Moves,
+    planned_layout: ReplicaLayout,
+) -> dict[str, object]:
+    """Print the effects of the moves, and return them as the data of --output json."""
+    throttle = plan_options.apply_options.fixed_rate or None
+    rates = None if admin is None or throttle is None else _rates_of_copies(admin, layout, moves)
+    effects = preview(
+        layout if rates is None else layout._replace(rates=rates),
+        moves,
+        throttle=throttle,
+        moves_per_broker=plan_options.apply_options.pace.moves_per_broker,
+        min_isr=source.min_isr,
+    )
+    is_limit_given = plan_options.apply_options.disk_limit is not None
+    disk_warnings = disk_limit_warnings(planned_layout, effects.brokers, is_limit_given=is_limit_given)
+    effects = effects._replace(warnings=(*effects.warnings, *copy_warnings(layout, moves), *disk_warnings))
+    with Wait("the preview"):
+        comparison = compare(layout, planned_layout)
+    notes = [
+        *obstacles.added_brokers(source.cluster.layout, layout),
+        *_origin_of_rules(plan_options.rules_file),
+        *obstacles.brokers_in_maintenance(layout.policy, {*planner.demoted, *planner.promoted}, planner.cordons),
+        *planner.explain(comparison),
+    ]
+    plan_options.show(render_preview.preview_text(planner.title, effects, comparison, notes, throttle))
+    return {"action": planner.action, "preview": render_preview.preview_data(effects, comparison, notes)}
 
 
 def _adopt(
@@ -381,7 +321,7 @@ def _adopt(
     is_progress = is_same_command or not targets or planner.is_progress(layout, targets)
     serve_goal = is_progress and all(planner.serves_goal(layout, move) for move in moves.values())
     if not serve_goal or (entry and live_entry.is_running(entry.id)):
-        raise _moves_in_progress(admin, moves)
+        raise moves_in_progress(admin, moves)
     return targets
 
 

@@ -29,8 +29,7 @@ def reassignments(snapshot: Snapshot) -> Iterator[Finding]:
     blocked: dict[tuple[int, ...], list[TopicPartition]] = defaultdict(list)
     moves = [move for topic in snapshot.topics or () for move in topic.moves.values()]
     for move in moves:
-        target = [broker for broker in move.replicas if broker not in move.removing]
-        awaited = awaited_replicas(snapshot.release, replicas_if_cancelled(move), target)
+        awaited = awaited_replicas(snapshot.release, replicas_if_cancelled(move), move.target)
         if dead_brokers := tuple(sorted({*move.adding, *awaited} - snapshot.alive)):
             blocked[dead_brokers].append(move.topic_partition)
     for brokers, partitions in blocked.items():

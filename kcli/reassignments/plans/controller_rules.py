@@ -13,7 +13,7 @@ from kcli.reassignments.model import Release, ReplicaLayout
 
 
 class Controller(NamedTuple):
-    """The release of a controller, and what it knows about the brokers.
+    """The facts from which the active controller decides whether to accept a reassignment.
 
     cordoned      the brokers that have cordoned all their log directories
     unregistered  the brokers that are known to have no registration; a broker that is only down stays registered

@@ -49,7 +49,7 @@ def planned_log_dirs(layout: ReplicaLayout) -> dict[int, tuple[LogDirectory, ...
 
 
 def order_moves(layout: ReplicaLayout, moves: Moves) -> DiskOrder:
-    """The moves in a safe order. Each new replica with data gets a directory, if its broker has several."""
+    """Order the moves so that no disk overfills. A new replica with data gets a directory, if there are several."""
     targets = [TargetReplicas(*partition, replicas, (ANY,) * len(replicas)) for partition, replicas in moves.items()]
     log_dirs = planned_log_dirs(layout)
     return order_by_disks(targets, layout.partitions, layout.sizes, log_dirs, layout.policy.max_disk, name_all=True)

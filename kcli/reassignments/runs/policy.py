@@ -143,7 +143,7 @@ def _entries_in_effect(word: str, cluster_id: str | None, *, after: str | None =
 
 
 def _entries_with(word: str, entry_ids: Iterable[str]) -> Iterator[RecordedReassignment]:
-    """Yield the readable entries whose file contains `word`; `history` reports the unreadable ones.
+    """Yield the journal entries whose JSON text contains `word`, skipping those that cannot be read.
 
     The text search avoids parsing a year of large entries, which would take longer than planning.
     """

@@ -438,7 +438,7 @@ PLANNING = (
     GuardBug(
         name="demote-forgets-earlier-demotions",
         file="kcli/reassignments/planner/demotion.py",
-        old="if broker not in layout.policy.demoted] or",
+        old="if broker not in withheld] or",
         new="if True] or",
         harm="a demoted broker leads again",
         tests=(DEMOTION_TESTS,),
@@ -584,7 +584,7 @@ MOVING = (
     GuardBug(
         name="the-higher-rate-wins",
         file="kcli/reassignments/throttles/throttle_claims.py",
-        old="if value is not None and int(value) < (throttle.rate or 0) and not is_own:",
+        old="if value is not None and int(value) < (throttle.rate or 0) and (is_in_use or is_set_since):",
         new="if False:",
         harm="a second run raises the throttle of the first",
         tests=(THROTTLE_TESTS,),

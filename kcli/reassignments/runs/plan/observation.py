@@ -47,4 +47,4 @@ class Observation(NamedTuple):
     def destination(self, partition: TopicPartition) -> Replicas | None:
         """The replicas that a partition is moving to; None if it is not moving."""
         move = self.moves.get(partition)
-        return None if move is None else tuple(broker for broker in move.replicas if broker not in move.removing)
+        return None if move is None else move.target

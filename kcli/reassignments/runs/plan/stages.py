@@ -65,7 +65,7 @@ def is_moving_to(target: TargetReplicas, cluster: Observation) -> bool:
     move = cluster.moves.get(target.topic_partition)
     if move is None or {*move.adding} & {*move.removing}:
         return False
-    return {*move.replicas} - {*move.removing} == {*target.replicas}
+    return {*move.target} == {*target.replicas}
 
 
 def current_target(target: TargetReplicas, view: RoundView) -> TargetReplicas:

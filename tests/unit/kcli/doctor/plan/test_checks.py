@@ -298,6 +298,6 @@ def test_stray_logs_are_reported_with_their_size(tmp_path) -> None:
         (tmp_path / name / "0.log").write_bytes(bytes(1000))
     server = BrokerProcess(1, 77, None, None, processes.stray_logs([str(tmp_path), str(tmp_path / "elsewhere")]))
     assert findings("machine", machine=LocalMachine((server,))) == [
-        "note: Broker 1 has 2.0 kB in 2 stray logs from topics that were deleted while it was down.",
+        "note: Broker 1 has 2.0 kB in 2 stray logs that were deleted or reassigned while it was down.",
         f"Brokers never read or delete them. To remove them: rm -r {tmp_path}/*-stray",
     ]
