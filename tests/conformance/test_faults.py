@@ -264,3 +264,13 @@ def test_cluster_requests_prints_requests_as_text_and_json(cluster, kcli) -> Non
     )
     request = validated("cluster-requests", watch("--output json"))
     assert (request["clientId"], request["fields"]["states_filter"], request["errors"]) == ("two words", ["Stable"], [])
+
+
+@pytest.mark.long
+def test_produce_does_not_report_an_unconfirmed_commit_as_aborted(cluster, topic, calls, tmp_path) -> None:
+    line = ["produce", topic, "-X", f"transactional.id={topic}", "-b", cluster.bootstrap]
+    assert calls.kcli(line, b"starts the coordinator\n", tmp_path).returncode == 0
+    with cluster.fault("EndTxn", lose_response=True):
+        result = calls.kcli([*line, "--max-block-ms", "3000"], b"a\n", tmp_path)
+    assert b"The commit was not confirmed" in result.stderr
+    assert (b"aborted" in result.stderr, result.returncode) == (False, 1)

@@ -70,9 +70,20 @@ class PeriodicTransactions:
         """Abort the open transaction, and return a message about it, or None if no transaction is open."""
         if self._transactional is None or self._began is None:
             return None
+        if self._transactional.is_committing:
+            return _complete_commit(self._transactional)
         try:
             with timing(self._meter, "txn abort"):
                 self._transactional.abort()
         except Failure as failure:
             return f"The open transaction could not be aborted: {failure.message}"
         return ABORTED
+
+
+def _complete_commit(producer: TransactionalProducer) -> str:
+    """Wait for a commit that was interrupted. It cannot be aborted, since the coordinator may have accepted it."""
+    try:
+        producer.wait_for_commit()
+    except Failure as failure:
+        return f"The commit was not confirmed, so the transaction may or may not be committed: {failure.message}"
+    return "The open transaction was committed: its commit had already begun."

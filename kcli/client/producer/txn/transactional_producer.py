@@ -25,6 +25,7 @@ from kcli.client.producer.txn.transaction import (
     EndTransaction,
     FindCoordinator,
     InitProducerId,
+    Phase,
     ProducerEpoch,
     Request,
     Transaction,
@@ -227,10 +228,19 @@ class TransactionalProducer(Producer):
     def begin(self) -> None:
         self._transactions.state.begin()
 
+    @property
+    def is_committing(self) -> bool:
+        """Whether a commit has begun, and its result is not known yet."""
+        return self._transactions.state.phase is Phase.COMMITTING
+
     def commit(self) -> None:
         """Flush all records and commit the transaction. Raises Failure if the transaction has to be aborted."""
         self.flush()
         self._transactions.state.commit()
+        self.wait_for_commit()
+
+    def wait_for_commit(self) -> None:
+        """Wait for the result of the commit that has begun. Raises Failure."""
         self._wait("EndTxn(true)")
 
     def abort(self) -> None:
