@@ -217,7 +217,10 @@ def _check_effect(requests: Iterable[str], effect: Effect) -> None:
             "Specify an error, a delay, a hold or another effect: see kcli cluster fault --help",
         )
     if effect.alters_response and sum(map(bool, effect._replace(delay_ms=0))) > 1:
-        raise Failure("A corrupt batch, a truncated batch or stale leaders can only be combined with a delay.")
+        raise Failure(
+            "A fault that corrupts or truncates a batch, or reports stale leaders, can only be combined with a delay.",
+            "Add a separate fault for each other effect.",
+        )
     if sum((effect.error is not None, effect.close_connection, effect.lose_response)) > 1:
         raise Failure("A fault can have only one of these effects: an error, a closed connection, a lost response.")
     if effect.throttle_ms and (effect.close_connection or effect.lose_response):

@@ -91,7 +91,7 @@ def route_options(prefix: str, role: str) -> connecting.Decorator:
 def named_cluster(
     prefix: str, label: str, context: str | None, bootstrap: str | None, config: str | None, route: Route
 ) -> NamedCluster | None:
-    """Return the cluster that the --PREFIX options specify; None if none of them was given.
+    """Return the cluster that options such as --to-context select (`prefix` is "to"); None without such options.
 
     Raises ConfigurationError.
     """

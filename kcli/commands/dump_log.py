@@ -96,7 +96,7 @@ def check_options(given_options: options.GivenOptions) -> None:
     cls=options.OptionalValue,
     bare=content_formats.STRING,
     metavar="CLASS",
-    help="String-, Integer-, Long- or DefaultDecoder. Default: StringDecoder.",
+    help="How to print keys: with StringDecoder (the default), IntegerDecoder, LongDecoder or DefaultDecoder.",
 )
 @click.option(
     "--value-decoder-class",

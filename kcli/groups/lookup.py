@@ -83,7 +83,7 @@ def require_any(admin: Admin, results: Mapping[str, Result | BrokerError], faile
 
     Raises BrokerError if every group failed.
     """
-    successful = _successful(results, failed)
+    successful = successful_results(results, failed)
     if results and not successful:
         first = next(result for result in results.values() if isinstance(result, BrokerError))
         if first.code == ErrorCode.GROUP_ID_NOT_FOUND:
@@ -100,13 +100,14 @@ def committed_offsets(
     Raises BrokerError if every group failed.
     """
     results = admin.list_group_offsets(groups) if groups else {}
-    offsets = _successful({name: results[name] for name in groups}, failed)
+    offsets = successful_results({name: results[name] for name in groups}, failed)
     if groups and not offsets:
         raise next(result for result in results.values() if isinstance(result, BrokerError))
     return offsets
 
 
-def _successful(results: Mapping[str, Result | BrokerError], failed: Failed) -> dict[str, Result]:
+def successful_results(results: Mapping[str, Result | BrokerError], failed: Failed) -> dict[str, Result]:
+    """Return the successful results, and add the errors to `failed`."""
     failed.update({name: result for name, result in results.items() if isinstance(result, BrokerError)})
     return {name: result for name, result in results.items() if not isinstance(result, BrokerError)}
 

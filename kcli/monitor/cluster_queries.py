@@ -144,7 +144,9 @@ class ClusterQueries:
         return {"rows": [row for lag in lags for row in partitions_data(lag)]}
 
     def dead_letters(self, fields: Fields) -> Events:
-        rejection = Failure(f"{MAX_DEAD_LETTER_READS} dead letter topics are being read", "Wait for one of them.")
+        rejection = Failure(
+            f"The monitor reads at most {MAX_DEAD_LETTER_READS} DLQ topics at a time", "Try again later."
+        )
         return limited(dead_letter_events(self._cluster, fields), self._dead_letter_reads, rejection)
 
     def require_topic(self, name: str) -> None:

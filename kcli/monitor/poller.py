@@ -5,7 +5,6 @@ If a single broker, group or partition does not respond, its error is added to t
 
 import time
 from collections.abc import Collection, Iterable, Mapping
-from typing import TypeVar
 
 from kcli.brokers.offered import real_failures
 from kcli.client.admin import Admin
@@ -16,6 +15,7 @@ from kcli.client.model.results import broker_errors, successes
 from kcli.clock import wall_clock_ms
 from kcli.errors import BrokerError, Unreachable
 from kcli.groups import unread_records
+from kcli.groups.lookup import successful_results
 from kcli.groups.plan import groups as groups_plan
 from kcli.groups.plan.unread_records import LogPiece
 from kcli.monitor.broker_metrics import BrokerMetricsReader
@@ -28,7 +28,6 @@ SLOW_INTERVAL_MS = 60_000  # between requests for configs and log starts, which 
 MAX_PARTITIONS_READ = 100  # partitions whose records a poll reads, for the groups that lag the most
 REQUEST_TIMEOUT_MS = 5_000  # brokers that are down must not delay a poll, which also reports the other brokers
 SHORT_TIMEOUT_MS = 2_000  # for the quorum, and for the disks of each broker
-Result = TypeVar("Result")
 Failed = dict[FailedItem, BrokerError]
 NOTHING_READ: tuple[tuple[int, ...], list[LogPiece]] = ((), [])
 
@@ -71,7 +70,7 @@ class Poller:
             if partition.leader is not None
         ]
         groups = _groups(admin, failed)
-        committed = _successful(admin.list_group_offsets(list(groups)) if groups else {}, failed)
+        committed = successful_results(admin.list_group_offsets(list(groups)) if groups else {}, failed)
         clock_ms = _clock_ms()
         ends = _offsets(admin, led, LATEST, failed)
         self._refresh_slow_values(admin, topics, partitions=led, ends=ends, clock_ms=clock_ms, failed=failed)
@@ -180,13 +179,7 @@ def _groups(admin: Admin, failed: Failed) -> Mapping[str, Group]:
         for name, result in results.items()
         if not (isinstance(result, BrokerError) and result.code == ErrorCode.GROUP_ID_NOT_FOUND)
     }
-    return _successful(existing, failed)
-
-
-def _successful(results: Mapping[str, Result | BrokerError], failed: Failed) -> dict[str, Result]:
-    """Return the successful results, and add the errors to `failed`."""
-    failed.update({name: result for name, result in results.items() if isinstance(result, BrokerError)})
-    return {name: result for name, result in results.items() if not isinstance(result, BrokerError)}
+    return successful_results(existing, failed)
 
 
 def _offsets(

@@ -259,6 +259,14 @@ class ErrorCode(IntEnum):
     # fmt: on
 
 
+def known_error(code: int) -> ErrorCode:
+    """Return the error of a code in a response; UNKNOWN_SERVER_ERROR for a code that this release does not know."""
+    try:
+        return ErrorCode(code)
+    except ValueError:
+        return ErrorCode.UNKNOWN_SERVER_ERROR
+
+
 class Rejected(Exception):
     """A request failed with a Kafka error code. Without a `message`, the response uses the code's default message."""
 

@@ -166,5 +166,5 @@ def checks_affected(snapshot: Snapshot, checks: Collection[str]) -> dict[str, tu
 
 
 def checks_needing(parts: Collection[str], checks: Collection[str]) -> tuple[str, ...]:
-    """Return the checks among `checks` that need any of these parts of a snapshot."""
+    """Return the names of those `checks` that cannot run if one of these parts of the cluster's state is unread."""
     return tuple(name for name in CHECKS if name in checks and any(part in parts for part in CHECKS[name].needs))

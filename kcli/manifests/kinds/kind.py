@@ -122,7 +122,10 @@ class Kind(ABC):
     # What a manifest manages
 
     def owner(self, name: str) -> tuple[str, str]:
-        """Return which pattern list under the manifest's `manages` key covers a resource, and the name to match."""
+        """Return the list of the manifest's `manages` section that applies to a resource, and the name to look up.
+
+        For example, the ACLs of User:ann are managed if a pattern in the list `users` matches `ann`.
+        """
         return self.section, name
 
     def is_internal(self, name: str) -> bool:

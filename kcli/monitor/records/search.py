@@ -182,4 +182,4 @@ def _parse_cursor(cursor: str, topic: str, partitions: Collection[TopicPartition
         left_out = sum(part.length for part in ranges if part.topic_partition not in readable)
         return int(total[:MAX_DIGITS]) - left_out, [part for part in ranges if part.topic_partition in readable]
     except ValueError:
-        raise UsageError("This is not the cursor of a search") from None
+        raise UsageError("The search cannot continue, because its cursor is invalid", "Search again.") from None

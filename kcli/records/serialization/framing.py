@@ -78,7 +78,10 @@ def header_value(guid: str, indexes: Sequence[int] | None = None) -> bytes:
 
 
 def split_indexes(data: bytes) -> tuple[tuple[int, ...], bytes]:
-    """The message indexes at the start of the data, and the rest. Raises Undecodable."""
+    """Split a Protobuf payload in Confluent's format into its message indexes and the encoded message.
+
+    The indexes are the path to the message's type in its schema. Raises Undecodable.
+    """
     count, position = read_varint(data, 0)
     if not 0 <= count <= MAX_MESSAGE_DEPTH:
         raise Undecodable("its message indexes are invalid")

@@ -153,9 +153,6 @@ class LeaderState:
             return False
         return progress.offset >= end_offset or now_ms - progress.caught_up_ms <= self._config.fetch_timeout_ms
 
-    def is_observer(self, replica: ReplicaKey) -> bool:
-        return replica in self._observers
-
     def progress(
         self, voters: VoterSet, end_offset: int, now_ms: int
     ) -> tuple[tuple[ReplicaProgress, ...], tuple[ReplicaProgress, ...]]:

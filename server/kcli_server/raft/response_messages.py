@@ -8,7 +8,7 @@ from collections.abc import Callable
 from typing import Any, TypeVar
 
 from kcli_protocol.buffers import Buffer
-from kcli_protocol.errors import ErrorCode, Rejected
+from kcli_protocol.errors import ErrorCode, Rejected, known_error
 from kcli_protocol.ids import METADATA_TOPIC, METADATA_TOPIC_ID, NO_LEADER, NodeId, RaftEpoch
 from kcli_protocol.messages import (
     add_raft_voter,
@@ -116,23 +116,23 @@ def of_message(request: rpc.Request, message: Any) -> rpc.Response:
     The shell then reports the request as RequestFailed.
     """
     if message.error_code != ErrorCode.NONE and hasattr(message, "topics"):
-        raise Rejected(_error(message.error_code))
+        raise Rejected(known_error(message.error_code))
     match request:
         case rpc.VoteRequest():
             partition = metadata_partition(message.topics)
             status = _quorum_status(message, partition.leader_id, partition.leader_epoch)
             return rpc.VoteResponse(
-                _error(partition.error_code), status[0], status[1], partition.vote_granted, status[2]
+                known_error(partition.error_code), status[0], status[1], partition.vote_granted, status[2]
             )
         case rpc.BeginEpochRequest():
             partition = metadata_partition(message.topics)
             return rpc.BeginEpochResponse(
-                _error(partition.error_code), *_quorum_status(message, partition.leader_id, partition.leader_epoch)
+                known_error(partition.error_code), *_quorum_status(message, partition.leader_id, partition.leader_epoch)
             )
         case rpc.EndEpochRequest():
             partition = metadata_partition(message.topics)
             return rpc.EndEpochResponse(
-                _error(partition.error_code), *_quorum_status(message, partition.leader_id, partition.leader_epoch)
+                known_error(partition.error_code), *_quorum_status(message, partition.leader_id, partition.leader_epoch)
             )
         case rpc.FetchRequest():
             return _fetch_response_of(message)
@@ -140,14 +140,14 @@ def of_message(request: rpc.Request, message: Any) -> rpc.Response:
             return _snapshot_piece_of(message)
         case rpc.SupportRequest():
             levels = [(f.min_version, f.max_version) for f in message.supported_features if f.name == KRAFT_VERSION]
-            return rpc.SupportResponse(_error(message.error_code), *(levels[0] if levels else (0, 0)))
+            return rpc.SupportResponse(known_error(message.error_code), *(levels[0] if levels else (0, 0)))
         case _:
-            return rpc.ChangeVotersResponse(_error(message.error_code), getattr(message, "error_message", None))
+            return rpc.ChangeVotersResponse(known_error(message.error_code), getattr(message, "error_message", None))
 
 
 def _fetch_response_of(message: Any) -> rpc.FetchResponse:
     if message.error_code != ErrorCode.NONE:
-        raise Rejected(_error(message.error_code))
+        raise Rejected(known_error(message.error_code))
     partition = metadata_partition(message.responses)
     epoch, leader_id, leader = _quorum_status(
         message, partition.current_leader.leader_id, partition.current_leader.leader_epoch
@@ -160,7 +160,7 @@ def _fetch_response_of(message: Any) -> rpc.FetchResponse:
     data: Buffer = memoryview(partition.records or b"")
     batches = batches_in(data) if diverging is None and snapshot is None else ()
     return rpc.FetchResponse(
-        _error(partition.error_code),
+        known_error(partition.error_code),
         epoch,
         leader_id,
         high_watermark=partition.high_watermark,
@@ -179,7 +179,7 @@ def _snapshot_piece_of(message: Any) -> rpc.FetchSnapshotResponse:
         message, partition.current_leader.leader_id, partition.current_leader.leader_epoch
     )
     snapshot = OffsetAndEpoch(partition.snapshot_id.end_offset, partition.snapshot_id.epoch)
-    error, data = _error(partition.error_code), partition.unaligned_records
+    error, data = known_error(partition.error_code), partition.unaligned_records
     return rpc.FetchSnapshotResponse(
         error, epoch, leader_id, snapshot, partition.position, partition.size, data, leader
     )
@@ -219,10 +219,3 @@ def _quorum_status(message: Any, leader_id: int, epoch: int) -> tuple[RaftEpoch,
     leader = None if leader_id < 0 else NodeId(leader_id)
     peers = [RaftPeer(NodeId(n.node_id), n.host, n.port) for n in message.node_endpoints if n.node_id == leader_id]
     return RaftEpoch(epoch), leader, peers[0] if peers and leader is not None else None
-
-
-def _error(code: int) -> ErrorCode:
-    try:
-        return ErrorCode(code)
-    except ValueError:
-        return ErrorCode.UNKNOWN_SERVER_ERROR

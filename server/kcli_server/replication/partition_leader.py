@@ -252,11 +252,6 @@ class PartitionLeader:
         self._update_isr_state()
         return self._advance_hw()
 
-    def follower_leo(self, replica: NodeId) -> int | None:
-        """The end of the replica's log at its last fetch; None if the node has no replica."""
-        follower = self._followers.get(replica)
-        return None if follower is None else follower.leo
-
     def readable_followers(self, offset: int, now_ms: int) -> list[Readable]:
         """Return the in-sync followers that can serve a consumer's fetch from `offset`."""
         return [

@@ -218,7 +218,7 @@ PROTECTION = (
         new="if False:",
         harm="a click changes a protected cluster",
         tests=(
-            "tests/unit/kcli/monitor/test_endpoints.py::test_context_protection_level_is_shown_and_enforced_on_forms",
+            "tests/unit/kcli/monitor/test_endpoints.py::test_web_page_shows_and_enforces_a_contexts_protection_level",
         ),
     ),
     GuardBug(

@@ -56,7 +56,7 @@ def test_error_response_copies_only_identifying_fields_from_the_request() -> Non
     )
 
 
-def test_error_response_is_built_from_lists_of_names_or_indexes() -> None:
+def test_error_response_has_an_entry_for_each_requested_topic_name_or_partition() -> None:
     deletion = delete_topics.DeleteTopicsRequest(topic_names=["a", "b"])
     assert rejection(ApiKey.DELETE_TOPICS, 5, deletion, CODE, None) == delete_topics.DeleteTopicsResponse(
         responses=[delete_topics.DeletableTopicResult(name, error_code=CODE) for name in "ab"]

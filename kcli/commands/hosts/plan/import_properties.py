@@ -172,7 +172,10 @@ def _client_listener(
     listeners: Mapping[str, tuple[str, int]],
     notes: list[str],
 ) -> str:
-    """Return the only listener that a broker keeps: the client listener, since clients depend on its port."""
+    """Choose which of an imported broker's listeners to keep, since an inventory has only one for each broker.
+
+    It prefers one that clients use, because they depend on its port. The dropped listeners are added to `notes`.
+    """
     between_brokers = configs.get("inter.broker.listener.name")
     chosen = next((name for name in names if name != between_brokers), names[0])
     if others := [f"{name} ({listeners[name][1]})" for name in names if name != chosen]:

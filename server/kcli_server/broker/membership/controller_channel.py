@@ -23,7 +23,7 @@ from typing import Any
 
 from kcli_protocol import api as wire
 from kcli_protocol.api_keys import ApiKey
-from kcli_protocol.errors import ErrorCode, Rejected
+from kcli_protocol.errors import ErrorCode, Rejected, known_error
 from kcli_protocol.frames import RequestHeader, decode_response_header, request_frame
 from kcli_protocol.messages.envelope import EnvelopeRequest, EnvelopeResponse
 from kcli_server.active_controller.controller import ActiveController
@@ -111,7 +111,7 @@ class ControllerChannel:
                 return await (local or self._local[api_key])(message)
             response = await self._send(api_key, message, response_ms or min(left_ms, ATTEMPT_MS))
             if response.error_code if hasattr(response, "error_code") else ErrorCode.NONE:
-                raise Rejected(_error_code(response.error_code), getattr(response, "error_message", None))
+                raise Rejected(known_error(response.error_code), getattr(response, "error_message", None))
             return response
 
         return await self._retry_until_response(attempt, timeout_ms)
@@ -145,7 +145,7 @@ class ControllerChannel:
                     repeated |= e.sent
                     raise
                 if response.error_code:
-                    raise Rejected(_error_code(response.error_code))
+                    raise Rejected(known_error(response.error_code))
                 data = response.response_data or b""
             _, position = decode_response_header(data, wire.header_versions(api_key, version)[1])
             return wire.decode_response(api_key, version, data, position)
@@ -193,13 +193,6 @@ class ControllerChannel:
             with suppress(TimeoutError):
                 async with asyncio.timeout(RETRY_MS / 1000):
                     await changed.wait()
-
-
-def _error_code(code: int) -> ErrorCode:
-    try:
-        return ErrorCode(code)
-    except ValueError:
-        return ErrorCode.UNKNOWN_SERVER_ERROR
 
 
 def _address(host: str) -> bytes:

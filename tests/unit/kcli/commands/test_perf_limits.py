@@ -66,7 +66,7 @@ def test_paced_records_get_latencies_from_their_scheduled_times() -> None:
     assert (slow.counts, fast.counts) == ({10_000: 1, 8000: 1, 6000: 1}, {10_000: 3, 9906: 1})
 
 
-def test_paced_latencies_allow_gaps_in_the_record_indexes() -> None:
+def test_latency_of_a_paced_record_counts_from_the_time_when_it_was_due() -> None:
     latencies = Latencies()
     latencies.add_paced(10.0, 1 / 32, [0, 2, 32, 64, 65])
     assert latencies.counts == {10_000: 2, 9000: 1, 8000: 2}

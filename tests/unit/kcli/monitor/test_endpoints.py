@@ -335,7 +335,7 @@ def test_offset_reset_does_not_count_as_consumption_or_progress(
 @pytest.mark.parametrize(
     ("level", "typed", "status"), [("read-only", "prod", 403), ("protected", "y", 403), ("protected", "prod", 200)]
 )
-def test_context_protection_level_is_shown_and_enforced_on_forms(
+def test_web_page_shows_and_enforces_a_contexts_protection_level(
     level, typed, status, endpoints, poll_loop, tmp_path, monkeypatch
 ):
     monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))

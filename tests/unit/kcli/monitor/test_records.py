@@ -128,7 +128,7 @@ def test_record_selection_is_translated_to_a_console_consumer_command(fields: di
         ({"offset": "3"}, "An offset needs a partition"),
         ({"since": "tuesday"}, "tuesday is not a time"),
         ({"header": "a"}, "expected a name and a value"),
-        ({"cursor": "1,2"}, "not the cursor of a search"),
+        ({"cursor": "1,2"}, "its cursor is invalid"),
     ],
 )
 def test_invalid_record_selection_is_rejected(cluster: LogCluster, fields: dict[str, str], message: str) -> None:

@@ -217,7 +217,7 @@ async def test_held_request_is_still_executed_after_its_client_disconnects(tmp_p
         recording.close()
 
 
-async def test_corrupt_fault_hits_the_next_batch_even_with_a_waiting_fetch(tmp_path) -> None:
+async def test_fault_that_corrupts_one_batch_is_not_used_up_by_empty_fetch_responses(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         request = world.fetch_request(("orders", 0), max_wait_ms=500, min_bytes=1)
         waiting = world.send(replace(request, max_wait_ms=60_000))

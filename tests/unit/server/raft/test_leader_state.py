@@ -27,7 +27,7 @@ def test_fetch_by_a_second_node_with_a_voters_id_does_not_advance_the_high_water
     assert on_fetch(leader, TWIN, 10, SILENCE_MS) == 4
     assert on_fetch(leader, key(2), 6, SILENCE_MS) == 6
     assert on_fetch(leader, TWIN, 10, 2 * SILENCE_MS) == 6
-    assert leader.is_observer(TWIN)
+    assert leader.is_caught_up(TWIN, 10, 2 * SILENCE_MS), "it counts as an observer"
 
 
 def test_new_directory_id_counts_as_the_voter_once_the_old_one_has_stopped_fetching() -> None:

@@ -162,14 +162,14 @@ def test_an_older_partition_epoch_is_ignored() -> None:
 def test_a_fetch_of_a_node_without_a_replica_changes_nothing() -> None:
     p = leader({ONE}, (ONE,))
     assert p.fetched(FOUR, 5, now_ms=1) == ()
-    assert p.follower_leo(FOUR) is None
+    assert not p.is_current_replica(FOUR)
 
 
 def test_newly_assigned_replica_is_tracked_and_can_join_the_isr() -> None:
     p = leader({ONE}, (ONE,), leo=3, hw=3)
     p.registered((ONE, FOUR), frozenset({ONE}), 8, now_ms=1)
     assert p.fetched(FOUR, 3, now_ms=2) == (ProposeIsr(frozenset({ONE, FOUR}), 8),)
-    assert p.follower_leo(FOUR) == 3
+    assert p.is_current_replica(FOUR)
 
 
 def test_a_new_leader_is_caught_up_once_the_hw_reaches_the_start_of_its_epoch() -> None:

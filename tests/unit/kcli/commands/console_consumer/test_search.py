@@ -105,7 +105,7 @@ def test_newest_option_does_not_warn_of_unsearched_records_if_it_read_them_all(k
     assert kcli.consume("--grep 3 --newest 1")[1].endswith(": 1 record matches.\n")
 
 
-def test_last_option_without_a_match_suggests_the_newest_option(kcli):
+def test_search_that_finds_nothing_in_the_last_records_advises_using_newest(kcli):
     fill(kcli.cluster, (b"d7", b"a"), (b"d8", b"b"))
     out, err, code = kcli.consume("--key d7 --last 1")
     assert (out, code) == (b"", 0)
