@@ -2,12 +2,12 @@
 ##
 ## Getting started
 ##   demo            run three brokers through a crash, a benchmark and a reassignment
-##   test            run the linters and the tests
+##   test            run the linters, and all tests but the long ones
 ##   cluster         start a local cluster (BROKERS=1)
 ##   help            show this list
 ##
 ## Development
-##   quick           run the linters and the tests that start no process
+##   quick           run the linters and the unit tests
 ##   lint            run only the linters and the type checker
 ##   pytest          run only the tests (PYTEST_OPTIONS=...)
 ##   fmt             format the code
@@ -17,9 +17,11 @@
 ##   compiled        install the compiled build into build/compiled-venv
 ##
 ## Longer test campaigns
+##   smoke           run the long tests, and each campaign and benchmark at its smallest size (PART=...)
 ##   thorough        run all tests with more seeds and examples
 ##   sim             run the simulator (SEEDS=1000, WORLD=..., SEED=...)
-##   sim-mutants     check that the simulator catches the planted bugs (MUTANT=...)
+##   sim-mutants     check that the recorded seeds catch the planted bugs (MUTANT=...)
+##   sim-seeds       replace the seeds that no longer do (MUTANT=...)
 ##   guard-mutants   check that the tests catch the loss of each safety check (MUTANT=...)
 ##   moves           run reassignments on a model of a cluster (SEEDS=1000, SEED=...)
 ##   kafka-releases  run throttled reassignments on Apache Kafka 2.8, 3.9 and 4.4 (RELEASE=...)
@@ -36,7 +38,7 @@
 ##   bench-page      do the same, and update docs/performance.md and the README
 
 .DEFAULT_GOAL := help
-.PHONY: help demo test thorough quick pytest lint fmt sim sim-mutants moves kafka-releases guard-mutants chaos compiled compiled-tests conformance differential browser hosts containers bench bench-page cluster rewrite docs pictures
+.PHONY: help demo test smoke thorough quick pytest lint fmt sim sim-mutants sim-seeds moves kafka-releases guard-mutants chaos compiled compiled-tests conformance differential browser hosts containers bench bench-page cluster rewrite docs pictures
 
 # A Python built without --enable-optimizations, as pyenv builds it, is much slower. Prefer the system's Python to it.
 QUICK := import ensurepip, sys, sysconfig; \
@@ -66,7 +68,7 @@ TESTS_OF_COMPILED_MODULES := tests/sim tests/unit/protocol tests/unit/server tes
 # These read or patch the source, or count Python's function calls.
 ONLY_FOR_PURE_PYTHON := --ignore tests/sim/test_mutants.py --ignore tests/unit/server/test_waiting.py \
   --deselect tests/unit/protocol/test_api.py::test_generated_messages_are_current
-QUICK_TESTS := -p tests.support.quick -q --ignore tests/sim --ignore tests/conformance --ignore tests/campaigns/chaos
+QUICK_TESTS := -p tests.support.quick -q tests/unit tests/golden/test_commands.py tests/test_docs.py tests/test_tidy.py
 
 $(INSTALLED): pyproject.toml constraints.txt
 	$(PYTHON) -c 'import sys; sys.exit("kcli needs Python 3.11 or newer: make PYTHON=python3.12") if sys.version_info < (3, 11) else None'
@@ -79,6 +81,12 @@ $(CODECS): $(filter-out $(CODECS),$(wildcard server/kcli_protocol/*.py server/kc
   hatch_build.py kcli/client/admin/api_codecs.py kcli/client/pipeline/api_versions.py | $(INSTALLED)
 	$(BIN)/python hatch_build.py
 	$(BIN)/python -m compileall -q $@
+
+# pytest compiles the tests when it first collects them. One process does that here, or else each worker would.
+# The run that follows reports any errors.
+$(BIN)/.collected: | $(READY)
+	-$(BIN)/pytest --collect-only -qq > /dev/null
+	touch $@
 
 # The compiled build has an environment of its own, and is built again after every change of the source.
 $(COMPILED_BIN)/.installed: pyproject.toml constraints.txt hatch_build.py $(filter-out $(CODECS),$(shell find kcli server -name '*.py'))
@@ -111,12 +119,14 @@ demo: $(READY)         ; @$(BIN)/python -m tools.demo
 pictures: $(READY)     ; $(BIN)/python -m tools.pictures
 lint: $(READY)         ; $(BIN)/ruff format --check . && $(BIN)/ruff check . && nice $(BIN)/mypy && $(BIN)/lint-imports && $(BIN)/python -m tools.vocabulary
 fmt: $(READY)          ; $(BIN)/ruff format . && $(BIN)/ruff check --fix .
-test: $(READY)         ; @$(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS=-rfEs
+test: $(READY)         ; @$(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS="-m 'not long' -rfEs --durations 15"
+smoke: $(READY)        ; @$(BIN)/python -m tests.campaigns.smoke $(PART)
 thorough: $(READY)     ; @THOROUGH=1 $(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS=-rfEs
 quick: $(READY)        ; @$(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS="$(QUICK_TESTS)"
-pytest: $(READY)       ; $(BIN)/pytest $(IN_PARALLEL) $(PYTEST_OPTIONS)
+pytest: $(READY) $(BIN)/.collected ; $(BIN)/pytest $(IN_PARALLEL) $(PYTEST_OPTIONS)
 sim: $(READY)          ; $(BIN)/python -m tests.sim --seeds $(or $(SEEDS),1000) $(if $(WORLD),--world $(WORLD)) $(if $(SEED),--seed $(SEED) --trace)
 sim-mutants: $(READY)  ; $(BIN)/python -m tests.sim.mutants $(MUTANT)
+sim-seeds: $(READY)    ; $(BIN)/python -m tests.sim.mutants --record $(MUTANT)
 moves: $(READY)        ; $(BIN)/python -m tests.campaigns.reassignments --seeds $(or $(SEEDS),1000) $(if $(SEED),--seed $(SEED))
 kafka-releases: $(READY) ; $(BIN)/python -m tests.campaigns.kafka_releases $(RELEASE)
 guard-mutants: $(READY) ; $(BIN)/python -m tests.campaigns.safety_checks $(MUTANT)

@@ -19,11 +19,13 @@ jobs:
         command:
           - make thorough TEST_SEED=${{ github.run_number }}
           - make sim SEEDS=2000
-          - make sim-mutants
+          - make moves
           - make guard-mutants
           - make chaos SECONDS=540
           - make compiled-tests SECONDS=540
           - make conformance
+          - make differential
+          - make kafka-releases
           - make browser
           - sudo make hosts
           - sudo make containers

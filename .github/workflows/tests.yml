@@ -31,6 +31,23 @@ jobs:
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: make test PYTHON=python${{ matrix.python }}
 
+  smoke:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      # The update from the previous release checks out its commit.
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+      # The simulator's seeds are recorded with this version.
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.11"
+          cache: pip
+          cache-dependency-path: constraints.txt
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: make smoke PYTHON=python3.11
+
   docs:
     runs-on: ubuntu-24.04
     timeout-minutes: 10

@@ -1,4 +1,4 @@
-"""Tests of every command on a cluster in a difficult state (the "awkward cluster").
+"""Tests of every command on a cluster in a difficult state (the "degraded cluster").
 
 Each permission is removed in turn.
 """

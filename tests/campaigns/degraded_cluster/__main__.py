@@ -1,4 +1,4 @@
-"""The awkward cluster: python -m tests.campaigns.degraded_cluster [--only REGEX] [--accounts REGEX] [--sample].
+"""The degraded cluster: python -m tests.campaigns.degraded_cluster [--only REGEX] [--accounts REGEX] [--sample].
 
 Each line of `lines.py` runs as a super user, which gives the truth. Then it runs as an ordinary user at a broker that
 lags: with all permissions, without each permission that it uses, with only those that it needs, and without any.
@@ -19,7 +19,7 @@ def main() -> int:
     parser.add_argument("--only", default="", metavar="REGEX", help="only the lines that match")
     parser.add_argument("--kind", choices=("views", "changes"), help="only the lines that read, or that change")
     parser.add_argument("--accounts", default="", metavar="REGEX", help="only these, such as 'without Topic:Read'")
-    parser.add_argument("--sample", action="store_true", help="only the runs of make test")
+    parser.add_argument("--sample", action="store_true", help="only the runs of make smoke")
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
     arguments = parser.parse_args()
     CLOCK.install()

@@ -1,4 +1,4 @@
-"""The awkward cluster: simulated nodes, and the topics, groups and transactions on them.
+"""The degraded cluster: simulated nodes, and the topics, groups and transactions on them.
 
 Broker 2 can lag behind the controller, and broker 3 is down. Of the two observing controllers, 5 is down.
 """
@@ -90,7 +90,7 @@ class LaggingNode(Node):
             self._withheld.append((delta, image))
 
 
-class AwkwardCluster(Cluster):
+class DegradedCluster(Cluster):
     node_class = LaggingNode
 
     def config(self, node):

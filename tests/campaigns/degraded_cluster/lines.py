@@ -1,4 +1,4 @@
-"""The command lines that run on the awkward cluster, with what is known about their results."""
+"""The command lines that run on the degraded cluster, with what is known about their results."""
 
 import json
 from typing import NamedTuple
@@ -18,7 +18,7 @@ class Line(NamedTuple):
     caveat     a regular expression for a message that explains another result or exit code, if permissions are missing
     before     earlier commands of the same user, who had all permissions then
     is_lossy   whether it makes the brokers delete records later, as a shorter retention does
-    sample     the account with which `make test` runs it, if any
+    sample     the account with which `make smoke` runs it, if any
     """
 
     text: str

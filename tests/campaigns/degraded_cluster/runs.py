@@ -1,4 +1,4 @@
-"""Runs a command line on the awkward cluster. Each run is a fork of the prepared simulation, so all start alike."""
+"""Runs a command line on the degraded cluster. Each run is a fork of the prepared simulation, so all start alike."""
 
 import json
 import re
@@ -43,11 +43,11 @@ class Run(NamedTuple):
 
 
 class Stage:
-    """The awkward cluster, and the files of a super user and of an ordinary user."""
+    """The degraded cluster, and the files of a super user and of an ordinary user."""
 
     def __init__(self, directory):
         self._directory = directory
-        self._site = site = Site(cluster.LAYOUT, directory, cluster.AwkwardCluster, CLUSTER_IDS[:1])
+        self._site = site = Site(cluster.LAYOUT, directory, cluster.DegradedCluster, CLUSTER_IDS[:1])
         self._home = directory / "home"
         for name, text in lines.FILES.items():
             (directory / name).write_text(text)

@@ -1,4 +1,4 @@
-"""`make test` runs a fixed sample of the awkward cluster's command lines; `make thorough` runs all of them."""
+"""`make smoke` runs a fixed sample of the degraded cluster's command lines; `make thorough` runs all of them."""
 
 import subprocess
 import sys

@@ -1,4 +1,4 @@
-"""The interference test: python -m tests.campaigns.interrupted_changes [--only REGEX] [--sample N --seed N].
+"""Interrupted changes: python -m tests.campaigns.interrupted_changes [--only REGEX] [--sample N --seed N].
 
 Each command that changes a cluster runs once undisturbed, which counts its requests and prompts. Then it runs again for
 each of them with each interference at that point (`runs.py`), and `rules.py` checks the cluster, the history, a second

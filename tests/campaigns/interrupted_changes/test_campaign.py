@@ -1,4 +1,4 @@
-"""`make test` runs a sample of the interference test that depends on the commit; `make thorough` runs all of it."""
+"""`make smoke` runs a fixed sample of the campaign; `make thorough` runs all of it."""
 
 import subprocess
 import sys

@@ -17,12 +17,15 @@ ALONE = (
 )
 
 
+def find_chromium() -> str:
+    """Return the path of Chromium, or skip the test if there is none."""
+    return next(filter(None, map(shutil.which, NAMES)), None) or pytest.skip("There is no chromium here")
+
+
 @contextmanager
 def launch() -> Iterator[Browser]:
     """Launch Chromium, or skip the test if there is none. While it runs, asyncio.run fails in this thread."""
-    path = next(filter(None, map(shutil.which, NAMES)), None)
-    if path is None:
-        pytest.skip("There is no chromium here")
+    path = find_chromium()
     expect.set_options(timeout=WAIT_MS)
     with sync_playwright() as playwright:
         yield playwright.chromium.launch(executable_path=path, args=["--disable-gpu", *ALONE])

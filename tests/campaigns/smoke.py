@@ -1,0 +1,156 @@
+"""`make smoke`: the long tests, and every campaign and benchmark at its smallest size.
+
+Usage: python -m tests.campaigns.smoke [PART ...]
+
+A failed part does not stop the others. The output of each part is kept in build/smoke.
+"""
+
+import argparse
+import os
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+from collections.abc import Callable
+from contextlib import suppress
+from time import monotonic
+from typing import NamedTuple
+
+import pytest
+
+from kcli.printing import print_result
+from tests.conformance.updates import RELEASES
+from tests.support import ROOT
+from tests.support.apache_kafka import kafka
+from tests.support.machines import hosts, image
+from tests.support.running.browser import find_chromium
+
+LOGS = ROOT / "build" / "smoke"
+TIMEOUT_S = 1800
+CLEANUP_S = 20
+SHOWN_LINES = 200
+PASSED, FAILED, SKIPPED = "passed", "FAILED", "skipped"
+
+
+class Part(NamedTuple):
+    """A command that must exit with 0. `requirement` calls `pytest.skip` if this machine cannot run it."""
+
+    command: str
+    requirement: Callable[[], object] = lambda: None
+
+
+class Result(NamedTuple):
+    status: str
+    seconds: float
+    note: str
+
+
+def need_kafka() -> None:
+    try:
+        kafka.java("kafka.Kafka")
+    except kafka.Unavailable as error:
+        pytest.skip(str(error))
+
+
+def need_compiler() -> None:
+    if not shutil.which("cc"):
+        pytest.skip("There is no C compiler here")
+
+
+PARTS = {
+    "long-tests": Part("make --no-print-directory pytest PYTEST_OPTIONS='-m long -rfEs --durations 10'"),
+    "sim": Part("python -m tests.sim --seeds 3"),
+    "sim-mutants": Part("python -m tests.sim.mutants"),
+    "crash-states": Part("python -m tests.sim.crash_states 1"),
+    "guard-mutants": Part("python -m tests.campaigns.safety_checks any-cluster-passes-the-pin"),
+    "moves": Part("python -m tests.campaigns.reassignments --seeds 2"),
+    "chaos": Part("python -m tests.campaigns.chaos --seconds 1 --seed 1"),
+    "chaos-cloning": Part("python -m tests.campaigns.chaos.cloning --seconds 0"),
+    "chaos-copying": Part("python -m tests.campaigns.chaos.copying --seconds 1 --seed 1"),
+    "chaos-exactly-once": Part("python -m tests.campaigns.chaos.exactly_once --records 1000 --seed 1"),
+    "chaos-manifests": Part("python -m tests.campaigns.chaos.manifests --rounds 1"),
+    "chaos-moving": Part("python -m tests.campaigns.chaos.moving --seconds 1 --seed 1"),
+    "update": Part(f"python -m tests.conformance --only 'kcli 0.{len(RELEASES)}'"),
+    "conformance": Part("python -m tests.conformance --only 'kafka-producer-perf-test'", need_kafka),
+    "differential": Part("python -m tests.campaigns.differential --seeds 2", need_kafka),
+    "kafka-releases": Part(f"python -m tests.campaigns.kafka_releases {kafka.VERSION} --only throttle", need_kafka),
+    "degraded-kafka": Part(f"python -m tests.campaigns.degraded_cluster.releases {kafka.VERSION}", need_kafka),
+    "bench": Part("python -m benchmarks --smoke"),
+    "calibration": Part("python -m benchmarks.calibration --smoke"),
+    "browser": Part("python -m pytest -rfEs --timeout 600 tests/browser/test_records.py", find_chromium),
+    "hosts": Part("python -m pytest -rfEs tests/hosts -k second_hosts_up_changes_nothing", hosts.need_privileges),
+    "containers": Part("python -m pytest -rfEs tests/containers -k without_arguments", image.need_privileges),
+    "compiled": Part("make --no-print-directory compiled-tests TESTS_OF_COMPILED_MODULES= SECONDS=1", need_compiler),
+}
+
+
+def run_part(name: str, part: Part) -> Result:
+    """Run a part, and print the end of its output if it fails, or else the tests that it has skipped."""
+    try:
+        part.requirement()
+    except pytest.skip.Exception as reason:
+        return Result(SKIPPED, 0, str(reason).splitlines()[0])
+    started = monotonic()
+    log = LOGS / f"{name}.log"
+    log.parent.mkdir(parents=True, exist_ok=True)
+    with log.open("wb") as output:
+        problem = _run_isolated(part.command, output.fileno())
+    lines = log.read_text(errors="replace").strip().splitlines() or [""]
+    for line in lines[-SHOWN_LINES:] if problem else [line for line in lines if line.startswith("SKIPPED")]:
+        print_result(f"    {line}")
+    return Result(FAILED if problem else PASSED, monotonic() - started, problem or lines[-1].strip("= "))
+
+
+def _run_isolated(command: str, output: int) -> str | None:
+    """Run a command without the developer's contexts and journals. Return why it failed, or None."""
+    words = [sys.executable if word == "python" else word for word in shlex.split(command)]
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("KCLI_")}
+    with tempfile.TemporaryDirectory(prefix="kcli-smoke-") as home:
+        environment |= {"XDG_CONFIG_HOME": home, "XDG_STATE_HOME": home}
+        process = subprocess.Popen(
+            words, cwd=ROOT, env=environment, stdin=subprocess.DEVNULL, stdout=output, stderr=output, process_group=0
+        )
+        try:
+            return f"exit code {process.returncode}" if process.wait(TIMEOUT_S) else None
+        except subprocess.TimeoutExpired:
+            return f"no end within {TIMEOUT_S} s"
+        finally:
+            _end_group(process)
+
+
+def _end_group(process: "subprocess.Popen[bytes]") -> None:
+    """End what is left of a command. Ctrl-C comes first, so that it can stop its servers."""
+    for stop_signal in (signal.SIGINT, signal.SIGKILL):
+        with suppress(ProcessLookupError, subprocess.TimeoutExpired):
+            os.killpg(process.pid, stop_signal)
+            process.wait(CLEANUP_S)
+
+
+def run_parts(parts: dict[str, Part]) -> int:
+    """Run the parts in order, print a summary, and return the exit code."""
+    results = {}
+    for name, part in parts.items():
+        print_result(f"{name}: {part.command}")
+        results[name] = run_part(name, part)
+    print_result("\nSummary:")
+    for name, result in results.items():
+        print_result(f"{name:<20}{result.status:<8}{result.seconds:5.0f} s  {result.note}")
+    failed_names = [name for name, result in results.items() if result.status == FAILED]
+    if failed_names:
+        print_result(f"The logs are in {LOGS}. To repeat: make smoke PART='{' '.join(failed_names)}'")
+    return 1 if failed_names else 0
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(prog="python -m tests.campaigns.smoke", description=__doc__)
+    parser.add_argument("names", nargs="*", metavar="PART", help=", ".join(PARTS))
+    names = parser.parse_args().names or PARTS
+    if unknown := [name for name in names if name not in PARTS]:
+        parser.error(f"no part is called {unknown[0]}; they are {', '.join(PARTS)}")
+    return run_parts({name: PARTS[name] for name in names})
+
+
+if __name__ == "__main__":
+    sys.exit(main())
