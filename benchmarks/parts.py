@@ -24,7 +24,7 @@ class Part(NamedTuple):
 
 # The parts of the README's table come first, so that an interrupted run has them.
 PARTS = {
-    "commands": Part(commands.commands, rounds=5),
+    "commands": Part(commands.commands),
     "throughput": Part(throughput.throughput, rounds=5),
     "first-record": Part(first_record.first_record),
     "tool-cpu": Part(tool_cpu.tools),

@@ -16,7 +16,7 @@ from benchmarks.tools import Measurement
 from tests.support.servers.nodes import Node
 
 RECORDS = 400_000
-SMALL_RECORDS = 800_000
+SMALL_RECORDS = 600_000
 SMALL_RECORD_BYTES = 200
 READ_RECORDS = 1_000_000
 WARM_UPS = 2

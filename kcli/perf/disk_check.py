@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection
+from kcli.client.connection.routes import Route
 from kcli.client.model import Broker, ConfigResource, NewTopic
 from kcli.client.model.moves import LogDirectory
 from kcli.client.model.results import require_all
@@ -49,7 +50,7 @@ def check_room(connection: Connection, topics: Sequence[str], writing: Writing) 
         with options.open_admin(connection) as admin, admin.within(LOOK_MS):
             storage = topic_storage(admin, topics)
             brokers = admin.describe_cluster().brokers
-            disks = describe_disks(admin, brokers, topics) if runs_here(brokers) else []
+            disks = describe_disks(admin, brokers, topics) if runs_here(admin.route, brokers) else []
             if disks and all(disk.is_local for disk in disks):
                 free_bytes = bytes_until_full(disks)
                 check_ms = broker_number(admin, brokers[0], disk_use.RETENTION_CHECK, check_ms)
@@ -102,7 +103,7 @@ def describe_disks(admin: Admin, brokers: Sequence[Broker], topics: Sequence[str
     if any(log_dir.usable_bytes < 0 for _, log_dir in directories):
         return []
     # Directories of one machine that have the same capacity are taken to share a disk.
-    is_one_machine = runs_here(brokers)
+    is_one_machine = runs_here(admin.route, brokers)
     by_disk: dict[tuple[int | None, int], list[tuple[int, LogDirectory]]] = {}
     for broker, log_dir in directories:
         by_disk.setdefault((None if is_one_machine else broker, log_dir.total_bytes), []).append((broker, log_dir))
@@ -129,9 +130,10 @@ def bytes_until_full(disks: Sequence[Disk]) -> int:
     return min(disk.free_bytes * sum(shares) // share for disk, share in zip(disks, shares, strict=True) if share)
 
 
-def runs_here(brokers: Sequence[Broker]) -> bool:
-    """Whether all brokers have addresses of this machine."""
-    return bool(brokers) and all(map(_is_own_address, {broker.host for broker in brokers}))
+def runs_here(route: Route, brokers: Sequence[Broker]) -> bool:
+    """Whether all brokers have addresses of this machine. Behind a proxy or tunnel, localhost is another machine."""
+    is_direct = all(route.is_direct((broker.host, broker.port)) for broker in brokers)
+    return bool(brokers) and is_direct and all(map(_is_own_address, {broker.host for broker in brokers}))
 
 
 def _is_own_address(host: str) -> bool:

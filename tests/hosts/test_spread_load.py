@@ -35,7 +35,7 @@ def hosts(tmp_path_factory):
     with archive.open("wb") as file:
         program.pack(file)
     with network(["kafka-1", *WORKERS], tmp_path_factory.mktemp("hosts")) as machines:
-        machines.admin.sh("kcli hosts init kafka-1 > cluster.yaml && kcli hosts up")
+        machines.admin.sh("kcli hosts init kafka-1 > cluster.yaml && kcli hosts up --yes")
         machines.admin.sh("kcli topics create load --partitions 4 -b kafka-1:9092")
         for worker in WORKERS:
             with archive.open() as file:

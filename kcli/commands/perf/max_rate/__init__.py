@@ -300,7 +300,10 @@ def _report(
     data = {
         "tool": MAX_TOOL,
         **render.search_data(
-            search, request.record_size, runs_here=disk_check.runs_here(topic.brokers), lost_brokers=topic.lost_brokers
+            search,
+            request.record_size,
+            runs_here=disk_check.runs_here(connection.route, topic.brokers),
+            lost_brokers=topic.lost_brokers,
         ),
         **json_results.machine_data(),
         "run": {
