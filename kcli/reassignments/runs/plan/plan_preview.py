@@ -176,10 +176,12 @@ def _existing_throttle(copies: Collection[Copy], configs: ThrottleConfigs) -> _T
     lists = {key: throttle_configs.parse_list(text) for key, text in configs.items() if key.kind == "topic"}
     rate_keys = {copy: [*_limiting_rates(copy, lists)] for copy in copies}
     if rates := [int(rate) for keys in rate_keys.values() for key in keys if (rate := configs.get(key))]:
-        throttled = [copy for copy, keys in rate_keys.items() if str(min(rates)) in map(configs.get, keys)]
+        lowest = min(rates)
+        throttled = [copy for copy, keys in rate_keys.items() if str(lowest) in map(configs.get, keys)]
         names = few_of([copy.topic_partition for copy in throttled])
+        rest = "" if len(throttled) == len(copies) else " It does not limit the other partitions."
         return _Throttle(
-            [f"Throttle: {_per_second(min(rates))}, which is already set for {names}."], min(rates), throttled
+            [f"Throttle: {_per_second(lowest)}, which is already set for {names}.{rest}"], lowest, throttled
         )
     is_unread = not {copy.topic_partition.topic for copy in copies} <= {key.name for key in lists}
     if is_unread or any(key not in configs for keys in rate_keys.values() for key in keys):

@@ -1,5 +1,6 @@
 """A plan gets the same preview on every route, and the preview is true."""
 
+import os
 from pathlib import Path
 
 import pytest
@@ -62,6 +63,11 @@ def test_a_script_in_kafkas_syntax_gets_only_what_it_cannot_know(script: Script)
     assert notices(script(line)) == ["! Throttle: 100.0 kB/s, which is already set for pay-0."]
 
 
+def test_a_throttle_of_some_partitions_is_not_promised_for_all(script: Script) -> None:
+    script(f"topic pay 1:12:12 1:12:12\nset 3 {RATE}=100000\nset pay {REPLICAS}=1:3")
+    assert "already set for pay-1. It does not limit the other partitions." in generate(script)
+
+
 def test_throttles_that_cannot_be_read_are_not_called_absent(script: Script) -> None:
     script("refuse 29 describe_configs")
     assert notices(generate(script)) == ["! Throttle: none from this command; those of the cluster could not be read."]
@@ -111,6 +117,19 @@ def test_execute_starts_no_plan_that_a_cordon_would_break(script: Script, option
     assert "broker 3, which is cordoned" in generate(script)
     assert "would reject the replicas of pay-0" in script(f"kcli reassign execute plan.json {options}")
     assert "alter_partition_reassignments" not in script.world.requests
+
+
+@pytest.mark.parametrize("route", ["execute plan.json", "apply plan.json --interval 1"])
+@pytest.mark.parametrize(("is_typed", "expected"), [(True, (1, 2)), (False, (1,))])
+def test_warnings_prompt_a_person_but_no_script_on_a_terminal(script, route, is_typed, expected, monkeypatch) -> None:
+    script("set pay min.insync.replicas=2")
+    generate(script, "1")
+    terminal = SlowUser("n\n")
+    terminal.fileno = lambda: 0
+    monkeypatch.setattr("sys.stdin", terminal)
+    monkeypatch.setattr("os.tcgetpgrp", lambda _: os.getpid() if is_typed else os.getppid())
+    script(f"terminal kcli reassign {route}\nfinish")
+    assert replicas(script) == expected
 
 
 def test_a_topic_that_is_recreated_during_the_prompt_is_not_moved(script: Script, monkeypatch) -> None:
