@@ -34,9 +34,9 @@ TIMEOUTS = {
     "socket.connection.setup.timeout.ms": "3000",
 }
 TIMEOUT_WITH_DEAD_BROKERS_MS = 2_000  # a dead broker is itself a finding: do not wait for another broker to take over
-TOPICS_QUERY = {plan.TOPICS: queries.topics}  # comes first, because the other queries use its result
+TOPICS_QUERY = {plan.TOPICS: queries.topics}  # precedes QUERIES, which use its result
+GROUPS_QUERY = {plan.GROUPS: queries.groups}  # has the most round trips, so it runs beside all others
 QUERIES = {
-    plan.GROUPS: queries.groups,
     plan.TRANSACTIONS: queries.open_transactions,
     plan.QUOTAS: queries.quotas,
     plan.DEAD_LETTERS: queries.dead_letter_topics,
@@ -52,7 +52,6 @@ QUERIES = {
 BROKER_PARTS = frozenset(
     {plan.GROUPS, plan.TRANSACTIONS, plan.DIRECTORIES, plan.CONFIGS, plan.CLOCKS, plan.RATES, plan.TOPIC_USE}
 )
-# Apache Kafka got the first two of these APIs together, in 1.0.
 
 
 class _QueryResult(NamedTuple):
@@ -99,16 +98,10 @@ def take_snapshot(
     if plan.CERTIFICATES in parts:
         snapshot = snapshot._replace(certificates=reachability.certificates(snapshot, connection))
     not_offered: list[str] = []
-    for round_queries in (TOPICS_QUERY, QUERIES):
-        tasks = {
-            part: partial(_run_query, part, query, snapshot, connect, connection)
-            for part, query in round_queries.items()
-            if part in parts
-        }
-        for part, result in parallel.run_all(tasks).items():
-            snapshot = result.update(snapshot)
-            problems[part] = result.problems
-            not_offered += result.not_offered
+    for part, result in _run_queries(parts, snapshot, connect, connection).items():
+        snapshot = result.update(snapshot)
+        problems[part] = result.problems
+        not_offered += result.not_offered
     if snapshot.has_hidden_topics:
         problems[plan.TOPICS] += (HIDDEN_TOPICS,)
     snapshot = snapshot._replace(
@@ -134,6 +127,7 @@ def _hidden_replicas(snapshot: Snapshot) -> tuple[str, ...]:
     """Return the snapshot parts that are unavailable because the service hides its replicas or places them itself."""
     if any(not partition.replicas for _, partition in snapshot.partitions):
         return plan.REPLICAS, plan.PLACEMENT
+    # Apache Kafka got the first two of these APIs together, in 1.0.
     places_replicas_itself = any(
         ApiKey.CREATE_PARTITIONS in apis
         and ApiKey.DESCRIBE_LOG_DIRS not in apis
@@ -141,6 +135,26 @@ def _hidden_replicas(snapshot: Snapshot) -> tuple[str, ...]:
         for apis in snapshot.versions.values()
     )
     return (plan.PLACEMENT,) if places_replicas_itself else ()
+
+
+def _run_queries(
+    parts: Collection[str], snapshot: Snapshot, connect: Callable[[Connection], Admin], connection: Connection
+) -> dict[str, _QueryResult]:
+    def run(by_part: Mapping[str, queries.Query], known: Snapshot) -> dict[str, _QueryResult]:
+        return parallel.run_all(
+            {
+                part: partial(_run_query, part, query, known, connect, connection)
+                for part, query in by_part.items()
+                if part in parts
+            }
+        )
+
+    def run_with_topics() -> dict[str, _QueryResult]:
+        topics = run(TOPICS_QUERY, snapshot)
+        return topics | run(QUERIES, topics[plan.TOPICS].update(snapshot) if topics else snapshot)
+
+    results = parallel.run_all({plan.TOPICS: run_with_topics, plan.GROUPS: lambda: run(GROUPS_QUERY, snapshot)})
+    return results[plan.TOPICS] | results[plan.GROUPS]
 
 
 def _run_query(

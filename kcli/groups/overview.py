@@ -13,6 +13,7 @@ from kcli.client.model.groups import (
     GroupMember,
     ShareStart,
 )
+from kcli.client.model.results import broker_errors, successes
 from kcli.client.model.streams import StreamsGroup
 from kcli.command_line import unknown
 from kcli.errors import BrokerError
@@ -28,6 +29,7 @@ from kcli_protocol.special_timestamps import LATEST
 OFFSETS = "offsets"
 MEMBERS = "members"
 STATE = "state"
+GroupOffsets = Mapping[TopicPartition, CommittedOffset | ShareStart | BrokerError | None]
 
 
 def is_shown(request: GroupsRequest, presentation: Presentation) -> bool:
@@ -50,11 +52,8 @@ def describe(admin: Admin, types: Mapping[str, str], view: str, failed: lookup.F
     failed  the errors collected so far
     """
     groups = lookup.require_any(admin, _describe_groups(admin, types), failed)
-    overviews = []
-    for group in groups.values():
-        partitions = _partitions(admin, group, failed) if view == OFFSETS else None
-        if group.id not in failed:
-            overviews.append(GroupOverview(group, partitions))
+    rows = _partition_rows(admin, groups, failed) if view == OFFSETS else {}
+    overviews = [GroupOverview(group, rows.get(name)) for name, group in groups.items() if name not in failed]
     text = render.descriptions(overviews, with_members=view == MEMBERS) if overviews or failed else render.NO_GROUPS
     data = {"groups": [*map(render.overview_data, overviews)], "failed": unknown.errors_data(failed)}
     # As in Kafka's tool, a partition without a leader is not a failure. Its row says "no leader".
@@ -96,13 +95,24 @@ def _as_group(group: StreamsGroup) -> Group:
     )
 
 
-def _partitions(admin: Admin, group: Group, failed: lookup.Failed) -> list[PartitionRow]:
+def _partition_rows(admin: Admin, groups: Mapping[str, Group], failed: lookup.Failed) -> dict[str, list[PartitionRow]]:
+    shares = [name for name, group in groups.items() if group.type == SHARE_TYPE]
+    others = [name for name, group in groups.items() if group.type != SHARE_TYPE]
+    results: dict[str, GroupOffsets | BrokerError] = {
+        **(admin.list_share_group_offsets(shares) if shares else {}),
+        **(admin.list_group_offsets(others) if others else {}),
+    }
+    failed.update(broker_errors(results).items())
+    offsets = successes(results)
+    assigned = {partition for name in offsets for member in groups[name].members for partition in member.assignment}
+    ends = lookup.list_offsets(admin, sorted(assigned.union(*offsets.values())), LATEST, failed)
+    return {name: _rows_of_group(groups[name], offsets[name], ends, failed) for name in offsets}
+
+
+def _rows_of_group(
+    group: Group, group_offsets: GroupOffsets, ends: Mapping[TopicPartition, int], failed: lookup.Failed
+) -> list[PartitionRow]:
     """Return a row for each partition that is assigned to a group member, or for which the group has an offset."""
-    list_offsets = admin.list_share_group_offsets if group.type == SHARE_TYPE else admin.list_group_offsets
-    group_offsets = list_offsets([group.id])[group.id]
-    if isinstance(group_offsets, BrokerError):
-        failed[group.id] = group_offsets
-        return []
     failed.update({partition: offset for partition, offset in group_offsets.items() if isinstance(offset, BrokerError)})
     offsets: dict[TopicPartition, CommittedOffset | ShareStart] = {
         partition: offset
@@ -113,7 +123,6 @@ def _partitions(admin: Admin, group: Group, failed: lookup.Failed) -> list[Parti
     for member in group.members:
         for partition in member.assignment:
             members.setdefault(partition, []).append(member)
-    ends = lookup.list_offsets(admin, sorted(members), LATEST, failed)
     return [
         PartitionRow(
             partition,

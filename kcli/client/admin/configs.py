@@ -14,6 +14,7 @@ from kcli_protocol.errors import ErrorCode
 KINDS = {"topic": 2, "broker": 4, "broker-logger": 8, "client-metrics": 16, "group": 32}
 OF_BROKERS = ("broker", "broker-logger")
 OPERATIONS = {"set": 0, "delete": 1, "append": 2, "subtract": 3}
+PIPELINED_QUERIES = 4  # their responses are in memory together, each with up to 70,000 configs
 DEFAULT_SOURCE = 5
 SOURCES = {
     1: "DYNAMIC_TOPIC_CONFIG",
@@ -48,9 +49,8 @@ def describe_configs(
         request_resources = [
             DescribeConfigsResource(KINDS[resource.kind], resource.name, names) for resource in resources_to_describe
         ]
-        response: DescribeConfigsResponse = kafka.request_from(
-            broker, DescribeConfigsRequest(request_resources, synonyms)
-        )
+        requests = [DescribeConfigsRequest(chunk, synonyms) for chunk in chunks(request_resources, MAX_CHANGES)]
+        responses: list[DescribeConfigsResponse] = kafka.request_all_from(broker, requests)
         configs = {
             (result.resource_type, result.resource_name): _describe_error(result)
             or tuple(
@@ -58,11 +58,12 @@ def describe_configs(
                 for config in result.configs
                 if defaults is None or config.config_source != DEFAULT_SOURCE or config.name in defaults
             )
+            for response in responses
             for result in response.results
         }
         return {resource: configs[KINDS[resource.kind], resource.name] for resource in resources_to_describe}
 
-    return _at_owners(kafka, resources, send, OF_BROKERS)
+    return _at_owners(kafka, resources, send, OF_BROKERS, size=lambda _: 1 / PIPELINED_QUERIES)
 
 
 def _describe_error(result: Any) -> BrokerError | None:
@@ -122,7 +123,7 @@ def _at_owners(
     resources: Collection[ConfigResource],
     send: RequestKeys[ConfigResource, Result],
     own_kinds: Collection[str],
-    size: Callable[[ConfigResource], float] = lambda _: 1,
+    size: Callable[[ConfigResource], float],
 ) -> dict[ConfigResource, Result | BrokerError]:
     """Send each config request to the node that the resource names, if its type is in `own_kinds`.
 

@@ -226,7 +226,10 @@ def change_offsets(
     """
 
     def send(index: int, broker: int, groups: list[str]) -> dict[str, PartitionErrors | BrokerError]:
-        responses = kafka.change_all_at(broker, [request(group, batches[group][index]) for group in groups])
+        try:
+            responses = kafka.change_all_at(broker, [request(group, batches[group][index]) for group in groups])
+        except BrokerError as error:  # the other coordinators may have made their changes
+            return dict.fromkeys(groups, error)
         return dict(zip(groups, map(read_errors, responses), strict=True))
 
     errors: dict[str, PartitionErrors] = {group: {} for group in batches}

@@ -1,5 +1,7 @@
 """kcli consumer-groups history, undo, copy: list and undo changes, and copy a group's offsets to another group."""
 
+from collections.abc import Collection
+
 import click
 
 from kcli.changes import change_history
@@ -39,8 +41,7 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     if change is None:
         return Report(change_history.NOTHING_CHANGED, {"action": "undo", "change": None})
     recorded = render.parse_offset_rows(change.former)
-    for name in recorded:
-        _require_inactive(admin, name)
+    _require_inactive(admin, recorded)
     undo_plan = plan_undo(CommittedOffsets(admin), change, dry_run=dry_run)
     reverse = undo_plan.change
     lost = {
@@ -86,7 +87,7 @@ def copy(admin: Admin, source: str, target: str, topic: tuple[str, ...], dry_run
     if source == target:
         raise UsageError(f"FROM and TO are the same group: {source}")
     lookup.describe_groups(admin, [source], {})
-    _require_inactive(admin, target)
+    _require_inactive(admin, [target])
     committed = lookup.committed_offsets(admin, [target], {})
     # Read the offsets again after the topic ids, so that the offsets of a deleted topic are not applied to a recreated
     # one.
@@ -124,17 +125,17 @@ def copy(admin: Admin, source: str, target: str, topic: tuple[str, ...], dry_run
     return Report(render.table(plans), data, (*unknown_lines, *failures))
 
 
-def _require_inactive(admin: Admin, group: str) -> None:
-    description = admin.describe_groups([group])[group]
-    if isinstance(description, BrokerError):
-        if description.code != ErrorCode.GROUP_ID_NOT_FOUND:
-            raise description
-    elif description.state != EMPTY:
-        raise Failure(
-            f"Offsets can only be changed if the group '{group}' is inactive, "
-            f"but the current state is {description.state}.",
-            "Stop its consumers first.",
-        )
+def _require_inactive(admin: Admin, groups: Collection[str]) -> None:
+    for group, description in sorted(admin.describe_groups(groups).items()):
+        if isinstance(description, BrokerError):
+            if description.code != ErrorCode.GROUP_ID_NOT_FOUND:
+                raise description
+        elif description.state != EMPTY:
+            raise Failure(
+                f"Offsets can only be changed if the group '{group}' is inactive, "
+                f"but the current state is {description.state}.",
+                "Stop its consumers first.",
+            )
 
 
 SUBCOMMANDS = {"undo": undo, "history": history, "copy": copy}

@@ -5,9 +5,9 @@ from collections.abc import Mapping, Sequence
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import DEAD, EMPTY, Group, ShareStart
+from kcli.client.model.results import broker_errors, successes
 from kcli.command_line import unknown
 from kcli.commands.share_groups import render
-from kcli.errors import BrokerError
 from kcli.groups import lookup, overview
 from kcli.groups.options import GroupsRequest
 from kcli.presentation import Presentation
@@ -24,7 +24,7 @@ def describe(admin: Admin, request: GroupsRequest, presentation: Presentation) -
     names = lookup.choose_groups(admin, request.group, failed, lookup.SHARE, all_groups=request.all_groups)
     groups = describe_groups(admin, names, failed)
     shows_offsets = not request.members and request.state is None
-    starts = {name: start_offsets(admin, name, failed) for name in groups} if shows_offsets else {}
+    starts = start_offsets(admin, [*groups], failed) if shows_offsets else {}
     text = []
     data = []
     for name, described in groups.items():
@@ -46,14 +46,15 @@ def describe_groups(admin: Admin, names: Sequence[str], failed: lookup.Failed) -
     return lookup.require_any(admin, {name: descriptions[name] for name in names}, failed)
 
 
-def start_offsets(admin: Admin, name: str, failed: lookup.Failed) -> dict[TopicPartition, ShareStart | None]:
-    """Return a share group's start offset in each partition. Group and partition errors are added to `failed`."""
-    result = admin.list_share_group_offsets([name])[name]
-    if isinstance(result, BrokerError):
-        failed[name] = result
-        return {}
-    failed.update({partition: start for partition, start in result.items() if isinstance(start, BrokerError)})
-    return {partition: start for partition, start in sorted(result.items()) if not isinstance(start, BrokerError)}
+def start_offsets(admin: Admin, names: Sequence[str], failed: lookup.Failed) -> dict[str, Starts]:
+    """Return the start offsets of each share group. Group and partition errors are added to `failed`."""
+    results = admin.list_share_group_offsets(names) if names else {}
+    failed.update(broker_errors(results).items())
+    starts: dict[str, Starts] = {name: {} for name in names}
+    for name, offsets in successes(results).items():
+        failed.update(broker_errors(offsets).items())
+        starts[name] = dict(sorted(successes(offsets).items()))
+    return starts
 
 
 def _state_note(group: Group) -> str:

@@ -33,7 +33,7 @@ class ShareGroupReset(GroupReset):
 
     def read_offsets(self) -> Mapping[str, Offsets]:
         if require_inactive(self.admin, self._name):
-            self._starts = describe.start_offsets(self.admin, self._name, self.failed)
+            self._starts = describe.start_offsets(self.admin, [self._name], self.failed)[self._name]
         else:
             self.warn_of_new_group(self._name)
         return {self._name: committed_starts(self._starts)}

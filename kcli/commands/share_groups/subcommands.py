@@ -47,7 +47,8 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
             for (topic, partition), offset in sorted(offsets.items())
         ]
         return dry_runs.report(changes, failures)
-    current = {name: describe.start_offsets(admin, name, {}) if name in existing else {} for name in previous}
+    starts = describe.start_offsets(admin, sorted(existing), {})
+    current = {name: starts.get(name, {}) for name in previous}
     preview = [
         line for name, offsets in previous.items() for line in render.reset_preview(name, offsets, current[name])
     ]

@@ -24,12 +24,12 @@ def describe(admin: Admin, request: GroupsRequest, presentation: Presentation, *
         return _describe_topologies(admin, names, failed)
     text = []
     data = []
-    for name, described in describe_groups(admin, names, failed).items():
-        progress = None
-        if not request.members and request.state is None:
-            progress = _task_progress(admin, described, failed)
-            if name in failed:
-                continue
+    groups = describe_groups(admin, names, failed)
+    progress_by_group = _task_progress(admin, groups, failed) if not request.members and request.state is None else {}
+    for name, described in groups.items():
+        if name in failed:
+            continue
+        progress = progress_by_group.get(name)
         if described.state in (EMPTY, DEAD) and request.state is None:
             print_message(f"Streams group '{name}' has no active members.")
         elif progress is not None:
@@ -58,10 +58,15 @@ def describe_groups(
     return lookup.require_any(admin, {name: descriptions[name] for name in names}, failed)
 
 
-def _task_progress(admin: Admin, group: StreamsGroup, failed: lookup.Failed) -> tuple[StreamsProgress, ...]:
-    """Return the committed offset and lag of each partition that a streams group's active tasks read."""
-    partitions = sorted({partition for member in group.members for partition in group.partitions(member)})
-    committed = lookup.committed_offsets(admin, [group.id], failed)[group.id]
-    starts = lookup.list_offsets(admin, partitions, EARLIEST, failed)
+def _task_progress(
+    admin: Admin, groups: Mapping[str, StreamsGroup], failed: lookup.Failed
+) -> dict[str, tuple[StreamsProgress, ...]]:
+    """Return the committed offset and lag of each partition that the active tasks of each streams group read."""
+    committed = lookup.committed_offsets(admin, [*groups], failed)
+    partitions = {
+        name: {partition for member in groups[name].members for partition in groups[name].partitions(member)}
+        for name in committed
+    }
+    starts = lookup.list_offsets(admin, sorted(set().union(*partitions.values())), EARLIEST, failed)
     ends = lookup.list_offsets(admin, sorted(starts), LATEST, failed)
-    return plan.task_progress(partitions, committed, starts, ends)
+    return {name: plan.task_progress(sorted(partitions[name]), committed[name], starts, ends) for name in committed}

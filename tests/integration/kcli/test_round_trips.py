@@ -31,10 +31,12 @@ BUDGETS = {
     "lag --interval 0": 13,
     "consumer-groups --describe --all-groups": 11,
     "consumer-groups --reset-offsets --all-groups --all-topics --to-offset 1 --execute": 18,
-    "doctor": 27,
+    "consumer-groups undo --dry-run": 14,
+    "doctor": 23,
+    "monitor --once --interval 0": 43,
     "reassign balance": 15,
     "reassign-partitions --generate --topics-to-move-json-file topics.json --broker-list 0,1": 8,
-    "reassign-partitions --execute --reassignment-json-file plan.json --throttle 50000000": 17,
+    "reassign-partitions --execute --reassignment-json-file plan.json --throttle 50000000": 12,
 }
 
 

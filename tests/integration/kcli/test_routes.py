@@ -146,6 +146,11 @@ def test_a_failed_route_is_reported_and_never_bypassed(kcli, places, command, ro
     assert message.format(**places) in kcli(f"{command} {route}", 1)
 
 
+def test_completion_follows_the_route(kcli, places):
+    line = "kcli topics describe -b {far} --proxy socks5://{proxy} --topic ord".format(**places)
+    assert "orders" in kcli("", _KCLI_COMPLETE="bash_complete", COMP_WORDS=line, COMP_CWORD="8")
+
+
 def test_all_proxy_has_no_effect(kcli, places):
     assert "orders" in kcli("topics list -b {direct}", ALL_PROXY=f"socks5://{places['closed']}")
 
