@@ -52,12 +52,12 @@ def summary(
     election = ELECTION_NAMES[request.election_type]
     lines = []
     if preview and preview.changes and request.dry_run:
-        # The partitions of an unclean election are in the table of `losses`.
-        partitions = [] if request.is_unclean else sorted(preview.changes, key=internal_last)
-        lines += few_lines([_change_line(partition, preview.changes[partition]) for partition in partitions], MAX_ROWS)
+        if not request.is_unclean:  # otherwise the table of `losses` has shown them
+            partitions = sorted(preview.changes, key=internal_last)
+            lines += few_lines([_change_line(tp, preview.changes[tp]) for tp in partitions], MAX_ROWS)
         lines.append(f"{count_of(len(preview.changes), 'leader')} would change in {election}.")
-    if elected := _elected(results):
-        lines.append(f"Elected a new leader for {few_of(sorted(elected, key=internal_last))}.")
+    if elected := sorted(_elected(results), key=internal_last):
+        lines.append(f"Elected a new leader for {few_of(elected)}.")
     lines += [f"Could not elect a leader for {line}" for line in by_reason(failure_reasons)]
     other = "other " if preview and (preview.skipped or preview.has_hidden_topics) else ""
     return wrapped_text(lines or [f"No {other}partition needs {election}."])
