@@ -118,10 +118,10 @@ def _confirm_clearing(planned: PlanThrottles, request: ReassignRequest) -> bool:
         return False
     try:
         guard.approve_change()
-    except guard.ChangeNotAllowed as refusal:
+    except guard.ChangeNotAllowed as rejection:
         if is_needless:
             return False
-        refusal.advice = "The throttles were not cleared. To only check the plan, add --preserve-throttles."
+        rejection.advice = "The throttles were not cleared. To only check the plan, add --preserve-throttles."
         raise
     return True
 
