@@ -62,8 +62,8 @@ unexport PYTHONDONTWRITEBYTECODE
 # The type checker runs with `nice`, and so takes the time in which all tests wait for servers.
 LINT_AND_PYTEST := --no-print-directory --jobs 2 lint pytest
 IN_PARALLEL := -n auto --dist loadfile --no-loadscope-reorder
-TESTS_OF_COMPILED_MODULES := tests/sim tests/unit/protocol tests/unit/server tests/unit/kcli/client \
-  $(wildcard $(addprefix tests/unit/kcli/commands/,console_* copy dead_letters test_*_perf_test.py)) \
+TESTS_OF_COMPILED_MODULES := tests/sim $(wildcard tests/*/protocol tests/*/server tests/*/kcli/client) \
+  $(wildcard $(addprefix tests/*/kcli/commands/,console_* copy dead_letters test_*_perf_test.py)) \
   tests/golden/test_questions.py tests/golden/test_records.py tests/conformance/test_kcli_transactions.py
 # These read or patch the source, or count Python's function calls.
 ONLY_FOR_PURE_PYTHON := --ignore tests/sim/test_mutants.py --ignore tests/unit/server/test_waiting.py \

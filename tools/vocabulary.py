@@ -35,7 +35,7 @@ PROMPTS = (
     "tests/unit/kcli/commands/manifest/test_apply.py",
     "tests/unit/kcli/commands/reassign_partitions/test_apply.py",
     "tests/unit/kcli/commands/test_get_offsets.py",
-    "tests/unit/kcli/monitor/test_command_runner.py",
+    "tests/integration/kcli/monitor/test_command_runner.py",
 )
 # These modules deal with the alphabet.
 ALPHABET = (

@@ -19,9 +19,9 @@ class GuardBug(NamedTuple):
 
 
 PIN_TESTS = "tests/unit/kcli/client/connection/test_cluster_pin.py"
-PROTECTION_TESTS = "tests/unit/kcli/command_line/test_protection.py"
+PROTECTION_TESTS = "tests/integration/kcli/command_line/test_protection.py"
 MARK_TESTS = "tests/unit/kcli/client/connection/test_marks.py"
-REQUEST_TESTS = "tests/unit/kcli/client/transport/test_request_kinds.py"
+REQUEST_TESTS = "tests/integration/kcli/client/transport/test_request_kinds.py"
 PRUNE_TESTS = "tests/unit/kcli/commands/manifest/test_pruning.py"
 CHANGE_TESTS = "tests/unit/kcli/changes/test_execution.py"
 LOSS_TESTS = "tests/unit/kcli/changes/test_losses.py"
@@ -61,7 +61,7 @@ PINNED_CLUSTER = (
         old="variables[PINNED] = pin.cluster_id",
         new="pass",
         harm="a button changes another cluster than the page shows",
-        tests=("tests/unit/kcli/monitor/test_another_cluster.py",),
+        tests=("tests/integration/kcli/monitor/test_another_cluster.py",),
     ),
     GuardBug(
         name="commands-of-one-line-have-their-own-pins",

@@ -1,15 +1,13 @@
 """A command that permanently deletes records reports their count and consumers, and prompts an interactive user."""
 
 import os
-import subprocess
-import sys
 
 import pytest
 
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from tests.support.fake_admin.world import Script, run
-from tests.support.running.terminal import Terminal, TerminalText
+from tests.support.running.terminal import TerminalText
 
 WORLD = """broker 1
 now 1700000000000
@@ -183,17 +181,3 @@ def test_streams_reset_prompts_and_its_undo_reports_the_deleted_internal_topic(t
     _, err, code = run(["undo"], world, tmp_path)
     assert err.endswith("the internal topic billing-totals-changelog, which was deleted with its records\n")
     assert (code, world.committed["billing"]["rides", 0].offset) == (0, 5)
-
-
-def test_interactive_shell_is_distinguished_from_a_script(tmp_path):
-    (tmp_path / "check.py").write_text("from kcli.command_line import prompts\nprint('typed:', prompts.is_typed())\n")
-    (tmp_path / "script.sh").write_text(f"{sys.executable} check.py\necho finished\n")
-    terminal = Terminal()
-    streams = dict.fromkeys(("stdin", "stdout", "stderr"), terminal.theirs)
-    with subprocess.Popen(["setsid", "--ctty", "bash", "--norc", "+o", "history", "-i"], cwd=tmp_path, **streams):
-        try:
-            terminal.type(f"{sys.executable} check.py; sh script.sh; exit\n".encode())
-            terminal.shows(b"typed: True\r\ntyped: False\r\nfinished")
-        finally:
-            terminal.close()
-            os.close(terminal.theirs)

@@ -2,7 +2,6 @@
 
 import os
 import shutil
-import subprocess
 import sys
 from pathlib import Path
 
@@ -50,20 +49,6 @@ def test_network_partition_and_blocked_addresses_are_stored_in_files(tmp_path: P
     cluster.set_partition_text("")
     cluster.set_partition_text("")
     assert cluster.partition_text() == ""
-
-
-def test_node_without_pid_file_is_stopped_and_with_a_stale_one_has_crashed(tmp_path: Path) -> None:
-    directory = LocalCluster(str(tmp_path)).directory(0)
-    directory.write_configs({})
-    assert directory.state() == NodeState("stopped")
-    with subprocess.Popen(["sleep", "60"]) as other_process:
-        process_record.write_record(f"{directory.path}/process", ProcessRecord(Process(other_process.pid, "1")))
-        assert directory.state() == NodeState("crashed")
-        assert not directory.kill()
-        directory.wait_stopped()
-        assert directory.state() == NodeState("stopped")
-        assert other_process.poll() is None
-        other_process.kill()
 
 
 def test_only_one_command_can_change_a_cluster(tmp_path: Path) -> None:
@@ -129,23 +114,6 @@ def test_log_dirs_outside_the_cluster_directory_are_not_rewritten(
         os.makedirs(tmp_path / path)
     message = elsewhere.format(tmp_path)
     assert start(node_directory(LocalCluster(str(tmp_path / "a")), message), monkeypatch) == message
-
-
-def test_copied_directory_of_a_running_node_is_reported_as_stopped(tmp_path: Path) -> None:
-    """A process belongs to its current directory, even after that directory was moved."""
-    first = node_directory(LocalCluster(str(tmp_path / "a")))
-    with subprocess.Popen(["sleep", "60"], cwd=first.path) as process:
-        running = processes.find_process(process.pid)
-        assert running
-        process_record.write_record(f"{first.path}/process", process_record.create_record(running, first.path, 0))
-        shutil.copytree(tmp_path / "a", tmp_path / "b")
-        copy = LocalCluster(str(tmp_path / "b")).directory(0)
-        assert (copy.state(), copy.kill(), process.poll()) == (NodeState("stopped"), False, None)
-        os.rename(tmp_path / "a", tmp_path / "c")
-        moved = LocalCluster(str(tmp_path / "c")).directory(0)
-        assert moved.state().pid == process.pid
-        assert moved.kill()
-        assert moved.state() == NodeState("crashed")
 
 
 def test_copied_node_directory_is_detected_by_inode_if_the_process_cwd_is_unknown(
@@ -221,26 +189,6 @@ def test_node_is_killed_if_its_process_record_cannot_be_written(
         directory.start()
     assert directory.state() == NodeState("stopped")
     assert all(child in children_of_other_tests for child in processes._children)
-
-
-def test_node_that_exits_after_a_stop_request_is_reported_as_stopped_not_crashed(tmp_path: Path) -> None:
-    """Ctrl-C in `kcli cluster down`: no command waited for the end."""
-    directory = node_directory(LocalCluster(str(tmp_path / "a")))
-    ignores_sigterm = "trap '' TERM; echo; while :; do sleep 0.1; done"
-    with subprocess.Popen(["sh", "-c", ignores_sigterm], cwd=directory.path, stdout=subprocess.PIPE) as process:
-        assert process.stdout
-        process.stdout.readline()
-        running = processes.find_process(process.pid)
-        assert running
-        process_record.write_record(
-            f"{directory.path}/process", process_record.create_record(running, directory.path, 0)
-        )
-        assert directory.state().status == "running"
-        directory.request_stop()
-        assert directory.state().status == "stopping"
-        process.kill()
-        process.wait()
-    assert directory.state() == NodeState("stopped")
 
 
 def test_config_change_preserves_comments_in_any_encoding(tmp_path: Path) -> None:

@@ -3,7 +3,6 @@
 import contextlib
 import os
 import socket
-import subprocess
 import sys
 import threading
 import time
@@ -48,18 +47,6 @@ def test_port_in_use_error_identifies_the_process(occupied: int) -> None:
     problem = ports.port_problem("localhost", occupied)
     assert problem
     assert problem.startswith(f"Port {occupied} is in use by process {os.getpid()} ({sys.orig_argv[0]}")
-
-
-def test_a_long_command_is_shortened_to_one_line() -> None:
-    lines = "import socket", "it = socket.create_server(('127.0.0.1', 0))", "print(it.getsockname()[1], flush=True)"
-    program = "\n".join((*lines, "#" * 200, "input()"))
-    with subprocess.Popen([sys.executable, "-c", program], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as child:
-        assert child.stdout is not None
-        problem = ports.port_problem("localhost", int(child.stdout.readline()))
-        child.communicate(b"\n")
-    assert problem is not None
-    assert problem.endswith("...).")
-    assert "\n" not in problem
 
 
 def test_localhost_port_is_reported_in_use_if_a_server_listens_on_all_addresses() -> None:

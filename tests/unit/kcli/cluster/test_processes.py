@@ -2,7 +2,6 @@
 
 import os
 import signal
-import subprocess
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -66,41 +65,6 @@ def test_another_process_with_the_same_pid_is_not_killed(fakes: Fakes) -> None:
     assert not processes.send_signal(other, signal.SIGKILL)
     assert processes.wait_for_exit(other, 0)
     assert processes.process_status(process)
-
-
-def test_send_signal_tolerates_a_process_that_just_ended_on_macos(monkeypatch: pytest.MonkeyPatch) -> None:
-    """macOS has no pidfd_open, so the process can end after it was found."""
-    child = subprocess.Popen(["true"])
-    child.wait()
-    monkeypatch.delattr(os, "pidfd_open", raising=False)
-    monkeypatch.setattr(processes, "process_status", lambda process: processes.ProcessStatus(False, 0, 0))
-    assert not processes.send_signal(Process(child.pid, ""), signal.SIGTERM)
-
-
-def test_a_zombie_process_is_not_found() -> None:
-    child = subprocess.Popen(["true"])
-    try:
-        until(lambda: (info := processes._info_from_proc(child.pid)) and info.state == "Z", SECONDS, "its end")
-        assert processes.find_process(child.pid) is None
-    finally:
-        child.wait()
-
-
-def test_a_process_is_found_until_its_last_thread_ends() -> None:
-    """Until its last thread ends, the process also keeps its files and locks."""
-    program = (
-        "import ctypes, sys, threading\n"
-        "threading.Thread(target=sys.stdin.read).start()\n"
-        "ctypes.CDLL(None).pthread_exit(None)\n"
-    )
-    with subprocess.Popen([sys.executable, "-c", program], stdin=subprocess.PIPE) as child:
-        stat = Path(f"/proc/{child.pid}/stat")
-        until(lambda: stat.read_text().rpartition(")")[2].split()[0] == "Z", SECONDS, "the end of the first thread")
-        seen = processes.find_process(child.pid)
-        assert seen
-        assert processes.process_status(seen)
-        child.kill()
-        assert processes.wait_for_exit(seen, SECONDS)
 
 
 def test_paused_processes_are_recognized(fakes: Fakes) -> None:
@@ -167,22 +131,6 @@ def test_process_info_from_ps_and_from_proc_agree(fakes: Fakes) -> None:
 )
 def test_the_elapsed_time_of_ps_is_parsed(text: str, ms: int) -> None:
     assert processes._etime_ms(text) == ms
-
-
-def test_a_process_name_may_contain_parentheses(tmp_path: Path) -> None:
-    """proc(5): the name is in parentheses, without escapes."""
-    program = tmp_path / "a) R 1 (b"
-    program.symlink_to("/bin/sleep")
-    child = subprocess.Popen([program, "60"])
-    try:
-        info = processes._info_from_proc(child.pid)
-        assert info
-        assert info.started == processes._info_from_proc(child.pid).started  # type: ignore[union-attr]
-        assert info.started.isdigit()
-        assert int(info.started) > 1000
-    finally:
-        child.kill()
-        child.wait()
 
 
 def test_defer_interrupts_delays_sigint_until_the_block_ends() -> None:

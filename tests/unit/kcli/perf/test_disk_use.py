@@ -5,8 +5,6 @@ import pytest
 from kcli.errors import ConfigurationError
 from kcli.perf.disk_use import Room, TopicStorage, Writing, find_room
 from kcli.perf.limits import ENDLESS
-from tests.support.servers.broker import kcli
-from tests.support.servers.nodes import Node
 
 GB = 10**9
 FIVE_MILLION = Writing(5_000_000, 1000)
@@ -65,12 +63,3 @@ def test_unbounded_run_stops_before_the_disk_is_full() -> None:
     )
     assert (endless.limit(ENDLESS, runs=2), endless.failures(1_499_999, runs=2)) == (1_500_000, ())
     assert "nearly full" in endless.failures(1_500_000, runs=2)[0]
-
-
-@pytest.mark.parametrize("command", ["producer-perf-test", "perf mixed"])
-def test_perf_run_that_would_fill_a_local_brokers_disk_is_rejected(broker: Node, command: str) -> None:
-    """The records are too large to be sent, so that nothing is written even if the run is not rejected."""
-    size = ("--num-records", str(10**7), "--record-size", "10MB", "--throughput", "10000")
-    done = kcli(*command.split(), *size, "--topic", "never-written", "--bootstrap-server", broker.bootstrap)
-    assert done.stderr.startswith(b"The disk of this local cluster has ")
-    assert (done.stdout, done.returncode) == (b"", 1)

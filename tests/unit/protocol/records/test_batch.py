@@ -1,8 +1,6 @@
 """Record batches: the header, the validation of produced batches, and the records inside."""
 
 import struct
-import subprocess
-import sys
 from collections.abc import Callable
 from typing import Any
 
@@ -175,9 +173,3 @@ def test_with_append_time_every_record_has_the_timestamp_of_the_batch() -> None:
     build.restamp_append_time(data, NOW + 5000)
     assert batch.verify(data).timestamp_type == 1
     assert {record.timestamp for record in body.of_batch(data)} == {NOW + 5000}
-
-
-def test_decoding_headers_imports_no_large_modules() -> None:
-    """`kcli dump-log` and similar tools must start fast; CRC-32C and the codecs are imported at first use."""
-    script = "import sys, kcli_protocol.records.batch; print({'crc32c', 'cramjam', 'asyncio'} & set(sys.modules))"
-    assert subprocess.run([sys.executable, "-c", script], capture_output=True, text=True).stdout == "set()\n"

@@ -4,8 +4,6 @@ import contextlib
 import errno
 import fcntl
 import os
-import subprocess
-import sys
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -104,19 +102,6 @@ def test_sync_uses_f_fullfsync_on_macos(
     assert calls == expected
 
 
-def test_a_full_disk_is_an_error(tmp_path: Path) -> None:
-    script = (
-        "import resource, sys\n"
-        "from kcli_server.log.os_disk import OsDisk\n"
-        "import signal; signal.signal(signal.SIGXFSZ, signal.SIG_IGN)\n"
-        "resource.setrlimit(resource.RLIMIT_FSIZE, (1000, 1000))\n"
-        "try: OsDisk().open(sys.argv[1], create=True).pwritev([bytes(600), bytes(600)], 0)\n"
-        "except OSError as error: print(error.errno)\n"
-    )
-    ran = subprocess.run([sys.executable, "-c", script, f"{tmp_path}/f"], capture_output=True, text=True, check=True)
-    assert ran.stdout == "27\n"  # EFBIG
-
-
 def test_replacing_a_file_leaves_the_new_content_and_no_temporary_file(tmp_path: Path) -> None:
     disk = OsDisk()
     disk.replace(f"{tmp_path}/f", b"one")
@@ -140,29 +125,6 @@ def test_directories_are_created_listed_renamed_and_removed(tmp_path: Path) -> N
     assert disk.list(str(tmp_path)) == []
     total, usable = disk.usage(str(tmp_path))
     assert total >= usable > 0
-
-
-def test_file_lock_is_exclusive_within_and_across_processes(tmp_path: Path) -> None:
-    path = f"{tmp_path}/.lock"
-    lock = OsDisk().lock(path)
-    with pytest.raises(BlockingIOError):
-        OsDisk().lock(path)
-    script = "import sys\nfrom kcli_server.log.os_disk import OsDisk\nOsDisk().lock(sys.argv[1])"
-    other = subprocess.run([sys.executable, "-c", script, path], capture_output=True, text=True)
-    assert "BlockingIOError" in other.stderr
-    lock.release()
-    lock.release()
-    OsDisk().lock(path).release()
-
-
-def test_a_lock_excludes_javas_file_locks(tmp_path: Path) -> None:
-    """Apache Kafka takes a record lock (fcntl) on the same file."""
-    path = f"{tmp_path}/.lock"
-    lock = OsDisk().lock(path)
-    script = "import fcntl, sys\nfcntl.lockf(open(sys.argv[1], 'r+'), fcntl.LOCK_EX | fcntl.LOCK_NB)"
-    other = subprocess.run([sys.executable, "-c", script, path], capture_output=True, text=True)
-    lock.release()
-    assert "BlockingIOError" in other.stderr
 
 
 def test_remaining_returns_the_unwritten_buffers_after_a_short_write() -> None:

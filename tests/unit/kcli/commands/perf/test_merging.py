@@ -14,7 +14,7 @@ from tests.support import ROOT
 from tests.support.fake_admin.world import run
 from tests.support.project.schemas import validate
 from tests.support.running import in_process
-from tests.support.running.consoles import SCHEMAS, Kcli, fill, numbers
+from tests.support.running.consoles import SCHEMAS
 
 # Each file has one result of every release.
 RELEASED = ROOT / "tests/fixtures/perf"
@@ -189,19 +189,6 @@ def test_merge_adds_a_caution_for_a_run_with_failed_records() -> None:
 def test_merge_rejects_duplicate_or_incompatible_results(changes: dict[str, Any], message: str) -> None:
     with pytest.raises(ConfigurationError, match=message):
         merged(result(0, 1, 1), result(0, 1, 1) | changes)
-
-
-@pytest.mark.parametrize("tool", ["producer-perf-test", "consumer-perf-test"])
-def test_merged_runs_can_be_compared_and_plotted(kcli: Kcli, tool: str, tmp_path: Path) -> None:
-    fill(kcli.cluster, *numbers(50))
-    first, second, both = (tmp_path / f"{name}.json" for name in ("first", "second", "both"))
-    for path in (first, second):
-        path.write_bytes(kcli(f"{tool} --topic t --num-records 50 --output json")[0])
-    out, _, code = run(["perf", "merge", str(first), str(second)], None, tmp_path)
-    both.write_text(out)
-    assert (json.loads(out)["records"], code) == (100, 0)
-    assert run(["perf", "compare", str(first), str(both)], None, tmp_path)[1:] == ("", 0)
-    assert run(["perf", "plot", str(both)], None, tmp_path)[1:] == ("", 0)
 
 
 @pytest.mark.parametrize("command", ["merge", "compare"])
