@@ -1,5 +1,6 @@
 """Nodes whose configs do not fit the running cluster: they log one line, and the others continue."""
 
+import re
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -44,7 +45,9 @@ def test_mismatched_cluster_id_or_voters_are_logged_as_errors(cluster: Described
     third.properties["controller.quorum.voters"] = voters.partition(",")[2]
     third.start()
     until(lambda: errors(third), 30, "a line about the voters")
-    assert "controller.quorum.voters of node 2 lists 1, 2, but the quorum leader, node " in errors(third)[0]
+    # Either of the two other nodes may lead.
+    leader = "(not the quorum leader, node 0|the quorum leader, node [01])"
+    assert re.search(f"controller.quorum.voters of node 2 lists 1, 2, but {leader}", errors(third)[0])
     cluster.kcli("topics", "--create", "--topic", "still-there", via=0)
 
 

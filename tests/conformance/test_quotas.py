@@ -7,6 +7,7 @@ from functools import partial
 from time import monotonic
 from uuid import uuid4
 
+from time import monotonic
 import pytest
 
 from kcli_protocol.errors import ErrorCode
@@ -116,14 +117,17 @@ def test_controller_mutations_over_the_quota_are_rejected_per_topic(broker, admi
     names = [f"{client_id}-{number}" for number in range(3)]
     with RawClient(broker.bootstrap, client_id) as client:
         request = CreateTopicsRequest([CreatableTopic(name, 20, 1) for name in names], timeout_ms=10_000)
+        started = monotonic()
         response = client.call(request)
+        elapsed_ms = (monotonic() - started) * 1000
         error_codes = {result.name: result.error_code for result in response.topics}
         assert sorted(error_codes.values()) == [
             0,
             ErrorCode.THROTTLING_QUOTA_EXCEEDED,
             ErrorCode.THROTTLING_QUOTA_EXCEEDED,
         ]
-        assert 8_000 <= response.throttle_time_ms <= 9_000  # 20 partitions where the quota allows 11
+        # 20 partitions where the quota allows 11. The time that the request took counts toward the throttle.
+        assert 8_999 - elapsed_ms <= response.throttle_time_ms <= 9_000
     created_topic = next(name for name, code in error_codes.items() if not code)
     with RawClient(broker.bootstrap, client_id) as client:
         (result,) = client.call(

@@ -17,6 +17,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import weakref
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
@@ -92,6 +93,8 @@ class ForkedProcess:
 
     def __init__(self, args: Sequence[str], connection: socket.socket) -> None:
         self.args, self._connection, self._lock = args, connection, threading.Lock()
+        # With `__del__`, the garbage collector could finalize the socket first, which causes a ResourceWarning.
+        weakref.finalize(self, connection.close)
         self.pid = receive_number(connection)
         self.returncode: int | None = None
 
@@ -123,9 +126,6 @@ class ForkedProcess:
         readable = select.poll()
         readable.register(self._connection, select.POLLIN)
         return bool(readable.poll(None if seconds is None else seconds * 1000))
-
-    def __del__(self) -> None:
-        self._connection.close()
 
 
 def serve(program: str, listener: socket.socket) -> None:
