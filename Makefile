@@ -36,9 +36,10 @@
 ## Benchmarks
 ##   bench           compare kcli with Apache Kafka (BENCH="--only PART")
 ##   bench-page      do the same, and update docs/performance.md and the README
+##   calibration     check the results of the performance tests against known limits
 
 .DEFAULT_GOAL := help
-.PHONY: help demo test smoke thorough quick pytest lint fmt sim sim-mutants sim-seeds moves kafka-releases guard-mutants chaos compiled compiled-tests conformance differential browser hosts containers bench bench-page cluster rewrite docs pictures
+.PHONY: help demo test smoke thorough quick pytest lint fmt sim sim-mutants sim-seeds moves kafka-releases guard-mutants chaos compiled compiled-tests conformance differential browser hosts containers bench bench-page calibration cluster rewrite docs pictures
 
 # A Python built without --enable-optimizations, as pyenv builds it, is much slower. Prefer the system's Python to it.
 QUICK := import ensurepip, sys, sysconfig; \
@@ -138,5 +139,6 @@ hosts: $(READY)        ; $(BIN)/pytest tests/hosts
 containers: $(READY)   ; $(BIN)/pytest tests/containers
 bench: $(READY)        ; $(BIN)/python -m benchmarks $(BENCH)
 bench-page: $(READY)   ; $(BIN)/python -m benchmarks.page $(BENCH)
+calibration: $(READY)  ; $(BIN)/python -m benchmarks.calibration
 cluster: $(READY)      ; $(BIN)/kcli cluster up --brokers $(or $(BROKERS),1)
 rewrite: $(READY)      ; $(BIN)/pytest tests/golden tests/test_reference.py --rewrite && git diff --stat

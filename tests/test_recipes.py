@@ -7,9 +7,13 @@ import sys
 import textwrap
 from pathlib import Path
 
+import pytest
+
 from tests.support import ROOT
 from tests.support.project.pages import code_blocks
 from tests.support.project.schemas import format_schema
+
+pytestmark = pytest.mark.long
 
 GUIDE = (ROOT / "docs/internals/development.md").read_text()
 SCHEMA = {

@@ -52,7 +52,7 @@ with Cluster("tested", secure=True) as cluster:
     assert "orders" in cluster.admin().list_topics()
 '
 """
-pytestmark = pytest.mark.timeout(2 * SECONDS + 60)
+pytestmark = [pytest.mark.long, pytest.mark.timeout(2 * SECONDS + 60)]
 
 
 def run(*line: object, **more: str) -> None:

@@ -26,6 +26,7 @@ jobs:
           - make conformance
           - make differential
           - make kafka-releases
+          - make calibration
           - make browser
           - sudo make hosts
           - sudo make containers

@@ -125,6 +125,7 @@ def test_unsigned_token_is_rejected_by_a_validating_listener(node: Node) -> None
     assert b'{"status":"invalid_token"}' in rejected.stderr
 
 
+@pytest.mark.long
 def test_kafkas_topics_tool_authenticates_with_oauthbearer(
     node: Node, server: AuthorizationServer, tmp_path: Path
 ) -> None:

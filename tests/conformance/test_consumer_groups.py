@@ -84,6 +84,7 @@ def test_regex_subscription_picks_up_new_topics(broker: Node) -> None:
         until(lambda: share(a) and len(a.consumer.assignment()) == 3, WAIT_S, "the topic that came later, too")
 
 
+@pytest.mark.long
 def test_librdkafka_takes_over_the_partitions_of_a_killed_java_consumer(broker: Node) -> None:
     topic = create_topic(broker.bootstrap, partitions=4)
     group = f"g-{topic}"

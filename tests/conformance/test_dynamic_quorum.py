@@ -126,6 +126,7 @@ def test_controllers_are_added_to_and_removed_from_a_dynamic_quorum(
     assert members(remaining[0])[0] == [n.node_id for n in remaining]
 
 
+@pytest.mark.long
 def test_reformatted_voter_is_an_observer_until_it_rejoins(tmp_path: Path, stack: contextlib.ExitStack) -> None:
     """The vote was on the lost disk, so the node becomes an observer, logs why, and rejoins if auto-join is on."""
     directories = {n: uuid_text(UUID(int=(n << 100) + n)) for n in (1, 2, 3)}

@@ -209,6 +209,7 @@ def validated(schema_name, text):
     return document
 
 
+@pytest.mark.long
 def test_cluster_status_and_fault_commands_work_while_a_fault_closes_all_connections(cluster, kcli) -> None:
     (added,) = validated("cluster-fault", kcli("cluster fault --close-connection --output json")[0])["faults"]
     rule = "closed connection for any request (always)"

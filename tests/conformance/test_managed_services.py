@@ -91,6 +91,7 @@ def table_of_the_manual() -> dict[str, dict[str, bool]]:
 
 
 @pytest.mark.parametrize("service", SERVICES)
+@pytest.mark.long
 def test_commands_succeed_or_fail_on_each_managed_service_as_documented(services: Services, service: str) -> None:
     expected = table_of_the_manual()[service]
     results = {command: services.call(service, command) for command in expected}
@@ -124,6 +125,7 @@ def test_doctor_skips_replica_checks_on_event_hubs_which_reports_no_replicas(ser
 
 
 @pytest.mark.parametrize("service", SERVICES)
+@pytest.mark.long
 def test_the_monitor_reports_no_failed_request(services: Services, service: str) -> None:
     assert "failed" not in services.output(service, "monitor --once")
 

@@ -201,7 +201,9 @@ def run_pages(pages: list[str], home: Path) -> dict[str, str]:
 
 @pytest.mark.skipif(not can_make_machines(), reason="unshare cannot make a network and a process list here")
 @pytest.mark.timeout(300)
-@pytest.mark.parametrize("machine", MACHINES)
+@pytest.mark.parametrize(
+    "machine", [pytest.param(name, marks=() if name == "first steps" else pytest.mark.long) for name in MACHINES]
+)
 def test_shell_commands_in_the_manual_run_and_print_the_expected_output(machine: str, tmp_path: Path) -> None:
     pages = MACHINES[machine]
     printed = run_pages(list(pages), tmp_path)

@@ -9,6 +9,8 @@ from tests.support.servers.broker import RunningKcli, kcli
 from tests.support.servers.cluster import Cluster
 from tests.support.waiting import SLOW_STEP_S, until
 
+pytestmark = pytest.mark.long
+
 RATE, RECORDS_PER_KILL = 5_000, 12_000
 SECONDS = 100
 PROPERTIES = {

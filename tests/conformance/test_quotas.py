@@ -7,7 +7,6 @@ from functools import partial
 from time import monotonic
 from uuid import uuid4
 
-from time import monotonic
 import pytest
 
 from kcli_protocol.errors import ErrorCode

@@ -23,17 +23,21 @@ def test_drain_completes_although_its_client_is_killed_and_interrupted(cluster: 
     safe_moves.emptied(cluster)
 
 
+@pytest.mark.long
 def test_abort_on_stops_a_run_when_a_broker_of_other_partitions_dies(cluster: Moved) -> None:
     safe_moves.stopped(cluster)
 
 
+@pytest.mark.long
 def test_throttle_stop_and_rollback_act_on_a_running_reassignment(cluster: Moved) -> None:
     safe_moves.steered(cluster)
 
 
+@pytest.mark.long
 def test_concurrent_reassignments_keep_each_others_throttles_and_can_be_rolled_back(cluster: Moved) -> None:
     safe_moves.shared(cluster)
 
 
+@pytest.mark.long
 def test_reassignment_back_to_the_original_replicas_must_be_canceled(cluster: Moved) -> None:
     safe_moves.superseded(cluster)

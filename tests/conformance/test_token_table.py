@@ -13,6 +13,7 @@ JUDGE = Path(__file__).with_name("clients") / "tokens" / "Judge.java"
 ALLOWED = "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls="
 
 
+@pytest.mark.long
 def test_apache_kafka_accepts_the_same_oauth_tokens(tmp_path: Path) -> None:
     lines, urls = [], []
     for number, case in enumerate(TABLE.values()):

@@ -84,6 +84,7 @@ def test_expired_transactional_id_gets_an_error_and_can_be_reused(broker: Node) 
     assert values(broker, topic) == [b"1"]
 
 
+@pytest.mark.long
 def test_transaction_state_log_is_compacted_while_transactions_run(
     tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node]
 ) -> None:

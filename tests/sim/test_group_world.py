@@ -9,6 +9,8 @@ from tests.sim import quorum_world
 from tests.sim.group_world import GROUPS, World, run
 from tests.support.thorough import seeds
 
+pytestmark = pytest.mark.long
+
 
 @pytest.mark.parametrize("seed", seeds(1, thorough=6))
 def test_each_partition_has_one_group_owner_and_commits_survive_crashes(seed: int) -> None:

@@ -31,6 +31,7 @@ def test_mutant_whose_pattern_is_not_in_the_code_is_an_error() -> None:
 
 
 @pytest.mark.parametrize("name", QUICK)
+@pytest.mark.long
 def test_simulator_catches_the_quick_mutants(name: str) -> None:
     mutant = next(mutant for mutant in MUTANTS if mutant.name == name)
     verdict = hunt_in_subprocess(mutant, 40)

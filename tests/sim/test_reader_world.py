@@ -5,6 +5,8 @@ import pytest
 from tests.sim.reader_world import run
 from tests.support.thorough import tries
 
+pytestmark = pytest.mark.long
+
 
 # With seed 45, the metadata lacks a coordinator that was down: it catches "a-coordinator-that-was-down-stays-unknown".
 @pytest.mark.parametrize("seed", [45, 1, 3, 7, 41][: tries(1, thorough=5)])

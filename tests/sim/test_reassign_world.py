@@ -7,6 +7,8 @@ import pytest
 from tests.sim.reassign_world import Report, run
 from tests.support.thorough import seeds
 
+pytestmark = pytest.mark.long
+
 BUSY_SEEDS = range(200, 206)
 
 

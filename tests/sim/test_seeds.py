@@ -19,6 +19,7 @@ def play_and_name(kind: str, seed: int) -> None:
 
 
 @pytest.mark.parametrize(("kind", "seed"), sorted({(mutant.world, mutant.seed) for mutant in MUTANTS}))
+@pytest.mark.long
 def test_seed_that_catches_a_mutant_passes_on_unmutated_code(kind: str, seed: int) -> None:
     play_and_name(kind, seed)
 

@@ -5,6 +5,8 @@ import pytest
 from tests.sim.share_world import run
 from tests.support.thorough import seeds
 
+pytestmark = pytest.mark.long
+
 
 @pytest.mark.parametrize("seed", seeds(1, thorough=6))
 def test_share_group_accepts_rejects_or_archives_each_record_exactly_once(seed: int) -> None:

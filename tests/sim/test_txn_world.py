@@ -9,6 +9,8 @@ from tests.sim.replicated_world import PLACES, TOPICS
 from tests.sim.txn_client import RETRY_S, TxnClient
 from tests.support.thorough import seeds
 
+pytestmark = pytest.mark.long
+
 HOP_S = 0.0001
 TRANSACTIONS, MOST_S = 20, 100 * HOP_S  # for one transaction that writes to four partitions of three replicas
 

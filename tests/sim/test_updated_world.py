@@ -29,6 +29,8 @@ from tests.sim.updated_world import Groups, run
 from tests.support.server_parts.version_0_1 import version_0_1
 from tests.support.thorough import seeds
 
+pytestmark = pytest.mark.long
+
 # Retriable errors. The last comes from a coordinator that has not yet learned of the topic.
 PASSING = (
     ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,

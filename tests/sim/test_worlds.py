@@ -32,6 +32,7 @@ def digest(kind: str, seed: int) -> str:
 
 
 @pytest.mark.timeout(900)
+@pytest.mark.long
 def test_simulation_is_identical_in_another_process_and_in_any_order() -> None:
     """The other process has different string hashes and object addresses, and runs the simulations in reverse order."""
     printed = subprocess.check_output(
@@ -54,6 +55,7 @@ def test_default_mix_of_seeds_covers_every_kind_of_simulation() -> None:
     ("kind", "seed"),
     [("broker", 409), ("quorum", 20815), ("txn", 20128), ("replicated", 50241), ("group", 200536), ("group", 600662)],
 )
+@pytest.mark.long
 def test_seeds_that_once_found_a_bug_now_pass(kind: str, seed: int) -> None:
     """A simulation checks its own invariants, and raises an exception if one is violated."""
     play(seed, kind)

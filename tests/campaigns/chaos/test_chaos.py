@@ -14,6 +14,7 @@ SEED = 4
 
 
 @pytest.mark.timeout(600)
+@pytest.mark.long
 def test_acknowledged_records_survive_kills_of_any_node(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     report = Campaign(PLAN, tmp_path, SEED, print).run()
     story = f"seed {SEED}, in {tmp_path}\n{capsys.readouterr().out}"

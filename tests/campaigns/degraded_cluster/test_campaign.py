@@ -40,6 +40,7 @@ def test_every_tool_that_reads_a_cluster_has_a_case_in_the_permission_tests():
 
 
 @pytest.mark.timeout(3600 if IS_THOROUGH else 600)
+@pytest.mark.long
 def test_commands_print_nothing_false_whatever_permission_is_missing():
     """The campaign runs in a separate process, which replaces the clock and forks for every run."""
     command = [

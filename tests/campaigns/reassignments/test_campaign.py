@@ -8,15 +8,18 @@ from tests.support.thorough import seeds
 
 
 @pytest.mark.parametrize("seed", seeds(25, thorough=200))
+@pytest.mark.long
 def test_reassignment_invariants_hold_under_faults_on_a_small_cluster(seed, tmp_path):
     Campaign(seed, "small", tmp_path).play()
 
 
 @pytest.mark.parametrize("seed", seeds(1, thorough=10))
+@pytest.mark.long
 def test_reassignment_invariants_hold_under_faults_on_up_to_30_brokers(seed, tmp_path):
     Campaign(seed, "medium", tmp_path).play()
 
 
 @pytest.mark.parametrize("seed", seeds(4, thorough=40))
+@pytest.mark.long
 def test_broker_maintenance_stays_safe_while_a_scheduled_partition_balancing_runs(seed, tmp_path):
     Maintenance(seed, tmp_path).play()

@@ -90,6 +90,7 @@ async def longest(world: OneNode, requests: Sequence[Any], version: int | None =
 
 
 @pytest.mark.slow
+@pytest.mark.long
 async def test_requests_about_thousands_of_topics_do_not_block_the_event_loop() -> None:
     world = OneNode()
     await world.start()
@@ -126,6 +127,7 @@ async def test_requests_about_thousands_of_topics_do_not_block_the_event_loop() 
 
 
 @pytest.mark.slow
+@pytest.mark.long
 async def test_requests_about_thousands_of_groups_do_not_block_the_event_loop() -> None:
     world = OneNode(properties="offsets.topic.num.partitions=4\noffsets.topic.replication.factor=1\n")
     await world.start()
@@ -149,6 +151,7 @@ async def test_requests_about_thousands_of_groups_do_not_block_the_event_loop() 
 
 @pytest.mark.parametrize("members", [400, 800])
 @pytest.mark.slow
+@pytest.mark.long
 async def test_hundreds_of_simultaneous_joins_do_not_block_the_event_loop(members: int) -> None:
     world = OneNode(properties="offsets.topic.num.partitions=4\noffsets.topic.replication.factor=1\n")
     broker = (await world.start()).broker
