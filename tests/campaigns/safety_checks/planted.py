@@ -783,7 +783,7 @@ CHANGES = (
         old=" and os.tcgetpgrp(sys.stdin.fileno()) == os.getpid()",
         new="",
         harm="a script on a terminal stops at a prompt",
-        tests=(LOSS_TESTS,),
+        tests=("tests/integration/kcli/changes/test_losses.py",),
     ),
 )
 

@@ -1,0 +1,25 @@
+"""`make smoke` reports each part truthfully."""
+
+import pytest
+
+from tests.campaigns import smoke
+from tests.campaigns.smoke import Part
+
+
+def test_parts_after_a_failed_one_still_run_and_the_summary_lists_all(tmp_path, monkeypatch, capfd):
+    monkeypatch.setattr(smoke, "LOGS", tmp_path)
+    parts = {
+        "broken": Part("sh -c 'echo a record is lost; exit 3'"),
+        "impossible": Part("false", lambda: pytest.skip("There is no Java here")),
+        "working": Part("echo no anomalies"),
+    }
+    assert smoke.run_parts(parts) == 1
+    output, summary = capfd.readouterr().out.split("Summary:\n")
+    assert "    a record is lost\n" in output
+    *rows, advice = summary.splitlines()
+    assert [(*row.split()[:2], row.partition(" s  ")[2]) for row in rows] == [
+        ("broken", "FAILED", "exit code 3"),
+        ("impossible", "skipped", "There is no Java here"),
+        ("working", "passed", "no anomalies"),
+    ]
+    assert advice.endswith("make smoke PART='broken'")
