@@ -22,7 +22,7 @@ PATH = re.compile(
 )
 
 # Placeholders in capitals, and the files that the recipes of docs/internals/development.md create.
-EXAMPLES = re.compile(r"\b[A-Z]{4,}\b|brokers.count|describe_things|disks.js")
+EXAMPLES = re.compile(r"\b[A-Z]{4,}\b|brokers.count|topics.elect|describe_things|disks.js")
 
 # Names that cannot appear in the code: those of other programs, and those built at run time.
 NOT_IN_THE_CODE = re.compile(
@@ -123,7 +123,7 @@ def test_paths_and_names_in_docstrings_and_comments_exist() -> None:
     [
         ("`journal_of_changes`", "`journal.of_changes`"),
         ("```python\njournal_of_changes('acls')\n```", "```python\njournal.of_changes('acls')\n```"),
-        ("`KafkaCommand`", "`KafkaComand`"),
+        ("`GivenOptions`", "`GivenOptoins`"),
         ("`kcli_protocol.schema_text.parse`", "`kcli_protocol.notation.parse`"),
         ("`check_batch` in `records/batch_validation.py`", "`check` in `records/batch_validation.py`"),
         ("`kcli reassign drain 2 --to 3`", "`kcli reassign empty 2`"),

@@ -41,7 +41,7 @@ PROMPTS = (
 ALPHABET = (
     "kcli/command_line/",
     "kcli/commands/console_producer/line_editor.py",
-    "kcli/commands/producer_perf_test.py",
+    "kcli/commands/producer_perf_test/",
     "kcli/perf/",
     "kcli/text/",
     "tests/unit/kcli/perf/",

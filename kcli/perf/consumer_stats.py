@@ -225,7 +225,7 @@ class ConsumerStats:
         self._deadline_ms = self._clock() + self._task.timeout_ms
 
     def finish(self, late_ms: int, stopped: BaseException | None, has_run_out: Callable[[], bool]) -> ConsumerResult:
-        """End the measurement. `has_run_out` asks the brokers whether a long last wait was for a lack of records."""
+        """End the measurement. `has_run_out` checks whether a long last wait was for a lack of records."""
         time_ms = self._clock()
         waited_ms = time_ms - self._waiting_since_ms
         was_waiting = self._timed_out or waited_ms > IDLE_SHARE * (time_ms - self._total.start_ms)

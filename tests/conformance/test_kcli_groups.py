@@ -244,7 +244,7 @@ def test_verifiable_consumer_reports_its_shutdown_events_on_sigterm(node: Node, 
     assert records[3]["offsets"] == [{"topic": topic, "partition": 0, "offset": 100}]
 
 
-def test_filter_asks_before_it_moves_a_group_and_can_be_undone(node: Node) -> None:
+def test_filter_prompts_before_it_moves_a_group_and_can_be_undone(node: Node) -> None:
     topic = create_topic(node.bootstrap, partitions=1)
     produce(node.bootstrap, topic, VALUES, partition=0)
     consume = ("consume", topic, "-g", topic, "-e", "-b", node.bootstrap)

@@ -179,10 +179,10 @@ def test_two_mixed_runs_count_only_their_own_records(kcli):
 
 
 @pytest.mark.parametrize(
-    ("line", "asks"),
+    ("line", "prompts"),
     [("perf produce orders", True), ("perf produce orders --yes", False), ("producer-perf-test --topic orders", False)],
 )
-def test_a_short_form_asks_before_it_produces_to_a_topic_that_a_group_consumes(cluster, perf, line, asks):
+def test_a_short_form_prompts_before_it_produces_to_a_topic_that_a_group_consumes(cluster, perf, line, prompts):
     perf("produce orders --num-records 1")
     perf("consume orders -g billing")
     command = [
@@ -200,5 +200,5 @@ def test_a_short_form_asks_before_it_produces_to_a_topic_that_a_group_consumes(c
     with closing(Terminal()) as terminal, open(terminal.theirs, "rb") as screen:
         terminal.type(b"n\n")
         subprocess.run(command, stdin=screen, stdout=screen, stderr=screen, timeout=SECONDS, check=False)
-        terminal.shows(b"Consumed by group billing." if asks else b"records/s")
-    assert perf("consume orders")["records"] == (1 if asks else 2)
+        terminal.shows(b"Consumed by group billing." if prompts else b"records/s")
+    assert perf("consume orders")["records"] == (1 if prompts else 2)

@@ -43,7 +43,7 @@ def read(admin: Admin, group: str, selection: TopicSelection) -> GroupStart:
 
 
 def confirm(start: GroupStart, presentation: Presentation, *, yes: bool) -> None:
-    """Ask a user at a terminal before a group with offsets skips records. Raises ConfigurationError."""
+    """Prompt a user at a terminal before a group with offsets skips records. Raises ConfigurationError."""
     if start.offsets and prompts.can_prompt() and (presentation.is_terminal or prompts.is_typed()):
         consequences = (
             f"The group {start.group} will also commit the records that do not match, so its consumers will skip them.",

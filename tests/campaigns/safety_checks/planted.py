@@ -86,7 +86,7 @@ PROTECTION = (
     GuardBug(
         name="the-first-mark-counts-for-all-clusters",
         file="kcli/command_line/protection.py",
-        old="key = (connection.context, connection.bootstrap, registry and registry.urls)",
+        old="key = (connection.context, connection.bootstrap, connection.route.options, registry and registry.urls)",
         new="key = registry and registry.urls",
         harm="a command that changes two clusters checks only the first",
         tests=(f"{PROTECTION_TESTS}::test_each_cluster_of_a_command_has_a_separate_protection_level",),
