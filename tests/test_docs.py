@@ -23,6 +23,7 @@ PATH = re.compile(
 
 # Placeholders in capitals, and the files that the recipes of docs/internals/development.md create.
 EXAMPLES = re.compile(r"\b[A-Z]{4,}\b|brokers.count|topics.elect|describe_things|disks.js")
+RECIPE_COMMAND = "kcli topics elect orders"
 
 # Names that cannot appear in the code: those of other programs, and those built at run time.
 NOT_IN_THE_CODE = re.compile(
@@ -71,7 +72,7 @@ def missing_paths(texts: Iterable[str]) -> list[str]:
 def missing_mentions(texts: Iterable[str]) -> Iterator[str]:
     """Yield the backquoted names, command lines and make targets that do not exist."""
     for text in texts:
-        if NOT_IN_THE_CODE.fullmatch(text):
+        if NOT_IN_THE_CODE.fullmatch(text) or text == RECIPE_COMMAND:
             continue
         yield from mentions.wrong_command_lines(text)
         if text.startswith("--"):
