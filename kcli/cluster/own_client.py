@@ -49,6 +49,8 @@ def _route(directory: NodeDirectory) -> str | None:
             f"kcli cluster has no credentials for node {directory.node}, all of whose listeners need TLS or SASL.",
             "Add a listener with the protocol PLAINTEXT. Its port need not be published.",
         )
+    if not all(advertised):  # the broker fills in its own host name or port
+        return None
     return "{}:{}={}:{}".format(*advertised, *node_configs.address(read_node(directory)))
 
 
