@@ -2,7 +2,7 @@
 
 Both tools produce to a kcli broker behind a proxy that delays all data. With five requests in flight, the round trip
 then limits the throughput, and the CPUs do not. The case is a round trip of 80 ms with the default linger.ms, slowed
-down five times so that other work on the machine hardly matters. Kafka's tool first measures the capacity.
+down ten times so that other work on the machine hardly matters. Kafka's tool first measures the capacity.
 """
 
 import argparse
@@ -30,8 +30,8 @@ from tests.support.servers.nodes import HOST, Node
 from tests.support.waiting import free_port
 from tests.support.workloads.clients import create_topic
 
-ROUND_TRIP_S = 0.4
-LINGER_MS = 25
+ROUND_TRIP_S = 0.8
+LINGER_MS = 50
 SHARES = (0.1, 0.5, 0.8, 0.95)
 TOLERANCE = 0.2
 MEASURED_ROUND_TRIPS = 60

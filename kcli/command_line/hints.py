@@ -116,6 +116,10 @@ def for_unit(option: click.Option, value: str) -> str | None:
         return f"Write a duration as {quantities.DURATION_EXAMPLES}."
     if option.metavar == conventions.SIZE_METAVAR:
         return f"Write a size as {quantities.SIZE_EXAMPLES}."
+    if option.metavar == "RATE" and conventions.RECORD_RATE in option.opts:
+        return "Write a throughput as 5000, 20k (records per second) or 20MB/s."
+    if option.opts[0] in conventions.RECORD_COUNTS:
+        return "Write a number of records as 5000, 10k or 1.5M."
     return None
 
 

@@ -64,9 +64,8 @@ def name_positional_arguments(args: list[str]) -> list[str]:
     """Rewrite Kafka's deprecated positional arguments as options. One plain word is the topic of a short form."""
     if not args[1:] or any(word.startswith("-") for word in args[:2]):
         return args
-    words = list(args)
-    first_option = next((index for index, word in enumerate(words) if word.startswith("--")), len(words))
-    words, rest = words[:first_option], words[first_option:]
+    first_option = next((index for index, word in enumerate(args) if word.startswith("--")), len(args))
+    words, rest = args[:first_option], args[first_option:]
     if len(words) not in (len(NAMES) - 1, len(NAMES)):
         raise UsageError(
             f"Invalid number of arguments. Expected {len(NAMES) - 1} or {len(NAMES)} positional arguments, but got "
@@ -187,9 +186,8 @@ def command(
         f'Topic "{topic}" does not exist. Will create topic with {PARTITIONS} partition(s) and replication factor '
         f"= {REPLICAS}"
     )
-    target_topics.create_if_missing(
-        connection, NewTopic(topic, PARTITIONS, REPLICAS), lambda: print_message(message, on_stdout=True)
-    )
+    notice = print_result if presentation.is_text else print_message
+    target_topics.create_if_missing(connection, NewTopic(topic, PARTITIONS, REPLICAS), lambda: notice(message))
     # A run with --duration sends one record at a time, too slowly to need the disk space check.
     if limits.duration is None:
         record_bytes = shape.value + shape.key + shape.headers * (shape.header_key + shape.header_value)
