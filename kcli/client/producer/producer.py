@@ -211,12 +211,14 @@ class Producer(Sender):
             batch_values = values[first:stop]
             batch_sizes = sizes[first:stop]
             first = stop
-            if queue.current is None and used_bytes + size - len(batch_sizes) * encoding.SPARE > full_size:
+            # A batch that is closed with room for the next record lowers the throughput at a long round trip.
+            has_room = used_bytes + size + largest + overhead <= queue.target_size and stop == len(values)
+            if not (queue.current or has_room) and used_bytes + size - len(batch_sizes) * encoding.SPARE > full_size:
                 queue.append(encoding.encode_values(batch_values, batch_sizes, time_ms, codec, level, marks), now_ms)
             elif batch_values:
                 batch = queue.open_batch(now_ms, time_ms)
                 batch.add_values(batch_values, batch_sizes, time_ms, marks)
-                if batch.size <= full_size:  # beyond that, few more records would cost another round and a copy
+                if has_room or batch.size <= full_size:  # beyond that, few more records would cost a round and a copy
                     sticky.added(size)
                     continue
             sticky.change_partition()

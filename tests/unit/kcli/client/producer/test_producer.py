@@ -127,6 +127,16 @@ def test_tiny_batch_size_still_delivers_all_records(size: str) -> None:
     assert (producer.delivered, producer.failed) == (400, [])
 
 
+@pytest.mark.parametrize("chunk_records", [1, 15, 30])
+def test_a_batch_stays_open_while_it_has_room_for_another_record(chunk_records: int) -> None:
+    """Kafka's producer also fits 16 such records into a batch."""
+    with LogCluster({"t": 1}) as cluster, sender(cluster, batch_size="16384", linger_ms="60000") as producer:
+        for _ in range(30 // chunk_records):
+            producer.producer.send_chunk("t", RecordChunk([b"x" * 1000] * chunk_records))
+        producer.producer.flush()
+        assert [base_offset for base_offset, _ in cluster.logs["t", 0].batches] == [0, 16]
+
+
 def test_leader_with_a_long_queue_gets_fewer_unkeyed_records() -> None:
     with LogCluster({"t": 2}, nodes=2, troubles=[STALL]) as cluster, sender(cluster) as producer:
         for value in VALUES[:200]:
