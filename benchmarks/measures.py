@@ -96,7 +96,7 @@ def fetch(node: Node, topic: str, records: int) -> float:
         consumer.consume(1, WAIT_S)
         started, got = perf_counter(), 1
         while got < records:
-            messages = consumer.consume(10_000, WAIT_S)
+            messages = consumer.consume(min(10_000, records - got), WAIT_S)
             assert messages, f"{got} of {records} records came"
             got += sum(not message.error() for message in messages)
         return perf_counter() - started
