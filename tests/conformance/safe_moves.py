@@ -98,7 +98,7 @@ def emptied(cluster: Moved) -> None:
         client.process.send_signal(signal.SIGINT)
         interrupted_output, code = _output_and_code(client.wait(WAIT_S))
     assert code == 130, interrupted_output
-    assert "Resume with: kcli reassign apply plan.json --bootstrap-server" in interrupted_output
+    assert f"Resume with: kcli reassign apply plan.json --throttle {SLOW} --batch-size 2 " in interrupted_output
     assert "Still moving, with the throttle: orders-" in interrupted_output, interrupted_output
     assert "Would clear the throttle of topic orders." in cluster.part("unthrottle", "--force", "--dry-run")[0]
 
