@@ -179,7 +179,7 @@ def connection(body: Body | None = None, /, *, optional: bool = False, old_confi
     """Add the options of a connection, to brokers or to controllers; the body gets `admin` and `controllers`.
 
     controllers  whether the addresses are those of controllers
-    optional     the body gets None as `admin` if no address was given
+    optional     the body gets None as `admin` if neither an address nor a context was given
     old_config   the name that --command-config had before Kafka 4.2
 
     The options may also be given before the sub-command, if its group has them too (`connection_of_group`).
@@ -195,7 +195,7 @@ def connection(body: Body | None = None, /, *, optional: bool = False, old_confi
                 print_message(options.deprecation_notice(str(old_config), "command-config"), on_stdout=True)
             typed = typed.with_options_of_group(config)
             controllers = typed.bootstrap_controller is not None
-            if optional and typed.address is None:
+            if optional and typed.address is None and invocation.current().context_name is None:
                 return body(admin=None, controllers=controllers, **arguments)
             with options.open_admin(typed.connection()) as admin:
                 return body(admin=admin, controllers=controllers, **arguments)

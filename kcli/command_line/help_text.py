@@ -9,7 +9,6 @@ import click
 
 from kcli.command_line.conventions import ALIASES, NESTED_COMMANDS
 from kcli.command_line.help_page import Example, HelpPage, Kind, OptionHelp, action_page, help_page, summary
-from kcli.command_line.kafka_scripts import is_script_call
 from kcli.text.wrapping import wrap_command, wrap_sentence
 
 PROGRAM_USAGE = "Usage: kcli COMMAND [OPTIONS]"
@@ -89,7 +88,7 @@ def command_help(ctx: click.Context, action: str | None = None, *, complete: boo
     first_paragraph, *details = (wrap_sentence(paragraph, columns) for paragraph in page.paragraphs)
     commands = [(name, summary(command)) for name, command in page.subcommands.items()]
     # The short help shows the actions as its examples do: as plain words.
-    omitted = "" if complete or is_script_call() else "--"
+    omitted = "" if complete else "--"
     actions = [(option.syntax.removeprefix(omitted), option.description) for option in page.options_of(Kind.ACTION)]
     examples = _section("Examples", _example_lines(page.examples, columns))
     blocks = [

@@ -87,7 +87,7 @@ def alter_topics(
             failures = (f"Stopped at topic {entity.names[0]}: {suggestions.failure_text(failure)}",)
             break
     notes = [report.advice for report in reports if report.advice]
-    notes += ["kcli undo reverts one topic at a time: see kcli history."] if reports[1:] and not dry_run else []
+    notes += ["An undo reverts one topic at a time. See: kcli history"] if reports[1:] and not dry_run else []
     warnings = tuple(line for report in reports for line in report.text_warnings)
     headings = [f"Topic {entity.names[0]}: " if dry_run else "" for entity in entities]
     text = "".join(heading + report.text for heading, report in zip(headings, reports, strict=False))
