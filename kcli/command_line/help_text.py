@@ -87,9 +87,7 @@ def command_help(ctx: click.Context, action: str | None = None, *, complete: boo
     columns = help_columns()
     first_paragraph, *details = (wrap_sentence(paragraph, columns) for paragraph in page.paragraphs)
     commands = [(name, summary(command)) for name, command in page.subcommands.items()]
-    # The short help shows the actions as its examples do: as plain words.
-    omitted = "" if complete else "--"
-    actions = [(option.syntax.removeprefix(omitted), option.description) for option in page.options_of(Kind.ACTION)]
+    actions = [(f"{flag.syntax[2:]}, {flag.syntax}", flag.description) for flag in page.options_of(Kind.ACTION)]
     examples = _section("Examples", _example_lines(page.examples, columns))
     blocks = [
         [*wrap_sentence(f"Usage: {page.usage}", columns, INDENT), *first_paragraph],

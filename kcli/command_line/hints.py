@@ -74,7 +74,7 @@ def for_second_action(command: DeclaredCommand, given: GivenOptions) -> str | No
     return f"If '{word}' is a name, write {command.positional.option} {word}."
 
 
-def for_second_value(option: click.Option, word: str, given: GivenOptions) -> str | None:
+def for_second_value(command: DeclaredCommand, option: click.Option, word: str, given: GivenOptions) -> str | None:
     """Return a hint for an extra argument after an option's value, such as to quote * or repeat the option."""
     name = long_name(option)
     value = (given.values(name) or [""])[-1]
@@ -82,7 +82,7 @@ def for_second_value(option: click.Option, word: str, given: GivenOptions) -> st
         return None
     if option.metavar not in PATH_TYPES and os.path.lexists(value) and os.path.lexists(word):
         return f"The shell expanded * to file names. Quote it: --{name} '*'"
-    if option.multiple and ("=" in word) == ("=" in value):
+    if command.is_repeatable(option) and ("=" in word) == ("=" in value):
         return f"--{name} takes one value. Repeat the option for each value: --{name} {properties.hide_secrets(word)}"
     return None
 

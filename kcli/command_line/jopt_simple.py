@@ -212,7 +212,7 @@ class Parser:
         message = f"'{properties.hide_secrets(stray)}' is not a valid argument here"
         advice = (
             self._command.spellings.hints.get(words[0])
-            or (hints.for_second_value(previous, words[0], self.given) if previous else None)
+            or (hints.for_second_value(self._command, previous, words[0], self.given) if previous else None)
             or hints.for_stray_word(self._command, stray, self.given)
         )
         if self._command.actions and not self._has_action() and "=" not in stray:

@@ -23,6 +23,15 @@ OPTIONS = {
 RELEASED = Path(__file__).with_name("released_options.txt")
 # These commands prompt before they read a lot, or mostly start and stop local nodes.
 PROMPT_WITHOUT_DRY_RUN = {"sql", "dead-letters", "cluster up", "cluster run", "cluster pull"}
+# These prompt before they skip the records of a group, or write test records into its topic.
+PROMPT_WITHOUT_DRY_RUN |= {
+    "console-consumer",
+    "producer-perf-test",
+    "e2e-latency",
+    "perf sweep",
+    "perf mixed",
+    "perf max",
+}
 # These options mean the same in every command that has them, and show it by their metavar.
 SAME_MEANING = {"--last": "N", "--max": "N", "--since": "TIME", "--until": "TIME"}
 NO_DRY_RUN = "This command has no dry run. Nothing was changed."

@@ -51,7 +51,7 @@ def test_command_help_starts_with_examples_and_lists_connection_options_on_one_l
     out, err, code = run(["topics", "--help"], None, tmp_path)
     assert (err, code) == ("", 0)
     assert out.splitlines()[:4] == [
-        "Usage: kcli topics ACTION [TOPIC] [OPTIONS]",
+        "Usage: kcli topics ACTION [TOPIC...] [OPTIONS]",
         "List, describe, create, alter or delete topics.",
         "",
         "Examples:",
