@@ -307,6 +307,7 @@ class PartitionQueue:
             yield self._opened_ms + self._config.delivery_ms
         if self._queue:
             yield self._queue[0].created_ms + self._config.delivery_ms
+        if not self.is_empty:
             yield self._retry_ms
 
     # --- rules

@@ -60,6 +60,16 @@ def test_open_batch_keeps_filling_until_it_can_be_sent() -> None:
     assert [batch.encoded.count for batch in taken(queue, 400, linger_ms=50)] == [3]
 
 
+def test_open_batch_is_sent_when_the_backoff_of_a_failed_batch_ends() -> None:
+    queue = outbox(1, config=CONFIGS._replace(retries=0))
+    (first,) = taken(queue)
+    queue.open_batch(0, 1000).add(None, b"a", (), 1000)
+    assert queue.on_error(first, ErrorCode.NOT_LEADER_OR_FOLLOWER, 100) is FAILED
+    assert taken(queue, 100) == []
+    assert min(time_ms for time_ms in queue.wake_times() if time_ms > 100) == 110
+    assert len(taken(queue, 110)) == 1
+
+
 def test_flush_does_not_wait_for_linger_ms() -> None:
     queue = outbox(config=CONFIGS._replace(linger_ms=50))
     queue.open_batch(100, 1000).add(None, b"a", (), 1000)
