@@ -160,7 +160,7 @@ class ToolGroup(tool.ToolGroup):
         except click.UsageError as error:
             # The line has options, but no sub-command.
             if error.ctx is ctx and not isinstance(error, click.BadParameter):
-                raise UsageError("too few arguments", f"Try '{ctx.command_path} --help'.") from error
+                raise self.rejection(ctx, UsageError("too few arguments"), invocation.of(ctx).given) from error
             raise
 
     def list_commands(self, ctx: click.Context) -> list[str]:

@@ -52,7 +52,7 @@ class Tool(DeclaredCommand):
             except click.BadParameter as error:
                 raise parser.invalid_value(error) from error
         except Failure as failure:
-            raise self._rejection(ctx, failure, given) from failure.__cause__
+            raise self.rejection(ctx, failure, given) from failure.__cause__
         if self.actions:
             ctx.params["action"] = given.action(self.actions)
         given.presentation = given.presentation._replace(output=str(ctx.params.get("output", "text")))
@@ -85,7 +85,7 @@ class Tool(DeclaredCommand):
     def get_help(self, ctx: click.Context) -> str:
         return common_options.help_of(ctx, complete=False)
 
-    def _rejection(self, ctx: click.Context, failure: Failure, given: GivenOptions) -> Failure:
+    def rejection(self, ctx: click.Context, failure: Failure, given: GivenOptions) -> Failure:
         """Return the failure to report for a command line that was not accepted."""
         from kcli.command_line import hints
 

@@ -183,6 +183,8 @@ class ConsumerStats:
             self._deadline_ms = time_ms + self._task.timeout_ms
         wait_ms = max(min(min(self._deadline_ms, self._end_ms) - time_ms, MAX_WAIT_MS), 0)
         polled = consumer.poll(wait_ms, self._task.records - self._records_of_all)
+        if polled.records and self._assigned_ms is None:  # it has joined during this poll
+            self._assigned_ms = self._waiting_since_ms = time_ms
         time_ms = self._clock()
         if polled.records:
             self._add(polled, time_ms)

@@ -50,7 +50,7 @@ MACHINES: dict[str, dict[str, list[str]]] = {
             r", 110000, ",
         ],
         "docs/tutorial.md": [
-            r"^partition \d, offset \d+, key ann: order 1001$",
+            r"^order 1001\nProcessed a total of 1 messages\nSearched 1001 records ",
             r"^billing +Empty +0 +601 ",
             r"^\w+ +(brokers|listeners): Broker 2 ",
             r"^1002$",
