@@ -4,19 +4,16 @@ In addition to Kafka's tool: --generate needs no files; --verify can wait, and r
 --execute is recorded in a journal, so that `rollback` can undo it; a plan may contain the id of its cluster.
 """
 
+from collections.abc import Callable
+
 import click
 
 from kcli.client.admin import Admin
 from kcli.command_line import options
 from kcli.command_line.options import GivenOptions
-from kcli.commands.reassign_partitions.cancel import cancel
-from kcli.commands.reassign_partitions.execute import execute
-from kcli.commands.reassign_partitions.generate import generate
-from kcli.commands.reassign_partitions.listing import list_reassignments
 from kcli.commands.reassign_partitions.request import ReassignRequest
 from kcli.commands.reassign_partitions.spellings import SPELLINGS
 from kcli.commands.reassign_partitions.subcommands import SUBCOMMANDS
-from kcli.commands.reassign_partitions.verify import verify
 from kcli.errors import UsageError
 from kcli.presentation import Presentation
 from kcli.reassignments.runs.log_dir_moves import LOG_DIRS_TIMEOUT_MS
@@ -188,5 +185,21 @@ def command(admin: Admin, action: str, request: ReassignRequest, presentation: P
 
     cancel ends the reassignments of one plan; stop ends all, whoever started them.
     """
-    actions = {"generate": generate, "execute": execute, "verify": verify, "cancel": cancel, "list": list_reassignments}
-    return actions[action](admin, request, presentation)
+    return _body_of(action)(admin, request, presentation)
+
+
+def _body_of(action: str) -> Callable[[Admin, ReassignRequest, Presentation], Report]:
+    """Import only this action's module: most actions start without the planner."""
+    match action:
+        case "generate":
+            from kcli.commands.reassign_partitions.generate import generate as body
+        case "execute":
+            from kcli.commands.reassign_partitions.execute import execute as body
+        case "verify":
+            from kcli.commands.reassign_partitions.verify import verify as body
+        case "cancel":
+            from kcli.commands.reassign_partitions.cancel import cancel as body
+        case _:
+            assert action == "list"
+            from kcli.commands.reassign_partitions.listing import list_reassignments as body
+    return body
