@@ -100,7 +100,7 @@ def admin(cluster: Cluster) -> Iterator[Admin]:
 @pytest.mark.parametrize(
     ("view", "name", "texts"),
     [
-        ("", "", ["Brokers up 2 of 3: broker 2 is down.", "kcli reassign drain 2 --bootstrap-server", SHOWN]),
+        ("", "", ["Brokers up 2 of 3: broker 2 is down.", "--unavailable-partitions --bootstrap-server", SHOWN]),
         ("topics", "", ["orders", "2 out of sync"]),
         ("topic", "orders", ["2 not in sync", SHOWN, "The age at which a segment is deleted"]),
         ("records", "orders", [SHOWN, "2 records; there are no more"]),

@@ -23,9 +23,9 @@ ROOT = Path(__file__).parents[2]
 MACHINES: dict[str, dict[str, list[str]]] = {
     "records": {
         "docs/guides/records.md": [
-            r'^\d+ 0/1001 bob  \{"id": 2\}$',
+            r'^\d{4}-\S+ 0/1001 bob  \{"id": 2\}$',
             r"^Searched 1004 records of 1 partition, with timestamps from \S+ to \S+: 1 record matches\.$",
-            r"^\d+ 0/1003 ann  $",
+            r"^\d{4}-\S+ 0/1003 ann  $",
             r'^\{"id":4711,"customer":"ann","total":"12.50","note":null\}\n\{.*"total":"11.00"',
             r'^7 \{"id":7,"customer":"bob","total":"3.00","note":null\}$',
         ],
