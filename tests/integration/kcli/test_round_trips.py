@@ -9,6 +9,7 @@ import math
 import os
 import socket
 from contextlib import suppress
+from itertools import pairwise
 from pathlib import Path
 
 import pytest
@@ -37,7 +38,10 @@ BUDGETS = {
     "reassign balance": 15,
     "reassign-partitions --generate --topics-to-move-json-file topics.json --broker-list 0,1": 8,
     "reassign-partitions --execute --reassignment-json-file plan.json --throttle 50000000": 12,
+    "reassign status": 8,
 }
+# The longest poll also sets the throttles, and starts the moves.
+POLL_BUDGET = 20
 
 
 class RoundTrips(Observer):
@@ -110,3 +114,19 @@ def test_a_command_has_the_same_budget_on_a_small_and_on_a_large_cluster(site, l
     assert len(observer.rounds) <= budget, ", ".join(
         "+".join(sorted(names)) or "handshake" for names in observer.rounds
     )
+
+
+def test_a_poll_of_a_running_reassignment_has_the_same_budget_on_both_clusters(site, monkeypatch):
+    brokers = len(json.loads((site.directory / "plan.json").read_text())["partitions"])
+    moves = [
+        {"topic": "orders", "partition": index, "replicas": [index, (index + 1) % brokers]} for index in range(brokers)
+    ]
+    (site.directory / "copies.json").write_text(json.dumps({"version": 1, "partitions": moves}))
+    site.pass_time(10)
+    observer = RoundTrips()
+    monkeypatch.setattr(broker_cache, "MAX_AGE_S", math.inf)
+    result = site.run("reassign apply copies.json --throttle 50MB --yes", site.directory, observer)
+    assert result.code == 0, result.output
+    # Each poll lists the reassignments.
+    polls = [number for number, names in enumerate(observer.rounds) if "ListPartitionReassignments" in names]
+    assert max(end - start for start, end in pairwise(polls)) <= POLL_BUDGET, observer.rounds

@@ -27,7 +27,7 @@ from tests.support.servers.nodes import OPEN_WITH_ACLS
 from tests.support.thorough import IS_THOROUGH
 from tests.support.waiting import until
 
-pytestmark = [pytest.mark.long, pytest.mark.timeout(600)]
+pytestmark = pytest.mark.timeout(600)
 
 MAIN_JOBS = (
     "topics", "reassign-partitions", "leader-election", "producer-perf-test", "consumer-perf-test", "console-producer",
