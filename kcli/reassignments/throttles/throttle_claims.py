@@ -60,6 +60,8 @@ class Throttle(NamedTuple):
     use         the data transfers that had to be throttled in the previous iteration
     listed      the partitions that the previous iteration found in the throttled replicas lists
     was_lifted  whether the previous iteration found the throttle cleared or raised by another client
+    seen_rates  the rates that the run has seen on other operators' moves. Between their batches, these are no more
+                permanent than during them
     """
 
     rate: int | None = None
@@ -69,6 +71,7 @@ class Throttle(NamedTuple):
     use: ThrottleUse = ThrottleUse()
     listed: frozenset[TopicPartition] = frozenset()
     was_lifted: bool = False
+    seen_rates: frozenset[str] = frozenset()
 
     @property
     def fixed_rate(self) -> int | None:
@@ -113,6 +116,7 @@ def claim_throttles(
     Return the updated Throttle, and the changes for two requests: first the removals, then the rest.
     """
     use = use if throttle.rate is not None else ThrottleUse()
+    throttle = throttle._replace(seen_rates=throttle.seen_rates | others.rates)
     claims = dict(throttle.claims)
     removals = ConfigChanges()
     changes = ConfigChanges()
@@ -142,7 +146,7 @@ def claim_throttles(
     was_lifted = bool((throttle.listed & use.routes.keys()) - listed_moves)
     for key in sorted(use.rate_keys & configs.keys()):
         value = configs[key]
-        claim = claims[key] = _rate_claim(throttle, key, value, others)
+        claim = claims[key] = _rate_claim(throttle, key, value)
         is_own = value in (claim.value, claim.stale_value)
         is_in_use = value != claim.value and (key in others.keys or value in others.rates)
         is_set_since = claim.value is not None and not is_own
@@ -156,12 +160,15 @@ def claim_throttles(
     return throttle, (removals, changes)
 
 
-def _rate_claim(throttle: Throttle, key: ConfigKey, value: str | None, others: OtherThrottles) -> ThrottleClaim:
+def _rate_claim(throttle: Throttle, key: ConfigKey, value: str | None) -> ThrottleClaim:
     """Return a record of a broker's throttle rate config, with the value to restore after the reassignment."""
     claim = throttle.claims.get(key)
-    if claim and (claim.foreign_rate is None or claim.knows(value)):
+    foreign_rate = value if value in throttle.seen_rates else None
+    if claim and claim.knows(value):
         return claim
-    foreign_rate = value if value in others.rates else None
+    if claim and claim.foreign_rate is None:
+        # The other operator may know a permanent rate that this run has never seen, and restore it.
+        return claim._replace(foreign_rate=foreign_rate) if claim.original is None else claim
     inherited = throttle.inherited.get(key)
     if inherited and inherited.knows(value):
         return ThrottleClaim(inherited.original, foreign_rate=value) if foreign_rate else inherited

@@ -23,3 +23,10 @@ def test_reassignment_invariants_hold_under_faults_on_up_to_30_brokers(seed, tmp
 @pytest.mark.long
 def test_broker_maintenance_stays_safe_while_a_scheduled_partition_balancing_runs(seed, tmp_path):
     Maintenance(seed, tmp_path).play()
+
+
+@pytest.mark.parametrize("seed", [583, 652])
+def test_a_permanent_throttle_survives_two_operators_whose_batches_alternate(seed, tmp_path):
+    campaign = Campaign(seed, "small", tmp_path)
+    campaign.play()
+    assert campaign.counts["rates that two journals could not restore"] == 0
