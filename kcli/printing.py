@@ -66,7 +66,15 @@ def finish_output() -> OSError | None:
     with _discarding_on_error():
         sys.stdout.flush()
     error, _output_error = _output_error, None
-    return None if error is None or error.errno in READER_GONE else error
+    if error is None or error.errno in READER_GONE:
+        return None
+    # What is still buffered would fail again in the next flush, and be reported twice.
+    _discard(sys.stdout.fileno())
+    return error
+
+
+def _discard(descriptor: int) -> None:
+    os.dup2(os.open(os.devnull, os.O_WRONLY), descriptor)
 
 
 @contextmanager
@@ -188,7 +196,7 @@ def _write_stderr(text: str, *, required: bool = False) -> None:
     except OSError:
         if required:
             raise
-        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stderr.fileno())
+        _discard(sys.stderr.fileno())
 
 
 def _escape_control_characters(text: str) -> str:
