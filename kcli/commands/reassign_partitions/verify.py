@@ -211,3 +211,5 @@ def _next_steps(status: PlanStatus, progress: CopyProgress | None, request: Reas
         yield f"Wait for the rest: {suggest_command('reassign', 'verify', plan_file, '--wait', *preserve)}"
     elif status.moves and not request.preserve_throttles:
         yield "Other reassignments are in progress, so no throttle was cleared. Repeat this command after them."
+    if status.state == "failed" and all(partition.replicas for partition in status.partitions):
+        yield f"Preview the rest: {suggest_command('reassign', 'execute', plan_file, '--dry-run')}"
