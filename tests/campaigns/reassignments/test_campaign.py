@@ -14,6 +14,7 @@ def test_reassignment_invariants_hold_under_faults_on_a_small_cluster(seed, tmp_
 
 
 @pytest.mark.parametrize("seed", seeds(1, thorough=10))
+@pytest.mark.timeout(600)
 @pytest.mark.long
 def test_reassignment_invariants_hold_under_faults_on_up_to_30_brokers(seed, tmp_path):
     Campaign(seed, "medium", tmp_path).play()
@@ -30,3 +31,10 @@ def test_a_permanent_throttle_survives_two_operators_whose_batches_alternate(see
     campaign = Campaign(seed, "small", tmp_path)
     campaign.play()
     assert campaign.counts["rates that two journals could not restore"] == 0
+
+
+def test_a_broker_stays_demoted_when_another_demotion_has_to_hand_it_leaders(tmp_path):
+    """Broker 1 is down when broker 0 is demoted, so the demoted broker 2 takes over about its fair share."""
+    maintenance = Maintenance(357, tmp_path)
+    maintenance.play()
+    assert maintenance.demoted == {0, 2}

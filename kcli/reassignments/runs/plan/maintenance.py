@@ -3,7 +3,8 @@
 The journal only withholds: such a broker gets nothing new, and keeps what it has. The cluster shows the end.
 """
 
-from collections.abc import Collection, Iterable, Set
+from collections.abc import Collection, Iterable
+from itertools import chain
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ALL_LOG_DIRS, RecordedReassignment
@@ -34,23 +35,28 @@ def _by_broker(pairs: Iterable[tuple[int, RecordedReassignment]]) -> EntriesByBr
 
 
 def demoted_brokers(demotions: EntriesByBroker, layout: ReplicaLayout) -> frozenset[int]:
-    return frozenset(
-        broker for broker, entries in demotions.items() if not _leads_again(broker, entries, layout, demotions.keys())
-    )
+    return frozenset(broker for broker in demotions if not _leads_again(broker, demotions, layout))
 
 
-def _leads_again(
-    broker: int, entries: Iterable[RecordedReassignment], layout: ReplicaLayout, demoted: Set[int]
-) -> bool:
-    # A partition proves nothing if only demoted brokers can lead it.
+def _leads_again(broker: int, demotions: EntriesByBroker, layout: ReplicaLayout) -> bool:
+    # A partition proves nothing if only demoted brokers can lead it, or if another demotion has handed it over.
+    handed_over = {partition for entry in chain(*demotions.values()) for partition in _gained_leaders(broker, entry)}
     hosted = {
         partition: replicas
         for partition, replicas in layout.partitions.items()
-        if broker in replicas and not {*replicas} <= demoted
+        if broker in replicas and not {*replicas} <= demotions.keys() and partition not in handed_over
     }
     led = [partition for partition, replicas in hosted.items() if replicas[0] == broker]
     fair_share = sum(1 / len(replicas) for replicas in hosted.values())
-    return _has_share(led, fair_share, given_up_leaders(broker, _completed(entries)))
+    return _has_share(led, fair_share, given_up_leaders(broker, _completed(demotions[broker])))
+
+
+def _gained_leaders(broker: int, entry: RecordedReassignment) -> set[TopicPartition]:
+    before, after = (
+        {target.topic_partition for target in targets if broker in target.replicas[:1]}
+        for targets in (entry.former, entry.plan)
+    )
+    return after - before
 
 
 def drained_brokers(drains: EntriesByBroker, layout: ReplicaLayout) -> frozenset[int]:
