@@ -33,11 +33,13 @@ EXAMPLES = """
     kcli reassign status --watch
     kcli reassign status --json
 """
+UNKNOWN_THROTTLE = "Throttle: unknown, because the configs of some brokers cannot be read."
 VERDICTS = {
     State.IDLE: "Nothing is moving, and all replicas are in sync.",
     State.IN_PROGRESS: "Wait: replicas are being copied.",
     State.BROKER_DOWN: "A broker with replicas is down. Start it, or drain it.",
     State.INTERRUPTED: "Nothing is moving, but the last run is not finished.",
+    State.UNKNOWN: "Whether all replicas are in sync is unknown.",
 }
 
 
@@ -53,7 +55,12 @@ def status(admin: Admin, watch: bool, presentation: Presentation) -> Report:
     and all replicas are in sync.
     """
     meter = StatusMeter()
-    current = meter.status(_read(admin, warns=True))
+    reading = _read(admin)
+    current = meter.status(reading)
+    if reading.has_hidden_topics:
+        print_message(f"Warning: these results are incomplete. {HIDDEN_TOPICS}.")
+    if current.rates is None and not presentation.is_text:
+        print_message(UNKNOWN_THROTTLE)
     if watch and current.state in (State.IN_PROGRESS, State.BROKER_DOWN):
         if presentation.is_text:
             print_result(wrapped_text(_lines(current)))
@@ -64,15 +71,14 @@ def status(admin: Admin, watch: bool, presentation: Presentation) -> Report:
     return Report(wrapped_text(_lines(current)), _data(current), failed=watch and current.state is not State.IDLE)
 
 
-def _read(admin: Admin, *, warns: bool = False) -> ClusterReading:
+def _read(admin: Admin) -> ClusterReading:
     moves = {move.topic_partition: move for move in admin.list_partition_reassignments()}
     cluster = admin.describe_cluster()
     alive = [broker.id for broker in cluster.brokers]
     partitions = partitions_of(admin.describe_topics())
     log_dirs = dict(successes(admin.describe_log_dirs(alive)))
-    if warns and has_hidden_topics(admin, [*chain(*log_dirs.values())], {topic for topic, _ in partitions}):
-        print_message(f"Warning: these results are incomplete. {HIDDEN_TOPICS}.")
-    configs, _ = throttles.read_throttles(admin, alive, {topic for topic, _ in partitions})
+    topics = {topic for topic, _ in partitions}
+    configs, _ = throttles.read_throttles(admin, alive, topics)
     entries = journal.recent_entries(cluster.id)
     running = [entry for entry in entries if live_entry.is_running(entry.id)]
     unfinished = [entry for entry in entries[:1] if entry.outcome in (None, "interrupted") and not entry.ended]
@@ -85,6 +91,7 @@ def _read(admin: Admin, *, warns: bool = False) -> ClusterReading:
         configs=configs,
         run=next(iter(running or unfinished), None),
         is_running=bool(running),
+        has_hidden_topics=has_hidden_topics(admin, [*chain(*log_dirs.values())], topics),
     )
 
 
@@ -132,7 +139,7 @@ def _throttle_lines(current: Status) -> Iterator[str]:
         throttled = [broker for broker in rates if rates[broker] == rate]
         yield f"Throttle: {format_size(rate)}/s on {brokers_text(throttled)}."
     if current.rates is None:
-        yield "Throttle: unknown, because the configs of some brokers cannot be read."
+        yield UNKNOWN_THROTTLE
     elif current.moving and not rates:
         yield "Throttle: none."
     brokers, topics = current.unused_throttles

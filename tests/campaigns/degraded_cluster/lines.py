@@ -152,7 +152,9 @@ VIEWS = [
     ),
     Line("reassign --list", CLUSTER),
     Line("reassign status", CONFIGS, caveat="unknown|results are incomplete"),
-    Line("reassign generate orders --brokers 0,1,2", f"{DESCRIBE} {CLUSTER}", "orders", varies='"any"|proposed'),
+    Line(
+        "reassign generate orders --brokers 0,1,2 --seed 1", f"{DESCRIBE} {CLUSTER}", "orders", varies='"any"|proposed'
+    ),
     Line("reassign --verify --reassignment-json-file payments.json --preserve-throttles", f"{CLUSTER} {DESCRIBE}"),
     Line("reassign snapshot", CONFIGS, varies=rf'{RATES}|minInsyncReplicas|"partitions":\[\]'),
     Line("reassign balance", CONFIGS, varies=f"{RATES}|Nothing has to move"),

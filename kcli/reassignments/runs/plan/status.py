@@ -31,6 +31,7 @@ class State(StrEnum):
     IN_PROGRESS = "in progress"
     BROKER_DOWN = "broker down"
     INTERRUPTED = "interrupted"
+    UNKNOWN = "unknown"
 
 
 class ClusterReading(NamedTuple):
@@ -44,6 +45,7 @@ class ClusterReading(NamedTuple):
     configs: ThrottleConfigs
     run: RecordedReassignment | None
     is_running: bool
+    has_hidden_topics: bool
 
 
 class BrokerStatus(NamedTuple):
@@ -131,7 +133,9 @@ def _state(cluster: ClusterReading, copies: Collection[Copy], *, has_run: bool) 
         return State.IN_PROGRESS
     if dead or copies:
         return State.BROKER_DOWN
-    return State.INTERRUPTED if has_run else State.IDLE
+    if has_run:
+        return State.INTERRUPTED
+    return State.UNKNOWN if cluster.has_hidden_topics else State.IDLE
 
 
 def _moving_copies(cluster: ClusterReading) -> dict[TopicPartition, Copy]:
