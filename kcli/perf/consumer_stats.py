@@ -130,7 +130,11 @@ def measure(
     except (Failure, KeyboardInterrupt) as error:
         stopped = error
     worker.done[worker.number] = True
-    return stats.finish(late_ms, stopped, has_run_out)
+    result = stats.finish(late_ms, stopped, has_run_out)
+    if task.group and stopped is None:
+        # Leaving starts a rebalance, in which a member that still polls could not commit.
+        worker.wait_for_end()
+    return result
 
 
 class ConsumerStats:

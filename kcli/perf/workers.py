@@ -22,6 +22,7 @@ MAX_WORKERS = 64
 READY_CHECK_MS = 2  # how often a worker checks whether the others are ready
 CLOCK_CHECK_MS = 100  # how often it checks the wall clock before --start-at
 ON_TIME_MS = 100  # a start within this time of --start-at is not late
+END_WAIT_MS = 3000  # how long a worker waits for the others to end
 LONG_BYTES = 8
 
 Result = TypeVar("Result")
@@ -79,6 +80,7 @@ class Worker(NamedTuple):
     number: int
     ready: memoryview
     done: memoryview
+    ended: memoryview
     record_counts: memoryview
 
     def wait_for_start(
@@ -101,10 +103,17 @@ class Worker(NamedTuple):
             poll(min(-late_ms, CLOCK_CHECK_MS))
         return late_ms if late_ms > ON_TIME_MS else 0
 
+    def wait_for_end(self) -> None:
+        """Wait until all workers have stopped polling. One that has failed never says so."""
+        self.ended[self.number] = True
+        deadline_ms = now_ms() + END_WAIT_MS
+        while not all(self.ended) and now_ms() < deadline_ms:
+            time.sleep(READY_CHECK_MS / 1000)
+
 
 def new_workers(count: int) -> list[Worker]:
-    ready, done, record_counts = (memoryview(mmap.mmap(-1, LONG_BYTES * count)).cast("q") for _ in range(3))
-    return [Worker(number, ready, done, record_counts) for number in range(count)]
+    ready, done, ended, record_counts = (memoryview(mmap.mmap(-1, LONG_BYTES * count)).cast("q") for _ in range(4))
+    return [Worker(number, ready, done, ended, record_counts) for number in range(count)]
 
 
 def load_libraries(*, encodes: bool = False, decodes: bool = False) -> None:

@@ -13,7 +13,7 @@ from kcli.client.connection import Connection
 from kcli.client.kafka_python import call_in_thread
 from kcli.client.model import TopicPartition
 from kcli.errors import Failure
-from kcli.perf.consumer_stats import ConsumerResult, ConsumerTask, Poll, measure
+from kcli.perf.consumer_stats import MAX_WAIT_MS, ConsumerResult, ConsumerTask, Poll, measure
 from kcli.perf.kafka_python.common import check_cluster, client_metrics, errors_as_failures
 from kcli.perf.kafka_python.configs import Arguments
 from kcli.perf.model import RunListener
@@ -59,6 +59,9 @@ class _Consumer(ConsumerRebalanceListener):  # type: ignore[misc]
             consumer.subscribe(pattern=pattern, listener=self)
         else:
             consumer.subscribe(list(task.selection.topics), listener=self)
+        if task.group:
+            # A group leader without the metadata assigns no partitions, and has to join again.
+            consumer.topics()
 
     def on_partitions_assigned(self, assigned: set[object]) -> None:
         self._has_joined = True
@@ -68,7 +71,9 @@ class _Consumer(ConsumerRebalanceListener):  # type: ignore[misc]
 
     def prepare(self, wait_ms: float) -> None:
         """Poll, since nothing else lets kafka-python join, and put back the records that this returns."""
-        fetched = self._consumer.poll(timeout_ms=wait_ms)
+        # kafka-python 3.0 discards a join that completes between two polls, so short polls would rebalance repeatedly.
+        is_joining = self._task.group and not self._has_joined
+        fetched = self._consumer.poll(timeout_ms=MAX_WAIT_MS if is_joining else wait_ms)
         for partition, records in fetched.items():
             self._consumer.seek(partition, records[0].offset)
         if fetched:  # after pause() and resume(), kafka-python 3.0 may never return to a partition
