@@ -164,11 +164,16 @@ def _rate_claim(throttle: Throttle, key: ConfigKey, value: str | None) -> Thrott
     """Return a record of a broker's throttle rate config, with the value to restore after the reassignment."""
     claim = throttle.claims.get(key)
     foreign_rate = value if value in throttle.seen_rates else None
-    if claim and claim.knows(value):
+    if claim and (claim.knows(value) or (claim.original and claim.foreign_rate is None)):
         return claim
     if claim and claim.foreign_rate is None:
-        # The other operator may know a permanent rate that this run has never seen, and restore it.
-        return claim._replace(foreign_rate=foreign_rate) if claim.original is None else claim
+        # Another operator may restore a permanent rate that this run has never seen. Without permanently throttled
+        # replicas, a new rate is meant for the moves, and ends with them.
+        has_permanent_lists = any(
+            claimed.kind == "topic" and throttle.claims[claimed].original for claimed in throttle.claims
+        )
+        is_permanent = has_permanent_lists and foreign_rate is None
+        return claim._replace(original=value if is_permanent else None, foreign_rate=foreign_rate)
     inherited = throttle.inherited.get(key)
     if inherited and inherited.knows(value):
         return ThrottleClaim(inherited.original, foreign_rate=value) if foreign_rate else inherited

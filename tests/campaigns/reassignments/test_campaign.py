@@ -26,7 +26,7 @@ def test_broker_maintenance_stays_safe_while_a_scheduled_partition_balancing_run
     Maintenance(seed, tmp_path).play()
 
 
-@pytest.mark.parametrize("seed", [583, 652])
+@pytest.mark.parametrize("seed", [583, 652, 960])
 def test_a_permanent_throttle_survives_two_operators_whose_batches_alternate(seed, tmp_path):
     campaign = Campaign(seed, "small", tmp_path)
     campaign.play()
