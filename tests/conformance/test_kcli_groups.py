@@ -148,6 +148,7 @@ def test_signal_makes_the_consumer_commit_and_leave_the_group(node: Node, number
 
 @pytest.mark.parametrize("protocol", [protocol for protocol in PROTOCOLS if protocol != "range"])
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL])
+@pytest.mark.long
 def test_two_consumers_share_partitions_and_the_survivor_takes_over(node: Node, number: int, protocol: str) -> None:
     topic = create_topic(node.bootstrap, partitions=4)
     with Consumer(node, topic, "", protocol) as first, Consumer(node, topic, "", protocol) as second:

@@ -31,6 +31,7 @@ def test_dynamic_quorum_never_loses_committed_records_under_heavy_faults(seed: i
     run_scenario(World(seed, STORM, voters=1 + seed % 4, observers=2, dynamic=True))
 
 
+@pytest.mark.long
 def test_voter_with_a_corrupt_log_elects_no_leader_that_lacks_its_lost_records() -> None:
     """It would form a majority with a lagging voter, and the records that it had helped to commit would be lost."""
     worlds = [

@@ -119,6 +119,7 @@ def loop(seed):
 
 
 @pytest.mark.parametrize("seed", seeds(2, thorough=30))
+@pytest.mark.long
 def test_reassignment_resumes_and_rolls_back_within_disk_limit_and_throttle(seed, loop, tmp_path):
     rng = Random(seed)
     orders = [rng.sample(BROKERS, 3) for _ in range(PARTITIONS)]

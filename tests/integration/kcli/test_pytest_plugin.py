@@ -50,6 +50,7 @@ def run(directory: Path, site: Path, test: str, *options: str) -> "subprocess.Co
     )
 
 
+@pytest.mark.long
 def test_guide_example_fails_on_the_bug_and_passes_after_the_fix(tmp_path: Path, installed: Path) -> None:
     files = named_files(GUIDE)
     (fix,) = code_blocks(GUIDE, "diff")

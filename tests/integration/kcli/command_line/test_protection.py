@@ -144,6 +144,7 @@ def examples(node):
         yield line
 
 
+@pytest.mark.long
 def test_no_example_command_in_the_documentation_changes_a_read_only_cluster(kcli, node):
     Path("order.avsc").write_text(SCHEMA)
     for line in (

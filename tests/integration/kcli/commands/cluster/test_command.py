@@ -348,6 +348,7 @@ def test_cluster_up_fails_as_soon_as_one_node_exits(user: User) -> None:
     user("kill", "0")
 
 
+@pytest.mark.long
 def test_start_lists_the_stopped_controllers_that_a_node_waits_for(user: User) -> None:
     user.create(brokers=3)
     waiting = (
