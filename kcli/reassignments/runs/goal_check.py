@@ -34,6 +34,8 @@ class GoalCheck:
         self._purpose = purpose
         self._waiting_since_ms: Mapping[Wait, int] = {}
         self._reported_waits = set[Wait]()
+        self._started_ms: int | None = None
+        self._seen_elections = dict[TopicPartition, int]()
         self.failures = list[str]()
         self.leaders = dict[TopicPartition, str]()
         self.is_finished = False
@@ -42,7 +44,7 @@ class GoalCheck:
         self,
         goal: Goal,
         decision: Decision,
-        elected: Collection[TopicPartition],
+        elected: Mapping[TopicPartition, int],
         rejected_elections: Mapping[TopicPartition, BrokerError],
         now_ms: int,
     ) -> list[TopicPartition]:
@@ -70,8 +72,10 @@ class GoalCheck:
             self.failures.append(f"A demoted broker may still lead topics that you may not describe: {few_of(hidden)}.")
 
         elections = []
-        for partition in end_state.with_wrong_leader(purpose, partitions):
-            if partition in elected:
+        wrong = end_state.with_wrong_leader(purpose, partitions)
+        unseen = self._unseen_elections(elected, {*wrong}, now_ms)
+        for partition in wrong:
+            if partition in unseen:
                 continue  # the controller has confirmed the leader, whatever this broker's metadata says
             if partition in rejected_elections:
                 self.leaders[partition] = f"The leader was not changed: {rejected_elections[partition].message}"
@@ -85,6 +89,19 @@ class GoalCheck:
         is_waiting = any(now_ms - since_ms < wait.limit_ms for wait, since_ms in waits.since_ms.items())
         self.is_finished = not (elections or is_waiting)
         return elections[: goal.pace.batch_size]
+
+    def _unseen_elections(
+        self, elected: Mapping[TopicPartition, int], wrong: Collection[TopicPartition], now_ms: int
+    ) -> set[TopicPartition]:
+        """Return the partitions whose election the metadata may not show yet. A failover can have undone the others."""
+        if self._started_ms is None:
+            self._started_ms = now_ms
+        self._seen_elections |= {partition: time_ms for partition, time_ms in elected.items() if partition not in wrong}
+        return {
+            partition
+            for partition, time_ms in elected.items() - self._seen_elections.items()
+            if time_ms > self._started_ms - METADATA_LAG_MS
+        }
 
     def _is_electable(self, partition: TopicPartition, state: Partition, goal: Goal, waits: Waits) -> bool:
         """Return whether the preferred replica can be elected now. If not, record why, and wait if that may help."""

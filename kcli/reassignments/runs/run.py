@@ -78,7 +78,7 @@ class Run:
         self.has_changed_replicas = False
         self.cancelled = set[TopicPartition]()
         self.rejected_cancellations = dict[TopicPartition, BrokerError]()
-        self.elected = set[TopicPartition]()
+        self.elected = dict[TopicPartition, int]()  # the time of each partition's last election
         self.rejected_elections = dict[TopicPartition, BrokerError]()
         self.cleared = throttles.ClearedThrottles()
 
@@ -155,7 +155,7 @@ class Run:
         for changes in actions.config_changes:
             self._change_throttles(changes, previous.throttle)
         self._start(actions.start, cluster)
-        self._elect(actions.elect)
+        self._elect(actions.elect, time_ms)
         if self._watch:
             self.state = self._watch.look(self.state, self.decision, cluster, self._observer.surveyed_topics, time_ms)
         if self.decision.is_finished:
@@ -194,7 +194,8 @@ class Run:
     def _is_goal_checked(self, time_ms: int) -> bool:
         if self._check is None or self.state.is_stopping:
             return True
-        self._elect(self._check.step(self._goal, self.decision, self.elected, self.rejected_elections, time_ms))
+        elections = self._check.step(self._goal, self.decision, self.elected, self.rejected_elections, time_ms)
+        self._elect(elections, time_ms)
         return self._check.is_finished
 
     def _report(self, previous: RunState, cluster: Observation) -> None:
@@ -321,7 +322,7 @@ class Run:
             return cordons.reassign_after_lift(self._admin, targets)
         return self._admin.alter_partition_reassignments(targets) if targets else {}
 
-    def _elect(self, partitions: Sequence[TopicPartition]) -> None:
+    def _elect(self, partitions: Sequence[TopicPartition], time_ms: int) -> None:
         """Elect the preferred leaders. A rejection is only recorded: `GoalCheck` decides whether it fails the run."""
         if not partitions:
             return
@@ -335,7 +336,7 @@ class Run:
             for partition, rejection in responses.items()
             if not (rejection and queries.is_transient(rejection))
         ]
-        self.elected.update(partition for partition in settled if partition not in rejections)
+        self.elected |= {partition: time_ms for partition in settled if partition not in rejections}
         self.state = self.state._replace(elections_tried=self.state.elections_tried.union(settled))
         self.rejected_elections |= rejections
         _raise_transient(responses)

@@ -38,3 +38,9 @@ def test_a_broker_stays_demoted_when_another_demotion_has_to_hand_it_leaders(tmp
     maintenance = Maintenance(357, tmp_path)
     maintenance.play()
     assert maintenance.demoted == {0, 2}
+
+
+def test_a_demotion_elects_again_after_a_failover_has_undone_its_election(tmp_path):
+    maintenance = Maintenance(913, tmp_path)
+    maintenance.play()
+    assert maintenance.counts["demote with exit code 0"]
