@@ -183,7 +183,10 @@ class _Command:
 
     def accept_waiting(self):
         while waiting := select.select(self._listeners, [], [], 0)[0]:
-            self._connections[waiting[0].accept()[0]] = _Connection(*self._listeners[waiting[0]])
+            client = waiting[0].accept()[0]
+            # As on a broker. Otherwise the second of two pipelined responses waits for a delayed acknowledgement.
+            client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            self._connections[client] = _Connection(*self._listeners[waiting[0]])
 
     def disconnect(self):
         for client in [*self._connections]:

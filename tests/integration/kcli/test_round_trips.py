@@ -33,7 +33,7 @@ BUDGETS = {
     "consumer-groups --describe --all-groups": 11,
     "consumer-groups --reset-offsets --all-groups --all-topics --to-offset 1 --execute": 18,
     "consumer-groups undo --dry-run": 14,
-    "doctor": 26,  # its queries run in threads that take turns on a connection, so the count varies by a few
+    "doctor": 23,
     "monitor --once --interval 0": 43,
     "reassign balance": 15,
     "reassign-partitions --generate --topics-to-move-json-file topics.json --broker-list 0,1": 8,
