@@ -6,16 +6,11 @@ down ten times so that other work on the machine hardly matters. Kafka's tool fi
 """
 
 import argparse
-import queue
-import socket
-import socketserver
 import sys
 import tempfile
-import threading
-import time
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, contextmanager, suppress
+from contextlib import closing, contextmanager
 from functools import partial
 from pathlib import Path
 from typing import NamedTuple
@@ -26,8 +21,8 @@ from benchmarks.stock import WarmTools
 from benchmarks.tools import Measurement, Tool
 from tests.support.apache_kafka import kafka
 from tests.support.servers.broker import Broker
-from tests.support.servers.nodes import HOST, Node
-from tests.support.waiting import free_port
+from tests.support.servers.link import Link
+from tests.support.servers.nodes import Node
 from tests.support.workloads.clients import create_topic
 
 ROUND_TRIP_S = 0.8
@@ -130,47 +125,11 @@ def calibrate(node: Node, address: str, shares: Sequence[float], round_trips: in
 @contextmanager
 def distant_broker(directory: Path) -> Iterator[tuple[Node, str]]:
     """Start a broker with a second listener behind the delay, and yield it with the address of that listener."""
-    port = free_port()
-
-    class Handler(socketserver.BaseRequestHandler):
-        def handle(self) -> None:
-            with socket.create_connection((HOST, port)) as broker, ThreadPoolExecutor() as pool:
-                pool.submit(_forward, broker, self.request)
-                _forward(self.request, broker)
-
-    with socketserver.ThreadingTCPServer((HOST, 0), Handler) as proxy:
-        address = f"{HOST}:{proxy.server_address[1]}"
-        node = Broker(directory)
-        node.properties["listeners"] += f",FAR://{HOST}:{port}"
-        node.properties["advertised.listeners"] += f",FAR://{address}"
-        node.properties["listener.security.protocol.map"] += ",FAR:PLAINTEXT"
-        threading.Thread(target=proxy.serve_forever).start()
-        try:
-            with node:
-                yield node, address
-        finally:
-            proxy.shutdown()
-
-
-def _forward(source: socket.socket, target: socket.socket) -> None:
-    """Pass data on after half a round trip, until either side closes its connection."""
-    pending = queue.SimpleQueue[tuple[float, bytes] | None]()
-
-    def deliver() -> None:
-        with suppress(OSError):
-            for due_s, data in iter(pending.get, None):
-                time.sleep(max(due_s - time.monotonic(), 0))
-                target.sendall(data)
-            target.shutdown(socket.SHUT_WR)
-
-    target.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-    sender = threading.Thread(target=deliver)
-    sender.start()
-    with suppress(OSError):
-        while data := source.recv(1 << 18):
-            pending.put((time.monotonic() + ROUND_TRIP_S / 2, data))
-    pending.put(None)
-    sender.join()
+    node = Broker(directory)
+    with Link(ROUND_TRIP_S) as link:
+        address = link.add_listener(node)
+        with node:
+            yield node, address
 
 
 def main() -> int:
