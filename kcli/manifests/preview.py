@@ -24,7 +24,7 @@ from kcli.manifests.model import ACLS, REPLICAS, TOPICS, Change, Cost, Plan, Res
 from kcli.manifests.notation import values
 from kcli.manifests.plan import access, costs, diff
 from kcli.manifests.plan.access import Use
-from kcli.reassignments.planner.preview import copy_warnings, preview
+from kcli.reassignments.planner.effects import copy_warnings, estimate_effects
 from kcli.topics.plan import internal_topics
 from kcli.topics.plan.selection import MIN_ISR
 from kcli_protocol.errors import ErrorCode
@@ -131,7 +131,7 @@ class _Preview:
             for resource, configs in configs_after.items()
             if resource.section == TOPICS and (count := configs.get(MIN_ISR))
         }
-        effects = preview(current.layout, moves, min_isr=min_isr)
+        effects = estimate_effects(current.layout, moves, min_isr=min_isr)
         self._warnings += [*effects.warnings, *copy_warnings(current.layout, moves)]
         by_topic = costs.of_moves(current.layout, moves)
         return {change.key: by_topic[change.resource.name] for change in changes if change.resource.name in by_topic}

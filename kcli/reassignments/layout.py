@@ -12,13 +12,12 @@ from kcli.errors import Unreachable
 from kcli.reassignments import queries
 from kcli.reassignments.model import ClusterLayout, Release, ReplicaLayout
 from kcli.reassignments.planner.adoption import before_moves
-from kcli.reassignments.plans import broker_health
-from kcli.reassignments.plans.controller_rules import release_of
-from kcli.reassignments.plans.directories import broker_disks, cordoned_brokers
-from kcli.reassignments.plans.end_state import partitions_of
-from kcli.reassignments.plans.partition_status import LogDirs
-from kcli.reassignments.plans.rates import WriteRates
 from kcli.reassignments.rates import WINDOW_MS, write_rates
+from kcli.reassignments.rules import broker_health
+from kcli.reassignments.rules.controller_rules import release_of
+from kcli.reassignments.rules.directories import broker_disks, cordoned_brokers
+from kcli.reassignments.rules.partition_status import LogDirs, partitions_of
+from kcli.reassignments.rules.rates import WriteRates
 
 
 def query_layout(

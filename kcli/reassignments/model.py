@@ -90,7 +90,7 @@ class ReplicaLayout(NamedTuple):
     release       the release of the controller
     unregistered  the brokers that have replicas, but are known to have no registration
     moving        the partitions that are being reassigned
-    unhealthy     the result of `plans/broker_health.py` for the cluster before any planned move
+    unhealthy     the result of `rules/broker_health.py` for the cluster before any planned move
     """
 
     brokers: Mapping[int, Broker]

@@ -10,7 +10,7 @@ from kcli.client.model.results import require_all, successes
 from kcli.client.model.uncertain_errors import UNCERTAIN
 from kcli.errors import AuthenticationUnavailable, BrokerError, Failure, Unreachable, few_of
 from kcli.reassignments.model import Replicas
-from kcli.reassignments.plans.partition_status import LogDirs, copy_progress, replicas_by_partition
+from kcli.reassignments.rules.partition_status import LogDirs, copy_progress, replicas_by_partition
 from kcli.text import spelling
 from kcli.topics.plan.selection import MIN_ISR
 from kcli_protocol.errors import ErrorCode

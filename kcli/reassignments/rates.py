@@ -1,4 +1,4 @@
-"""Measure the write rates of partitions with ordinary requests. `plans/rates.py` has the calculation."""
+"""Measure the write rates of partitions with ordinary requests. `rules/rates.py` has the calculation."""
 
 import time
 from collections.abc import Collection, Mapping
@@ -8,7 +8,7 @@ from kcli.client.model import ConfigResource, TopicPartition
 from kcli.client.model.offsets import LogPosition
 from kcli.clock import wall_clock_ms
 from kcli.reassignments import queries
-from kcli.reassignments.plans.rates import (
+from kcli.reassignments.rules.rates import (
     MIN_SAMPLED_BYTES,
     LogHistory,
     LogSample,

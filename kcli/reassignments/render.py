@@ -16,8 +16,9 @@ from kcli.client.model.moves import (
 )
 from kcli.errors import BrokerError, few_of
 from kcli.reassignments.model import Replicas
-from kcli.reassignments.plans.documents import cordons_document
+from kcli.reassignments.rules.documents import cordons_document
 from kcli.text.java import number_order, set_order
+from kcli.text.units import count_of, format_size
 
 VERSION = 1
 EXISTING = (
@@ -368,3 +369,11 @@ def entry_data(recorded: RecordedReassignment) -> dict[str, object]:
         "undoes": recorded.undoes,
         "outcome": recorded.outcome,
     }
+
+
+def amount_to_copy(known_bytes: int, unknown_sizes: int) -> str:
+    """Describe how much a plan copies: the known bytes, and the number of partitions of unknown size."""
+    if not unknown_sizes:
+        return f"{format_size(known_bytes)} to copy"
+    unknown = f"{count_of(unknown_sizes, 'partition')} of unknown size"
+    return f"{format_size(known_bytes)} to copy, and {unknown}" if known_bytes else f"{unknown} to copy"

@@ -18,7 +18,7 @@ from kcli.polling import Polling
 from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.reassignments import queries
-from kcli.reassignments.plans.partition_status import replica_sizes, replicas_by_partition
+from kcli.reassignments.rules.partition_status import replica_sizes, replicas_by_partition
 from kcli.report import Report
 from kcli.text.spelling import did_you_mean
 from kcli.waits import Wait

@@ -10,10 +10,10 @@ import click
 
 from kcli.client.admin import Admin
 from kcli.command_line import options
+from kcli.command_line.declaration import Spellings
+from kcli.command_line.lazy_subcommands import LazySubcommands
 from kcli.command_line.options import GivenOptions
 from kcli.commands.reassign_partitions.request import ReassignRequest
-from kcli.commands.reassign_partitions.spellings import SPELLINGS
-from kcli.commands.reassign_partitions.subcommands import SUBCOMMANDS
 from kcli.errors import UsageError
 from kcli.presentation import Presentation
 from kcli.reassignments.runs.log_dir_moves import LOG_DIRS_TIMEOUT_MS
@@ -78,6 +78,53 @@ ACTIONS = {
     ),
     "list": options.Action("List the reassignments in progress.", {CONTROLLERS, "watch"}),
 }
+# The subcommands that kcli adds to Kafka's tool. Their modules are imported on demand, to save startup time.
+SUBCOMMAND_MODULES = {
+    "drain": "planners",
+    "set-rf": "planners",
+    "balance": "planners",
+    "place": "planners",
+    "demote": "demote",
+    "snapshot": "snapshot",
+    "apply": "apply",
+    "status": "status",
+    "throttle": "throttle",
+    "stop": "stop",
+    "history": "rollback",
+    "rollback": "rollback",
+    "unthrottle": "rollback",
+}
+SUBCOMMANDS = LazySubcommands({name: f"{__package__}.{module}" for name, module in SUBCOMMAND_MODULES.items()})
+SPELLINGS = Spellings(
+    aliases={"undo": "rollback"},
+    hints={
+        **dict.fromkeys(
+            ("-f", "--file", "--plan", "--json-file"),
+            "Write the plan after the action: kcli reassign execute plan.json",
+        ),
+        **dict.fromkeys(("-o", "--out", "--output-file", "--save"), "To save a generated plan: --plan-file FILE"),
+        **dict.fromkeys(("--to", "--to-brokers", "--target"), "Run: kcli reassign generate TOPIC --brokers 0,1,2"),
+        **dict.fromkeys(("--rate", "--limit", "--bandwidth"), "To limit the replication traffic: --throttle 50MB"),
+        "--topics": "Write the topics after the action: kcli reassign generate orders payments",
+        "--all": "For all topics, omit the topic. To cancel all reassignments: kcli reassign stop",
+        "--all-topics": "For all topics, omit the topic: kcli reassign generate --brokers 0,1,2",
+        **dict.fromkeys(
+            ("plan", "create", "propose", "move"),
+            "Run: kcli reassign generate TOPIC --brokers 0,1,2 --plan-file plan.json",
+        ),
+        **dict.fromkeys(("run", "start"), "Run: kcli reassign execute plan.json"),
+        **dict.fromkeys(
+            ("progress", "show", "describe", "watch", "wait", "check"),
+            "Run: kcli reassign status, or kcli reassign verify plan.json --wait",
+        ),
+        **dict.fromkeys(("abort", "kill"), "Run: kcli reassign cancel plan.json, or kcli reassign stop for all"),
+        **dict.fromkeys(
+            ("decommission", "remove-broker"), "To move all replicas off a broker: kcli reassign drain BROKER"
+        ),
+        "pause": "To slow the reassignments down: kcli reassign throttle 1MB. To cancel them: kcli reassign stop",
+        "revert": "Run: kcli reassign rollback",
+    },
+)
 
 
 def check_options(given: GivenOptions) -> None:

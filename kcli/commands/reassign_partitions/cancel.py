@@ -15,7 +15,7 @@ from kcli.commands.reassign_partitions.request import ReassignRequest
 from kcli.errors import BrokerError, Failure
 from kcli.presentation import Presentation
 from kcli.reassignments import queries, render
-from kcli.reassignments.plans.partition_status import log_dir_statuses
+from kcli.reassignments.rules.partition_status import log_dir_statuses
 from kcli.reassignments.runs import render_runs
 from kcli.reassignments.runs.journal import record_cancellation
 from kcli.reassignments.runs.log_dir_moves import LogDirMoves, cancel_log_dir_moves

@@ -8,17 +8,17 @@ from typing import NamedTuple
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, LogDirectory, ReassignmentPlan, TargetReplicas
-from kcli.commands.reassign_partitions.plan.balance_scope import BalanceScope
+from kcli.commands.reassign_partitions.placement.balance_scope import BalanceScope
 from kcli.commands.reassign_partitions.plan_input import moves_in_progress
 from kcli.commands.reassign_partitions.planning import PlanOptions, read_cluster, write_and_execute
 from kcli.errors import Failure, UsageError
 from kcli.reassignments.model import ClusterLayout
 from kcli.reassignments.planner.disks import DiskMove, balance_directories, drain_directories
+from kcli.reassignments.planner.effects import full_disk_warnings
 from kcli.reassignments.planner.obstacles import left_out_brokers
-from kcli.reassignments.planner.preview import full_disk_warnings
-from kcli.reassignments.plans.copies import Copy, copy_seconds, throttle_warnings
-from kcli.reassignments.plans.disk_order import DiskSpace, disk_spaces, order_by_disks
-from kcli.reassignments.plans.partition_status import replica_sizes
+from kcli.reassignments.rules.copies import Copy, copy_seconds, throttle_warnings
+from kcli.reassignments.rules.disk_order import DiskSpace, disk_spaces, order_by_disks
+from kcli.reassignments.rules.partition_status import replica_sizes
 from kcli.reassignments.runs.apply_options import ApplyOptions, Task
 from kcli.report import Report
 from kcli.text.tables import table_text

@@ -15,11 +15,11 @@ from kcli.reassignments import cordons
 from kcli.reassignments.model import Moves, ReplicaLayout
 from kcli.reassignments.planner import demotion
 from kcli.reassignments.planner.replica_placement import check_brokers
-from kcli.reassignments.plans.broker_health import brokers_text
-from kcli.reassignments.plans.end_state import partitions_of
+from kcli.reassignments.rules.broker_health import brokers_text
+from kcli.reassignments.rules.partition_status import partitions_of
 from kcli.reassignments.runs import journal, live_entry, policy
 from kcli.reassignments.runs.apply_options import ApplyOptions
-from kcli.reassignments.runs.plan import maintenance
+from kcli.reassignments.runs.decisions import maintenance
 from kcli.report import Report
 from kcli.text.units import format_duration
 

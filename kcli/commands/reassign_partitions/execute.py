@@ -13,9 +13,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ReassignmentPlan, ReplicaKey
 from kcli.command_line import confirmation, dry_runs, prompts
 from kcli.command_line.suggestions import suggest_command
-from kcli.commands.reassign_partitions import previewing
-from kcli.commands.reassign_partitions.plan import execution as planning
-from kcli.commands.reassign_partitions.plan.execution import Execution
+from kcli.commands.reassign_partitions import preflight
 from kcli.commands.reassign_partitions.plan_files import read_plan
 from kcli.commands.reassign_partitions.request import ReassignRequest
 from kcli.errors import BrokerError, Failure
@@ -23,13 +21,15 @@ from kcli.presentation import Presentation
 from kcli.printing import print_result
 from kcli.reassignments import queries, render
 from kcli.reassignments.layout import query_release
-from kcli.reassignments.plans import checks
-from kcli.reassignments.runs import journal, previews, render_runs, throttles
+from kcli.reassignments.rules import checks
+from kcli.reassignments.runs import journal, render_runs, throttles
+from kcli.reassignments.runs.decisions import execution as planning
+from kcli.reassignments.runs.decisions.entries import unreleased_claims
+from kcli.reassignments.runs.decisions.execution import Execution
+from kcli.reassignments.runs.decisions.preview import PlanLimits, PlanPreview
 from kcli.reassignments.runs.journal import JOURNAL
 from kcli.reassignments.runs.log_dir_moves import move_log_dirs
 from kcli.reassignments.runs.output import PlainFailure, report_or_raise
-from kcli.reassignments.runs.plan.entries import unreleased_claims
-from kcli.reassignments.runs.plan.plan_preview import PlanLimits, PlanPreview
 from kcli.reassignments.throttles import throttle_claims, throttle_configs
 from kcli.reassignments.throttles.throttle_claims import Claims
 from kcli.report import Report
@@ -64,10 +64,10 @@ class Outcome(NamedTuple):
 def execute(admin: Admin, request: ReassignRequest, presentation: Presentation) -> Report:
     plan = read_plan(request.reassignment_json_file)
     timeout_ms = request.parse_timeout_ms()
-    limits = previewing.parse_limits(request)
+    limits = preflight.parse_limits(request)
     execution = _prepare(admin, plan, limits, request)
-    preview = previews.read_preview(admin, plan.targets, execution.cluster, execution.observed, execution.limits)
-    previewing.show_preview("Plan", preview, request, presentation)
+    preview = preflight.read_preview(admin, plan.targets, execution.cluster, execution.observed, execution.limits)
+    preflight.show_preview("Plan", preview, request, presentation)
     _warn_of_other_moves(admin, execution)
     if request.dry_run:
         return _dry_run_report(execution, presentation)
@@ -92,13 +92,13 @@ def _prepare(admin: Admin, plan: ReassignmentPlan, limits: PlanLimits, request: 
     topics = queries.describe_topics(admin, (target.topic for target in plan.targets))
     replicas = queries.current_replicas(plan, topics)
     brokers = {broker for target in plan.targets for broker in (*target.replicas, *replicas[target.topic_partition])}
-    observed = previews.observe(admin, cluster, topics, moves, brokers)
+    observed = preflight.observe(admin, cluster, topics, moves, brokers)
     if not request.force:
         planning.check_fit(plan, cluster, observed)
         if observed.controller.cordoned and (request.is_short_form or request.dry_run):
             planning.check_cordons(plan, observed, query_release(admin))
     checks.check_log_dirs(plan, observed.log_dirs)
-    return planning.plan_execution(plan, cluster, observed, previewing.with_default_throttle(limits, request, observed))
+    return planning.plan_execution(plan, cluster, observed, preflight.with_default_throttle(limits, request, observed))
 
 
 def _warn_of_other_moves(admin: Admin, execution: Execution) -> None:

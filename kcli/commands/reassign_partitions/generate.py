@@ -10,18 +10,17 @@ from kcli.client.admin import Admin
 from kcli.client.model import Cluster, Topic
 from kcli.client.model.moves import ReassignmentPlan, TargetReplicas
 from kcli.command_line.suggestions import suggest_command
-from kcli.commands.reassign_partitions import previewing
-from kcli.commands.reassign_partitions.plan import assignment
+from kcli.commands.reassign_partitions import preflight
+from kcli.commands.reassign_partitions.placement import assignment
 from kcli.commands.reassign_partitions.plan_files import read_document, write_plan
 from kcli.commands.reassign_partitions.request import ReassignRequest
 from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.reassignments import queries, render
-from kcli.reassignments.plans.documents import parse_topics
-from kcli.reassignments.plans.partition_status import current_targets, replicas_by_partition
-from kcli.reassignments.runs import previews
-from kcli.reassignments.runs.plan.observation import Observation
-from kcli.reassignments.runs.plan.plan_preview import PlanLimits, PlanPreview
+from kcli.reassignments.rules.documents import parse_topics
+from kcli.reassignments.rules.partition_status import current_targets, replicas_by_partition
+from kcli.reassignments.runs.decisions.observation import Observation
+from kcli.reassignments.runs.decisions.preview import PlanLimits, PlanPreview
 from kcli.report import Report
 from kcli.text.tables import wrapped_text
 
@@ -50,13 +49,13 @@ def generate(admin: Admin, request: ReassignRequest, presentation: Presentation)
     cluster = admin.describe_cluster()
     observed = _observe(admin, cluster, topics, selection)
     targets = _propose(request, selection, topics, cluster, observed)
-    limits = previewing.with_default_throttle(PlanLimits(), request, observed)
-    preview = previews.read_preview(admin, targets, cluster, observed, limits)
+    limits = preflight.with_default_throttle(PlanLimits(), request, observed)
+    preview = preflight.read_preview(admin, targets, cluster, observed, limits)
     if request.plan_file is not None:
         previous = {partition: observed.replicas(partition) for partition in observed.partitions}
         write_plan(request.plan_file, ReassignmentPlan(targets, cluster.id, previous))
 
-    previewing.show_preview("Proposal", preview, request, presentation)
+    preflight.show_preview("Proposal", preview, request, presentation)
     current = current_targets(targets, replicas_by_partition(topics), observed.log_dirs)
     data = {
         "action": "generate",
@@ -95,7 +94,7 @@ def _observe(admin: Admin, cluster: Cluster, topics: Collection[Topic], selectio
     moves = if_available(admin, admin.list_partition_reassignments)
     candidates = {*(selection.brokers or (broker.id for broker in cluster.brokers))}
     brokers = candidates.union(*replicas_by_partition(topics).values())
-    return previews.observe(admin, cluster, topics, () if isinstance(moves, Unknown) else moves, brokers)
+    return preflight.observe(admin, cluster, topics, () if isinstance(moves, Unknown) else moves, brokers)
 
 
 def _propose(

@@ -11,7 +11,7 @@ from kcli.commands.reassign_partitions.request import ReassignRequest
 from kcli.presentation import Presentation
 from kcli.printing import print_message, print_stream
 from kcli.reassignments import render
-from kcli.reassignments.plans.partition_status import replicas_if_cancelled
+from kcli.reassignments.rules.partition_status import replicas_if_cancelled
 from kcli.reassignments.runs.output import ProgressBar
 from kcli.reassignments.runs.throttles import warn_of_throttles
 from kcli.report import Report

@@ -9,7 +9,7 @@ from kcli.errors import ConfigurationError, Failure
 from kcli.files import documents
 from kcli.printing import print_message
 from kcli.reassignments import render
-from kcli.reassignments.plans.documents import parse_plan
+from kcli.reassignments.rules.documents import parse_plan
 
 PLAN_FIELDS = ("proposed", "plan")  # the fields that hold a plan in the --output json of --generate, drain, balance ...
 

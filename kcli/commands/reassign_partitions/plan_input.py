@@ -8,7 +8,7 @@ from kcli.brokers.offered import is_not_offered
 from kcli.client.admin import Admin
 from kcli.client.model import Reassignment, TopicPartition
 from kcli.command_line.progress import ProgressLine
-from kcli.commands.reassign_partitions.plan import snapshots
+from kcli.commands.reassign_partitions.placement import snapshots
 from kcli.errors import BrokerError, Failure
 from kcli.files import documents
 from kcli.printing import print_message

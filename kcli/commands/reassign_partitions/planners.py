@@ -12,8 +12,8 @@ from kcli.command_line import options
 from kcli.command_line.progress import ProgressLine
 from kcli.commands.reassign_partitions import disks
 from kcli.commands.reassign_partitions.end_maintenance import end_drains
-from kcli.commands.reassign_partitions.plan import equal_counts
-from kcli.commands.reassign_partitions.plan.balance_scope import BalanceScope
+from kcli.commands.reassign_partitions.placement import equal_counts
+from kcli.commands.reassign_partitions.placement.balance_scope import BalanceScope
 from kcli.commands.reassign_partitions.planning import Planner, PlanOptions, planner_options, show_and_execute
 from kcli.errors import UsageError
 from kcli.printing import print_message

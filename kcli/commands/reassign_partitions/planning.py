@@ -14,7 +14,7 @@ from kcli.command_line import dry_runs, options, suggestions
 from kcli.command_line.confirmation import Subject, prompt_yes_no
 from kcli.command_line.progress import ProgressLine
 from kcli.command_line.prompts import can_prompt
-from kcli.commands.reassign_partitions.plan import snapshots
+from kcli.commands.reassign_partitions.placement import snapshots
 from kcli.commands.reassign_partitions.plan_files import write_plan
 from kcli.commands.reassign_partitions.plan_input import PlanInput, moves_in_progress, query_cluster, read_snapshot
 from kcli.errors import Failure, UsageError
@@ -22,13 +22,13 @@ from kcli.presentation import Presentation
 from kcli.printing import print_result
 from kcli.reassignments import cordons, render
 from kcli.reassignments.model import Moves, ReplicaLayout
-from kcli.reassignments.planner import adoption, obstacles, render_preview, replica_placement
+from kcli.reassignments.planner import adoption, obstacles, render_effects, replica_placement
 from kcli.reassignments.planner.comparison import Comparison, compare
-from kcli.reassignments.planner.preview import copy_warnings, disk_limit_warnings, preview
-from kcli.reassignments.plans.directories import layout_after, order_moves
-from kcli.reassignments.plans.end_state import EndState, partitions_of, with_wrong_leader
-from kcli.reassignments.plans.partition_status import leaders_by_partition
+from kcli.reassignments.planner.effects import copy_warnings, disk_limit_warnings, estimate_effects
 from kcli.reassignments.rates import current_write_rates
+from kcli.reassignments.rules.directories import layout_after, order_moves
+from kcli.reassignments.rules.end_state import EndState, with_wrong_leader
+from kcli.reassignments.rules.partition_status import leaders_by_partition, partitions_of
 from kcli.reassignments.runs import journal, live_entry, policy, render_runs
 from kcli.reassignments.runs.apply_options import ApplyOptions, Task
 from kcli.reassignments.runs.applying import apply_plan
@@ -285,7 +285,7 @@ def _show_preview(
     """Print the effects of the moves, and return them as the data of --output json."""
     throttle = plan_options.apply_options.fixed_rate or None
     rates = None if admin is None or throttle is None else _rates_of_copies(admin, layout, moves)
-    effects = preview(
+    effects = estimate_effects(
         layout if rates is None else layout._replace(rates=rates),
         moves,
         throttle=throttle,
@@ -303,8 +303,8 @@ def _show_preview(
         *obstacles.brokers_in_maintenance(layout.policy, {*planner.demoted, *planner.promoted}, planner.cordons),
         *planner.explain(comparison),
     ]
-    plan_options.show(render_preview.preview_text(planner.title, effects, comparison, notes, throttle))
-    return {"action": planner.action, "preview": render_preview.preview_data(effects, comparison, notes)}
+    plan_options.show(render_effects.preview_text(planner.title, effects, comparison, notes, throttle))
+    return {"action": planner.action, "preview": render_effects.preview_data(effects, comparison, notes)}
 
 
 def _adopt(
@@ -408,7 +408,7 @@ def _next_step(plan_options: PlanOptions) -> str:
     """Return advice on how to carry out a plan that was only previewed."""
     if plan_options.plan_file is None:
         is_real = plan_options.snapshot is None and not plan_options.add_brokers
-        return f"\n{render_preview.DRY_RUN if is_real else render_preview.WHAT_IF}\n"
+        return f"\n{render_effects.DRY_RUN if is_real else render_effects.WHAT_IF}\n"
     if plan_options.snapshot is not None:
         command = " ".join(("kcli reassign apply", *plan_options.apply_options.limit_arguments))
         return f"Apply it to its cluster with '{command}'.\n"

@@ -9,11 +9,11 @@ from kcli.client.model.results import require_all
 from kcli.clock import monotonic_ms
 from kcli.errors import Failure
 from kcli.reassignments import queries
-from kcli.reassignments.plans.copies import Copy
-from kcli.reassignments.plans.partition_status import leaders_by_partition
+from kcli.reassignments.rules.copies import Copy
+from kcli.reassignments.rules.partition_status import leaders_by_partition
 from kcli.reassignments.runs import render_runs, throttles
+from kcli.reassignments.runs.decisions.progress import ProgressMeter, sizes_at
 from kcli.reassignments.runs.output import ProgressBar
-from kcli.reassignments.runs.plan.progress import ProgressMeter, sizes_at
 from kcli.reassignments.throttles import throttle_claims
 from kcli.text.units import count_of
 

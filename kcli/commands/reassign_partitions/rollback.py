@@ -13,10 +13,10 @@ from kcli.reassignments import render
 from kcli.reassignments.runs import journal
 from kcli.reassignments.runs.apply_options import ApplyOptions, Task
 from kcli.reassignments.runs.applying import apply_plan
+from kcli.reassignments.runs.decisions import entries
 from kcli.reassignments.runs.journal import JOURNAL
 from kcli.reassignments.runs.options import with_apply_options
 from kcli.reassignments.runs.output import with_kafka_errors
-from kcli.reassignments.runs.plan import entries
 from kcli.reassignments.runs.throttles import unthrottle_cluster, unthrottle_leftovers
 from kcli.report import Report
 

@@ -17,12 +17,12 @@ from kcli.presentation import Presentation
 from kcli.printing import print_message, print_result
 from kcli.reassignments import queries, render
 from kcli.reassignments.layout import build_layout
-from kcli.reassignments.plans.broker_health import brokers_text
-from kcli.reassignments.plans.end_state import partitions_of
+from kcli.reassignments.rules.broker_health import brokers_text
+from kcli.reassignments.rules.partition_status import partitions_of
 from kcli.reassignments.runs import journal, live_entry, policy, render_runs, throttles
+from kcli.reassignments.runs.decisions.next_batch import BROKER_TIMEOUT_MS
+from kcli.reassignments.runs.decisions.status import ClusterReading, State, Status, StatusMeter
 from kcli.reassignments.runs.output import ProgressBar
-from kcli.reassignments.runs.plan.next_batch import BROKER_TIMEOUT_MS
-from kcli.reassignments.runs.plan.status import ClusterReading, State, Status, StatusMeter
 from kcli.report import Report
 from kcli.text.tables import wrapped_text
 from kcli.text.units import count_of, format_size

@@ -11,14 +11,13 @@ from kcli.command_line import confirmation, dry_runs, options
 from kcli.errors import Failure, few_of
 from kcli.printing import print_message
 from kcli.reassignments import queries, render
-from kcli.reassignments.plans.end_state import partitions_of
-from kcli.reassignments.plans.partition_status import replicas_if_cancelled
+from kcli.reassignments.rules.partition_status import partitions_of, replicas_if_cancelled
 from kcli.reassignments.runs import live_entry, render_runs, stopping
+from kcli.reassignments.runs.decisions.cancellations import below_min_isr_if_cancelled
+from kcli.reassignments.runs.decisions.entries import previous_orders
 from kcli.reassignments.runs.journal import recent_entries
 from kcli.reassignments.runs.log_dir_moves import log_dir_moves_in_progress
 from kcli.reassignments.runs.output import with_kafka_errors
-from kcli.reassignments.runs.plan.cancellations import below_min_isr_if_cancelled
-from kcli.reassignments.runs.plan.entries import previous_orders
 from kcli.reassignments.runs.stop_requests import Stopped, StopRequests
 from kcli.reassignments.runs.throttles import ClearedThrottles, release_entries
 from kcli.report import Report

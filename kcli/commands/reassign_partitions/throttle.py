@@ -13,8 +13,8 @@ from kcli.printing import print_message
 from kcli.reassignments import render
 from kcli.reassignments.runs import journal, live_entry, throttles
 from kcli.reassignments.runs.apply_options import RATE_ADVICE
+from kcli.reassignments.runs.decisions.entries import unreleased_claims
 from kcli.reassignments.runs.log_dir_moves import log_dir_moves_in_progress
-from kcli.reassignments.runs.plan.entries import unreleased_claims
 from kcli.reassignments.throttles import throttle_claims
 from kcli.reassignments.throttles.throttle_claims import OtherThrottles, claim_values
 from kcli.reassignments.throttles.throttle_configs import (

@@ -20,7 +20,7 @@ from kcli.polling import Polling
 from kcli.presentation import Presentation
 from kcli.printing import print_result
 from kcli.reassignments import queries, render
-from kcli.reassignments.plans.partition_status import (
+from kcli.reassignments.rules.partition_status import (
     leaders_by_partition,
     log_dir_statuses,
     partition_statuses,

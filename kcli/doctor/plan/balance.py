@@ -9,7 +9,7 @@ from kcli.doctor.model import NOTE, WARNING, Fact, Finding, Snapshot
 from kcli.doctor.plan.layout import replica_layout
 from kcli.doctor.plan.naming import partition_names
 from kcli.reassignments.planner.balancing.skew import in_uneven_racks
-from kcli.reassignments.plans.directories import cordoned_brokers
+from kcli.reassignments.rules.directories import cordoned_brokers
 
 # The fraction of a broker's leaderships above which the controller rebalances (leader.imbalance.per.broker.percentage).
 MAX_IMBALANCE = 0.10

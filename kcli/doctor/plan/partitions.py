@@ -7,7 +7,7 @@ from typing import NamedTuple
 from kcli.client.model import Partition, TopicDescription, TopicPartition
 from kcli.doctor.model import CRITICAL, NOTE, WARNING, Fact, Finding, Name, Snapshot
 from kcli.doctor.plan.naming import alter_topic, names, partition_names, topic_regex
-from kcli.reassignments.plans.directories import cordoned_brokers
+from kcli.reassignments.rules.directories import cordoned_brokers
 from kcli.topics.plan import selection as plan
 from kcli_protocol.api_keys import ApiKey
 

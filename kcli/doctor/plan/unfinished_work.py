@@ -8,8 +8,8 @@ from kcli.client.model.moves import LeftoverThrottles
 from kcli.client.model.transactions import BlockingTransaction
 from kcli.doctor.model import CRITICAL, NOTE, WARNING, Duration, Fact, Finding, Name, Snapshot
 from kcli.doctor.plan.naming import names, partition_names
-from kcli.reassignments.plans.controller_rules import awaited_replicas
-from kcli.reassignments.plans.partition_status import replicas_if_cancelled
+from kcli.reassignments.rules.controller_rules import awaited_replicas
+from kcli.reassignments.rules.partition_status import replicas_if_cancelled
 from kcli.reassignments.throttles import throttle_claims
 from kcli.reassignments.throttles.throttle_configs import throttle_configs
 from kcli.topics.plan.transactions import MINUTE_MS

@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterable, Mapping
 from kcli.client.model import Partition, Reassignment, TopicPartition
 from kcli.client.model.moves import LogDirectory
 from kcli.reassignments.model import Moves, ReplicaLayout
-from kcli.reassignments.plans.directories import layout_after, order_moves
-from kcli.reassignments.plans.partition_status import LogDirs, replicas_if_cancelled
+from kcli.reassignments.rules.directories import layout_after, order_moves
+from kcli.reassignments.rules.partition_status import LogDirs, replicas_if_cancelled
 
 
 def before_moves(

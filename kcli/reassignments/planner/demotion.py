@@ -9,7 +9,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.moves import RecordedReassignment
 from kcli.errors import Failure, few_of
 from kcli.reassignments.model import Moves, ReplicaLayout, Replicas
-from kcli.reassignments.plans.controller_rules import controller_of, find_obstacle
+from kcli.reassignments.rules.controller_rules import controller_of, find_obstacle
 
 # A share is rounded to whole partitions. The margin covers the errors of summing fractions.
 _HALF = 0.499

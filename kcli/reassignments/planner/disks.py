@@ -10,7 +10,7 @@ from kcli.errors import Failure
 from kcli.reassignments.model import Policy
 from kcli.reassignments.planner.balancing.assignment import NEGLIGIBLE_BYTES
 from kcli.reassignments.planner.balancing.noise import SIZE_NOISE
-from kcli.reassignments.plans.disk_order import disk_spaces
+from kcli.reassignments.rules.disk_order import disk_spaces
 from kcli.text.units import format_size
 
 DEFAULT_POLICY = Policy()

@@ -12,8 +12,8 @@ from kcli.reassignments.planner.balancing.assignment import NEGLIGIBLE_BYTES
 from kcli.reassignments.planner.balancing.expansion import NEW_BROKER
 from kcli.reassignments.planner.balancing.skew import Overload, UnevenLeaders
 from kcli.reassignments.planner.comparison import Balance, Comparison
-from kcli.reassignments.plans.broker_health import brokers_text, problem_sentences
-from kcli.reassignments.plans.controller_rules import controller_of, find_obstacle
+from kcli.reassignments.rules.broker_health import brokers_text, problem_sentences
+from kcli.reassignments.rules.controller_rules import controller_of, find_obstacle
 from kcli.text.units import format_size
 
 MAX_NAMED = 3

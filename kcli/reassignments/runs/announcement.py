@@ -7,14 +7,13 @@ from kcli.errors import ConfigurationError
 from kcli.printing import print_message
 from kcli.reassignments import cordons, render
 from kcli.reassignments.model import MAX_DISK
-from kcli.reassignments.plans.copies import throttle_warnings
+from kcli.reassignments.rules.copies import throttle_warnings
 from kcli.reassignments.runs import render_runs, throttles
-from kcli.reassignments.runs.plan import first_look, reconcile
-from kcli.reassignments.runs.plan.cancellations import below_min_isr_if_cancelled
-from kcli.reassignments.runs.plan.next_batch import NEVER
-from kcli.reassignments.runs.plan.plan_preview import PlanLimits, PlanPreview, preview_plan
+from kcli.reassignments.runs.decisions import first_look, reconcile
+from kcli.reassignments.runs.decisions.cancellations import below_min_isr_if_cancelled
+from kcli.reassignments.runs.decisions.next_batch import NEVER
+from kcli.reassignments.runs.decisions.preview import PlanLimits, PlanPreview, preview_plan
 from kcli.reassignments.runs.preparation import PreparedRun
-from kcli.reassignments.runs.previews import with_write_rates
 from kcli.reassignments.throttles import throttle_claims
 from kcli.report import Report
 from kcli.text.tables import is_on_terminal
@@ -114,5 +113,7 @@ def _preview(admin: Admin, run: PreparedRun) -> PlanPreview:
         preview = preview._replace(risks=[*preview.risks, render_runs.below_min_isr(endangered)])
     # A throttled run has measured the produce rates already.
     return (
-        with_write_rates(admin, preview) if throttle.rate is None else preview.with_write_rates(run.state.write_rates)
+        throttles.with_write_rates(admin, preview)
+        if throttle.rate is None
+        else preview.with_write_rates(run.state.write_rates)
     )

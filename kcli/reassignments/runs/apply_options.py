@@ -8,8 +8,8 @@ from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import NO_CORDONS, Cordons, RecordedReassignment, RunLimits
 from kcli.errors import Failure
 from kcli.reassignments.model import MAX_DISK
+from kcli.reassignments.runs.decisions.next_batch import Pace
 from kcli.reassignments.runs.journal import AUTO
-from kcli.reassignments.runs.plan.next_batch import Pace
 from kcli.text.quantities import parse_rate
 
 NO_THROTTLE = "none"

@@ -7,12 +7,12 @@ from kcli.client.model import Topic, TopicPartition
 from kcli.command_line import suggestions
 from kcli.printing import print_message
 from kcli.reassignments import queries
-from kcli.reassignments.plans.copies import Copy, busiest_writes, enough_throttle, throttle_warnings
+from kcli.reassignments.rules.copies import Copy, busiest_writes, enough_throttle, throttle_warnings
 from kcli.reassignments.runs import render_runs
+from kcli.reassignments.runs.decisions.observation import Observation
+from kcli.reassignments.runs.decisions.progress import WINDOW_MS, ProgressMeter, sizes_at
+from kcli.reassignments.runs.decisions.run_state import Decision, RunState
 from kcli.reassignments.runs.output import ProgressBar
-from kcli.reassignments.runs.plan.observation import Observation
-from kcli.reassignments.runs.plan.progress import WINDOW_MS, ProgressMeter, sizes_at
-from kcli.reassignments.runs.plan.run_state import Decision, RunState
 from kcli.reassignments.throttles.auto_throttle import (
     STEP_MS,
     ReplicaSizes,

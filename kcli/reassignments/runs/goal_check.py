@@ -7,12 +7,13 @@ from kcli.client.model import Partition, TopicPartition
 from kcli.client.model.moves import ALL_LOG_DIRS
 from kcli.errors import BrokerError, few_of
 from kcli.printing import print_message
-from kcli.reassignments.plans import end_state
-from kcli.reassignments.plans.end_state import EndState
+from kcli.reassignments.rules import end_state
+from kcli.reassignments.rules.end_state import EndState
+from kcli.reassignments.rules.partition_status import partitions_of
 from kcli.reassignments.runs import render_runs
+from kcli.reassignments.runs.decisions.run_state import Decision, Goal
+from kcli.reassignments.runs.decisions.waits import Wait, Waits
 from kcli.reassignments.runs.observer import Observer
-from kcli.reassignments.runs.plan.run_state import Decision, Goal
-from kcli.reassignments.runs.plan.waits import Wait, Waits
 from kcli_protocol.errors import ErrorCode
 
 # How long a broker may still show a replica or a leader that the controller has changed.
@@ -57,7 +58,7 @@ class GoalCheck:
         purpose = self._purpose._replace(leaders=self._purpose.leaders - reported)
         log_dirs = self._observer.log_dirs({*purpose.drained, *purpose.demoted})
         topics = None if log_dirs else sorted({partition.topic for partition in purpose.leaders})
-        partitions = end_state.partitions_of(self._observer.describe_topics(topics) if topics != [] else ())
+        partitions = partitions_of(self._observer.describe_topics(topics) if topics != [] else ())
         waits = Waits(self._waiting_since_ms, now_ms)
         self.failures = []
         self.leaders = {}

@@ -21,8 +21,8 @@ from kcli.client.model.moves import (
 )
 from kcli.errors import Failure
 from kcli.reassignments import render
-from kcli.reassignments.plans.documents import cordons_document, parse_cordons, parse_targets
-from kcli.reassignments.runs.plan.entries import resumed_entry
+from kcli.reassignments.rules.documents import cordons_document, parse_cordons, parse_targets
+from kcli.reassignments.runs.decisions.entries import resumed_entry
 from kcli.reassignments.throttles.throttle_claims import Claims
 
 AUTO = "auto"

@@ -10,7 +10,7 @@ from kcli.client.model.results import successes
 from kcli.errors import BrokerError, Failure
 from kcli.polling import Polling
 from kcli.reassignments import cordons, queries, render
-from kcli.reassignments.plans.partition_status import future_replica_sizes, log_dir_statuses
+from kcli.reassignments.rules.partition_status import future_replica_sizes, log_dir_statuses
 from kcli.reassignments.runs.output import PlainFailure
 from kcli_protocol.errors import ErrorCode
 

@@ -12,15 +12,18 @@ from kcli.client.model.results import require_all, successes
 from kcli.errors import BrokerError, Unreachable
 from kcli.reassignments import queries
 from kcli.reassignments.layout import query_release, unregistered_brokers
-from kcli.reassignments.plans.broker_health import after_catching_up
-from kcli.reassignments.plans.controller_rules import Controller
-from kcli.reassignments.plans.directories import cordoned_brokers
-from kcli.reassignments.plans.disk_order import replica_places
-from kcli.reassignments.plans.end_state import partitions_of
-from kcli.reassignments.plans.partition_status import LogDirs, future_replica_sizes, replicas_if_cancelled
+from kcli.reassignments.rules.broker_health import after_catching_up
+from kcli.reassignments.rules.controller_rules import Controller
+from kcli.reassignments.rules.directories import cordoned_brokers
+from kcli.reassignments.rules.disk_order import replica_places
+from kcli.reassignments.rules.partition_status import (
+    LogDirs,
+    future_replica_sizes,
+    partitions_of,
+    replicas_if_cancelled,
+)
 from kcli.reassignments.runs import throttles
-from kcli.reassignments.runs.plan.copies_in_flight import partition_sizes
-from kcli.reassignments.runs.plan.observation import Observation
+from kcli.reassignments.runs.decisions.observation import Observation, partition_sizes
 
 # On average, a round spends one page of DescribeTopicPartitions on surveying the rest of the cluster.
 SURVEYED_PARTITIONS_PER_ROUND = 2_000

@@ -14,9 +14,9 @@ from kcli.files import documents
 from kcli.reassignments.model import PlacementRule, Policy, ReplicaLayout
 from kcli.reassignments.planner.replica_placement import with_rules
 from kcli.reassignments.runs.apply_options import parse_throttle
+from kcli.reassignments.runs.decisions import maintenance
+from kcli.reassignments.runs.decisions.maintenance import EntriesByBroker
 from kcli.reassignments.runs.journal import JOURNAL, readable_ids, record_end
-from kcli.reassignments.runs.plan import maintenance
-from kcli.reassignments.runs.plan.maintenance import EntriesByBroker
 
 
 class RulesFile(NamedTuple):

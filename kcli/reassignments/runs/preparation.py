@@ -8,18 +8,17 @@ from kcli.client.model import Cluster, TopicPartition
 from kcli.client.model.moves import ReassignmentPlan, RecordedReassignment
 from kcli.clock import monotonic_ms
 from kcli.reassignments import queries
-from kcli.reassignments.plans import checks
-from kcli.reassignments.plans.copies import Copy
-from kcli.reassignments.plans.end_state import EndState
+from kcli.reassignments.rules import checks
+from kcli.reassignments.rules.copies import Copy
+from kcli.reassignments.rules.end_state import EndState
 from kcli.reassignments.runs import journal
 from kcli.reassignments.runs.apply_options import ApplyOptions, Task
+from kcli.reassignments.runs.decisions import entries, first_look, reconcile
+from kcli.reassignments.runs.decisions.observation import Observation, partition_sizes
+from kcli.reassignments.runs.decisions.run_state import ClusterHealth, Decision, Goal, RunState
+from kcli.reassignments.runs.decisions.stages import is_moving_to
 from kcli.reassignments.runs.journal import AUTO
 from kcli.reassignments.runs.observer import Observer
-from kcli.reassignments.runs.plan import entries, first_look, reconcile
-from kcli.reassignments.runs.plan.copies_in_flight import partition_sizes
-from kcli.reassignments.runs.plan.observation import Observation
-from kcli.reassignments.runs.plan.run_state import ClusterHealth, Decision, Goal, RunState
-from kcli.reassignments.runs.plan.stages import is_moving_to
 from kcli.reassignments.throttles import throttle_claims
 from kcli.reassignments.throttles.auto_throttle import AutoThrottle
 from kcli.reassignments.throttles.throttle_claims import Throttle

@@ -6,8 +6,8 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.moves import PlanProgress
 from kcli.errors import few_of
 from kcli.reassignments.model import ReplicaMove
-from kcli.reassignments.planner.render_preview import amount_to_copy
-from kcli.reassignments.runs.plan.waits import Wait
+from kcli.reassignments.render import amount_to_copy
+from kcli.reassignments.runs.decisions.waits import Wait
 from kcli.text.tables import is_on_terminal, table_lines
 from kcli.text.units import count_of, format_bar, format_duration, format_size
 from kcli.topics.plan.internal_topics import is_internal

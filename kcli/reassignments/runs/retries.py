@@ -8,7 +8,7 @@ from typing import NamedTuple
 from kcli.client.admin import Admin
 from kcli.client.model import Reassignment, TopicPartition
 from kcli.errors import Failure
-from kcli.reassignments.plans.end_state import partitions_of
+from kcli.reassignments.rules.partition_status import partitions_of
 from kcli.reassignments.runs import journal, throttles
 from kcli.reassignments.runs.preparation import PreparedRun
 from kcli.reassignments.runs.throttles import ClearedThrottles

@@ -1,4 +1,4 @@
-"""The loop that reconciles a cluster with a goal: observe, decide (plan/reconcile.py), send the requests.
+"""The loop that reconciles a cluster with a goal: observe, decide (decisions/reconcile.py), send the requests.
 
 A first run, a resumed run, a rollback and `stop` differ only in their goal. Each round reads the journal entry, and
 the claims of throttles are in that entry before the throttles change, so a run can be killed at any moment.
@@ -18,16 +18,16 @@ from kcli.printing import print_message
 from kcli.reassignments import cordons, queries
 from kcli.reassignments.runs import render_runs, throttles
 from kcli.reassignments.runs.copy_watch import CopyWatch
+from kcli.reassignments.runs.decisions import reconcile
+from kcli.reassignments.runs.decisions.next_batch import NEVER, Pace
+from kcli.reassignments.runs.decisions.observation import Observation
+from kcli.reassignments.runs.decisions.run_state import Decision, Goal, RunState, Start, Submission
+from kcli.reassignments.runs.decisions.waits import Wait
 from kcli.reassignments.runs.goal_check import GoalCheck
 from kcli.reassignments.runs.journal import AUTO
 from kcli.reassignments.runs.live_entry import LiveEntry
 from kcli.reassignments.runs.log_dir_moves import cancel_log_dir_moves
 from kcli.reassignments.runs.observer import Observer
-from kcli.reassignments.runs.plan import reconcile
-from kcli.reassignments.runs.plan.next_batch import NEVER, Pace
-from kcli.reassignments.runs.plan.observation import Observation
-from kcli.reassignments.runs.plan.run_state import Decision, Goal, RunState, Start, Submission
-from kcli.reassignments.runs.plan.waits import Wait
 from kcli.reassignments.runs.stop_requests import StoppedByCommand, StopRequests
 from kcli.reassignments.throttles import throttle_claims
 from kcli.reassignments.throttles.auto_throttle import AutoThrottle

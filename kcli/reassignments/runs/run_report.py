@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from kcli.client.model import TopicPartition
 from kcli.reassignments import render
 from kcli.reassignments.runs import render_runs
-from kcli.reassignments.runs.plan.stages import TOPIC_DELETED
+from kcli.reassignments.runs.decisions.stages import TOPIC_DELETED
 from kcli.reassignments.runs.preparation import PreparedRun
 from kcli.reassignments.runs.run import Run
 from kcli.report import Report

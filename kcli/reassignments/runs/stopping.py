@@ -6,13 +6,13 @@ from typing import NamedTuple
 from kcli.client.admin import Admin
 from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import ANY, RecordedReassignment, ReplicaKey, TargetReplicas
-from kcli.reassignments.plans.partition_status import replicas_if_cancelled
+from kcli.reassignments.rules.partition_status import replicas_if_cancelled
 from kcli.reassignments.runs import journal, live_entry, throttles
+from kcli.reassignments.runs.decisions import entries
+from kcli.reassignments.runs.decisions.run_state import Decision, Goal, RunState
 from kcli.reassignments.runs.journal import JOURNAL
 from kcli.reassignments.runs.log_dir_moves import log_dir_moves_in_progress
 from kcli.reassignments.runs.observer import Observer
-from kcli.reassignments.runs.plan import entries
-from kcli.reassignments.runs.plan.run_state import Decision, Goal, RunState
 from kcli.reassignments.runs.run import Run
 from kcli.reassignments.throttles import throttle_claims
 from kcli.reassignments.throttles.throttle_claims import Throttle

@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from kcli import guard
 from kcli.brokers.offered import NOT_OFFERED, is_not_offered
@@ -13,10 +13,11 @@ from kcli.command_line import dry_runs, suggestions
 from kcli.errors import BrokerError, Failure, Unreachable, few_lines
 from kcli.printing import print_message
 from kcli.reassignments import render
-from kcli.reassignments.plans.copies import Copy, joint_throttle_warnings
-from kcli.reassignments.plans.partition_status import leaders_by_partition
 from kcli.reassignments.queries import QUERY_TIMEOUT_MS, is_transient
 from kcli.reassignments.rates import current_write_rates
+from kcli.reassignments.rules.copies import Copy, joint_throttle_warnings
+from kcli.reassignments.rules.partition_status import leaders_by_partition
+from kcli.reassignments.rules.rates import MIN_SAMPLED_BYTES
 from kcli.reassignments.runs import journal, live_entry
 from kcli.reassignments.runs.log_dir_moves import log_dir_moves_in_progress
 from kcli.reassignments.throttles import throttle_claims, throttle_configs
@@ -24,6 +25,9 @@ from kcli.reassignments.throttles.throttle_claims import NO_CLAIMS, Claims, Conf
 from kcli.reassignments.throttles.throttle_configs import Routes, ThrottleConfigs
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
+
+if TYPE_CHECKING:
+    from kcli.reassignments.runs.decisions.preview import PlanPreview
 
 NOWHERE = LeftoverThrottles((), ())
 
@@ -116,6 +120,16 @@ def set_throttles(admin: Admin, values: Mapping[ConfigKey, str], alive: Collecti
     for rejection in rejections.values():
         raise rejection if is_transient(rejection) else rejected_throttle(admin, rejection)
     return frozenset(brokers & {*alive})
+
+
+def with_write_rates(admin: Admin, preview: "PlanPreview") -> "PlanPreview":
+    """Measure the produce traffic that the throttle has to exceed."""
+    leaders = {copy.topic_partition: copy.leader for copy in preview.throttled if copy.size >= MIN_SAMPLED_BYTES}
+    try:
+        return preview.with_write_rates(current_write_rates(admin, leaders)) if leaders else preview
+    except Failure as failure:
+        risk = f"the throttle could not be compared with the produce rates: {failure.message}"
+        return preview._replace(risks=[*preview.risks, risk])
 
 
 def warn_of_write_rates(admin: Admin, routes: Routes, bytes_per_s: int) -> None:

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from kcli.client.model import Topic
 from kcli.client.model.moves import ReplicaKey
-from kcli.reassignments.plans.copies import MAX_WRITE_SHARE, Copy, Link
+from kcli.reassignments.rules.copies import MAX_WRITE_SHARE, Copy, Link
 
 STEP_MS = 5_000
 # The bytes per second that are left for copying on top of the writes: at the start, and as a minimum.

@@ -10,8 +10,8 @@ from random import Random
 from kcli.client.model import TopicPartition
 from kcli.errors import BrokerError, Failure, Unreachable
 from kcli.reassignments.runs.apply_options import ApplyOptions
+from kcli.reassignments.runs.decisions.next_batch import NEVER, UNDER_REPLICATED
 from kcli.reassignments.runs.observer import ROUNDS_PER_FULL_LISTING, SURVEYED_PARTITIONS_PER_ROUND
-from kcli.reassignments.runs.plan.next_batch import NEVER, UNDER_REPLICATED
 from kcli.reassignments.runs.stopping import Stop
 from kcli_protocol.errors import ErrorCode
 from tests.campaigns.reassignments.admin import ModelAdmin

@@ -512,7 +512,7 @@ PLANNING = (
     ),
     GuardBug(
         name="a-plan-may-keep-a-cordoned-broker",
-        file="kcli/reassignments/plans/controller_rules.py",
+        file="kcli/reassignments/rules/controller_rules.py",
         old="if broker in controller.cordoned and",
         new="if broker in controller.cordoned and broker not in replicas and",
         harm="the controller rejects half of a drain",
@@ -535,7 +535,7 @@ RUN_TESTS = "tests/campaigns/reassignments/test_runs.py"
 MOVING = (
     GuardBug(
         name="an-unsafe-plan-is-started",
-        file="kcli/reassignments/runs/plan/first_look.py",
+        file="kcli/reassignments/runs/decisions/first_look.py",
         old="order.check(goal.max_disk)",
         new="pass",
         harm="a plan stops halfway, for lack of room",
@@ -543,7 +543,7 @@ MOVING = (
     ),
     GuardBug(
         name="every-move-may-begin",
-        file="kcli/reassignments/plans/disk_order.py",
+        file="kcli/reassignments/rules/disk_order.py",
         old="        if _fits(use, room):\n            startable",
         new="        if True:\n            startable",
         harm="a copy fills a disk before its room is free",
@@ -551,7 +551,7 @@ MOVING = (
     ),
     GuardBug(
         name="copies-in-flight-take-no-room",
-        file="kcli/reassignments/runs/plan/copies_in_flight.py",
+        file="kcli/reassignments/runs/decisions/observation.py",
         old="space.used + sum(lacking.get(directory, {}).values())",
         new="space.used",
         harm="two operators fill one disk together",
@@ -559,7 +559,7 @@ MOVING = (
     ),
     GuardBug(
         name="a-copy-is-never-cancelled-for-room",
-        file="kcli/reassignments/runs/plan/copies_in_flight.py",
+        file="kcli/reassignments/runs/decisions/observation.py",
         old="if excess > 0 and",
         new="if False and",
         harm="a copy and producers fill a disk together",
@@ -615,7 +615,7 @@ MOVING = (
     ),
     GuardBug(
         name="a-replaced-topic-is-moved",
-        file="kcli/reassignments/runs/plan/stages.py",
+        file="kcli/reassignments/runs/decisions/stages.py",
         old="        return TOPIC_REPLACED",
         new="        return None",
         harm="a rollback changes the replicas of a new topic with the old name",
@@ -623,7 +623,7 @@ MOVING = (
     ),
     GuardBug(
         name="a-rollback-does-not-cancel",
-        file="kcli/reassignments/runs/plan/stages.py",
+        file="kcli/reassignments/runs/decisions/stages.py",
         old="return Status(Stage.TURNING)",
         new="return Status(Stage.PENDING)",
         harm="a rollback waits for ever for the replica that was being added",
@@ -631,7 +631,7 @@ MOVING = (
     ),
     GuardBug(
         name="moves-of-others-are-overwritten",
-        file="kcli/reassignments/runs/plan/stages.py",
+        file="kcli/reassignments/runs/decisions/stages.py",
         old="if replicas not in (target.replicas, origin) and not may_be_reordered:",
         new="if False:",
         harm="a run takes back what somebody else has changed",
@@ -639,7 +639,7 @@ MOVING = (
     ),
     GuardBug(
         name="a-cancellation-ignores-min-insync-replicas",
-        file="kcli/reassignments/runs/plan/cancellations.py",
+        file="kcli/reassignments/runs/decisions/cancellations.py",
         old="            if _keeps_min_isr(partition, view):",
         new="            if True:",
         harm="a run stops the writes to a partition",

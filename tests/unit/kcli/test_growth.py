@@ -13,14 +13,14 @@ import pytest
 from kcli.client.model import Broker, Partition, Topic, TopicPartition
 from kcli.client.model.moves import ANY, TargetReplicas
 from kcli.commands.leader_election import plan as elections
-from kcli.commands.reassign_partitions.plan import assignment, equal_counts
+from kcli.commands.reassign_partitions.placement import assignment, equal_counts
 from kcli.commands.reassign_partitions.plan_files import read_plan
 from kcli.errors import Failure
 from kcli.reassignments.model import PlacementRule, ReplicaLayout
 from kcli.reassignments.planner import replica_placement
-from kcli.reassignments.planner.preview import preview
-from kcli.reassignments.plans.documents import reject_duplicates
-from kcli.reassignments.plans.partition_status import current_targets
+from kcli.reassignments.planner.effects import estimate_effects
+from kcli.reassignments.rules.documents import reject_duplicates
+from kcli.reassignments.rules.partition_status import current_targets
 from kcli.reassignments.throttles import throttle_configs
 
 BROKERS = range(1, 9)
@@ -64,7 +64,7 @@ def steps(work: Callable[[], object]) -> int:
 
 
 def previewed(layout: ReplicaLayout) -> object:
-    return preview(
+    return estimate_effects(
         layout, {partition: replicas[:2] for partition, replicas in layout.partitions.items()}, min_isr={"t1": 2}
     )
 

@@ -34,9 +34,9 @@ from kcli.reassignments.planner.balancing.noise import Standing, standing, worth
 from kcli.reassignments.planner.balancing.numbered import NumberedLayout
 from kcli.reassignments.planner.balancing.replicas import ReplicaAssignment
 from kcli.reassignments.planner.balancing.search import Search, is_improvement
-from kcli.reassignments.plans.broker_health import lagging_replicas
-from kcli.reassignments.plans.controller_rules import controller_of, find_obstacle
-from kcli.reassignments.plans.directories import layout_after, order_moves
+from kcli.reassignments.rules.broker_health import lagging_replicas
+from kcli.reassignments.rules.controller_rules import controller_of, find_obstacle
+from kcli.reassignments.rules.directories import layout_after, order_moves
 
 # The most times that replicas are spread further, when their brokers cannot lead equal shares of their topics.
 _MAX_SPREADS_FOR_LEADERS = 4

@@ -10,7 +10,7 @@ from kcli.reassignments.planner.balancing.assignment import Assignment, Problem
 from kcli.reassignments.planner.balancing.goals import MIXED_DISKS_REPLICA_LIMITS, REPLICA_LIMITS
 from kcli.reassignments.planner.balancing.numbered import NumberedLayout
 from kcli.reassignments.planner.balancing.room import Room
-from kcli.reassignments.plans.broker_health import problem_sentences
+from kcli.reassignments.rules.broker_health import problem_sentences
 from kcli.text.units import format_size
 
 

@@ -4,8 +4,8 @@ import math
 
 from kcli.client.model.moves import ReplicaKey
 from kcli.reassignments.planner.balancing.numbered import NumberedLayout
-from kcli.reassignments.plans.directories import planned_log_dirs
-from kcli.reassignments.plans.disk_order import disk_spaces, open_paths, replica_places
+from kcli.reassignments.rules.directories import planned_log_dirs
+from kcli.reassignments.rules.disk_order import disk_spaces, open_paths, replica_places
 
 
 class Room:

@@ -9,7 +9,7 @@ import math
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 
-from kcli.reassignments.plans.racks import even_counts
+from kcli.reassignments.rules.racks import even_counts
 
 _BISECTION_STEPS = 60
 # After this many steps, the shares of overlapping groups of brokers change by less than a thousandth.

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from kcli.client.model import Broker, Partition, Topic
 from kcli.client.model.moves import TargetReplicas
-from kcli.commands.reassign_partitions.plan import assignment
+from kcli.commands.reassign_partitions.placement import assignment
 from kcli.errors import Failure
 
 MASK = (1 << 48) - 1

@@ -7,7 +7,7 @@ import pytest
 
 from kcli.client.model import Broker, TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
-from kcli.commands.reassign_partitions.plan import snapshots
+from kcli.commands.reassign_partitions.placement import snapshots
 from kcli.commands.reassign_partitions.plan_input import read_snapshot
 from kcli.errors import ConfigurationError
 from kcli.files import documents

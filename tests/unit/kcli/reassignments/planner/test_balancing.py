@@ -11,7 +11,7 @@ from kcli.reassignments.model import Disk, Placement, ReplicaLayout, TopicRule
 from kcli.reassignments.planner.balancing import balance, copied_bytes, place
 from kcli.reassignments.planner.balancing.shares import fair_shares
 from kcli.reassignments.planner.balancing.skew import Overload, measure_skew
-from kcli.reassignments.plans.controller_rules import controller_of, find_obstacle
+from kcli.reassignments.rules.controller_rules import controller_of, find_obstacle
 from tests.support.sample_data.uneven_clusters import (
     GOAL,
     MIXED_DISKS_GOAL,

@@ -8,14 +8,14 @@ import pytest
 
 from kcli.client.model import Broker, TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
-from kcli.commands.reassign_partitions.plan import equal_counts
+from kcli.commands.reassign_partitions.placement import equal_counts
 from kcli.errors import Failure
 from kcli.reassignments.model import Disk, PlacementRule, Release, ReplicaLayout
 from kcli.reassignments.planner.balancing import balance, copied_bytes
 from kcli.reassignments.planner.balancing.skew import measure_skew
 from kcli.reassignments.planner.replica_placement import apply_rules, drain, set_replication_factor, with_rules
-from kcli.reassignments.plans.controller_rules import controller_of, find_obstacle
-from kcli.reassignments.plans.directories import broker_disks, order_moves
+from kcli.reassignments.rules.controller_rules import controller_of, find_obstacle
+from kcli.reassignments.rules.directories import broker_disks, order_moves
 from tests.support.sample_data.replica_layouts import text
 from tests.support.thorough import seeds
 

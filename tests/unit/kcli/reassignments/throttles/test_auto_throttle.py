@@ -3,7 +3,7 @@
 import pytest
 
 from kcli.client.model import Partition, Topic, TopicPartition
-from kcli.reassignments.plans.copies import Copy
+from kcli.reassignments.rules.copies import Copy
 from kcli.reassignments.throttles.auto_throttle import (
     AutoThrottle,
     ReplicaSizes,

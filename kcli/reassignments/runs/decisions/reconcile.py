@@ -1,0 +1,216 @@
+"""One round of a run: compare the cluster with the goal, and decide what to request.
+
+What a run owns follows from the cluster and from its goal: it owns every move to a target of the plan, whichever
+process has requested it. A round has four steps, each in a module: `stages`, `cancellations`, `starts` and
+`throttle_claims`.
+
+A request without a response has no effect on the state, apart from a submission, which counts as sent. So the next
+round decides again, from what the cluster shows then.
+"""
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+
+from kcli.client.model import TopicPartition
+from kcli.client.model.moves import TargetReplicas
+from kcli.reassignments.rules import disk_order
+from kcli.reassignments.rules.copies import Copy
+from kcli.reassignments.runs.decisions.cancellations import decide_cancellations
+from kcli.reassignments.runs.decisions.next_batch import NEVER, UNDER_REPLICATED
+from kcli.reassignments.runs.decisions.observation import Observation, partition_sizes
+from kcli.reassignments.runs.decisions.round_view import RoundView
+from kcli.reassignments.runs.decisions.run_state import Actions, Decision, Goal, RunState, Submission
+from kcli.reassignments.runs.decisions.stages import (
+    MOVE_VANISHED,
+    ONLY_ORDER_LEFT,
+    Stage,
+    Status,
+    current_target,
+    is_moving_to,
+    status_of,
+)
+from kcli.reassignments.runs.decisions.starts import Starts, decide_starts, wait_for_recovery
+from kcli.reassignments.runs.decisions.waits import Waits
+from kcli.reassignments.throttles import throttle_claims
+from kcli.reassignments.throttles.throttle_claims import ConfigChanges, Throttle, ThrottleUse
+from kcli.reassignments.throttles.throttle_configs import ReplicationRoute
+
+Stages = Mapping[Stage, list[TargetReplicas]]
+
+
+def decide(goal: Goal, state: RunState, cluster: Observation, now_ms: int) -> Decision:
+    """Decide the next reassignment actions: which moves to start or cancel, throttles, and leader elections.
+
+    `now_ms` comes from a monotonic clock.
+    """
+    view = RoundView(goal, _after_observation(state, goal, cluster), cluster, now_ms)
+    targets = [current_target(target, view) for target in state.targets]
+    statuses = {target.topic_partition: status_of(target, view) for target in targets}
+    stages: Stages = {stage: [] for stage in Stage}
+    for target in targets:
+        if statuses[target.topic_partition].contradiction is None:
+            stages[statuses[target.topic_partition].stage].append(target)
+    state = _after_stages(view, statuses, stages)
+
+    waits = Waits(state.waiting_since_ms, now_ms)
+    cancellations = decide_cancellations(stages[Stage.MOVING], stages[Stage.TURNING], view, waits)
+    moving = tuple(
+        view.copy(target) for target in stages[Stage.MOVING] if target.topic_partition not in cancellations.failed
+    )
+    # Moves that are being cancelled still take disk space, and cause load.
+    if state.is_stopping or state.vanished or stages[Stage.TURNING]:
+        starts = Starts()
+    elif state.health.confirmed:
+        starts = wait_for_recovery(stages[Stage.PENDING], view, waits)
+    else:
+        is_settled = not (state.contradictions or cancellations.pending.keys() - state.failed.keys())
+        starts = decide_starts(stages[Stage.PENDING], moving, view, waits, is_settled=is_settled)
+    failed = {**state.failed, **cancellations.failed, **starts.failed}
+    left_running = [
+        view.copy(target) for target in targets if target.topic_partition in failed and _is_own_move(target, view)
+    ]
+    throttle, config_changes = _throttle((*moving, *left_running), starts, view)
+    elections = () if state.is_stopping else _elections(stages[Stage.DONE], view)
+
+    actions = Actions(
+        cancel=cancellations.partitions,
+        cancel_relocations=cancellations.relocations,
+        config_changes=config_changes,
+        start=starts.moves,
+        elect=elections[: goal.pace.batch_size],
+    )
+    waiting = [
+        target for target in (*stages[Stage.TURNING], *stages[Stage.PENDING]) if target.topic_partition not in failed
+    ]
+    is_busy = moving or actions.cancel or actions.cancel_relocations or len(elections) > len(actions.elect)
+    has_more = (waiting or state.contradictions) and not state.is_stopping
+    state = state._replace(
+        targets=_reordered(state.targets, starts.new_order),
+        throttle=throttle,
+        failed=failed,
+        waiting_since_ms=waits.since_ms,
+        cancelling=cancellations.pending,
+        overflowed=state.overflowed.union(cancellations.overflows.keys() & cancellations.pending.keys()),
+        given_up={**state.given_up, **waits.expired},
+    )
+    return Decision(
+        state,
+        actions,
+        done=tuple(target.topic_partition for target in stages[Stage.DONE]),
+        moving=moving,
+        left_running=tuple(copy.topic_partition for copy in left_running),
+        waiting=tuple(map(view.copy, waiting)),
+        skipped={target.topic_partition: statuses[target.topic_partition].reason for target in stages[Stage.SKIPPED]},
+        waits=dict(waits.reportable),
+        overflows=cancellations.overflows,
+        is_finished=not (is_busy or has_more),
+    )
+
+
+def _after_observation(state: RunState, goal: Goal, cluster: Observation) -> RunState:
+    """Return the state updated with the observed sizes and health, without the cancellations that have taken effect."""
+    health = state.health
+    if cluster.under_replicated is not None and not state.is_stopping:
+        health = health.after_survey(cluster.under_replicated)
+    if goal.pace.abort_on == NEVER:
+        health = health._replace(confirmed=frozenset())
+    relocating = {replica.topic_partition for replica in disk_order.replica_places(cluster.log_dirs, future=True)}
+    cancelled = state.cancelling.keys() - cluster.moves.keys() - relocating
+    reasons = {partition: reason for partition in cancelled if (reason := state.cancelling[partition].reason)}
+    return state._replace(
+        health=health,
+        is_stopping=state.is_stopping or (goal.pace.abort_on == UNDER_REPLICATED and bool(health.confirmed)),
+        sizes={**state.sizes, **partition_sizes(cluster)},
+        submitted={partition: state.submitted[partition] for partition in state.submitted.keys() - cancelled},
+        cancelling={partition: state.cancelling[partition] for partition in state.cancelling.keys() - cancelled},
+        failed={**state.failed, **reasons},
+    )
+
+
+def _after_stages(view: RoundView, statuses: Mapping[TopicPartition, Status], stages: Stages) -> RunState:
+    state = view.state
+    done = frozenset(target.topic_partition for target in stages[Stage.DONE])
+    contradictions = {partition: status.contradiction for partition, status in statuses.items() if status.contradiction}
+    failed = {target.topic_partition: statuses[target.topic_partition].reason for target in stages[Stage.FAILED]}
+    # A partition that is done counts as submitted, so it is not moved again if another client moves it back.
+    submitted = {**state.submitted, **dict.fromkeys(done, Submission())}
+    for target in stages[Stage.MOVING]:
+        submission = submitted.get(target.topic_partition) or Submission(view.copy(target).relocating)
+        submitted[target.topic_partition] = submission._replace(is_confirmed=True)
+    for target in stages[Stage.PENDING]:
+        if statuses[target.topic_partition].reason != ONLY_ORDER_LEFT:
+            submitted.pop(target.topic_partition, None)
+    unfinished = {partition for partition, status in statuses.items() if status.reason == MOVE_VANISHED}
+    vanished = state.vanished & unfinished
+    if not stages[Stage.MOVING]:
+        vanished |= unfinished - state.contradictions.keys() - state.failed.keys() - state.placed
+    return state._replace(
+        submitted=submitted,
+        placed=done,
+        failed=failed,
+        contradictions=contradictions,
+        vanished=vanished,
+        is_stopping=state.is_stopping or not vanished.isdisjoint(failed),
+        given_up={partition: wait for partition, wait in state.given_up.items() if partition not in done},
+    )
+
+
+def _is_own_move(target: TargetReplicas, view: RoundView) -> bool:
+    return target.topic_partition in view.state.submitted and is_moving_to(target, view.cluster)
+
+
+def _throttle(moving: Collection[Copy], starts: Starts, view: RoundView) -> tuple[Throttle, tuple[ConfigChanges, ...]]:
+    cluster = view.cluster
+    own = {copy.topic_partition for copy in moving}
+    other_moves = [move for partition, move in cluster.moves.items() if partition not in own]
+    relocating = {replica.broker for replica in view.futures if replica.topic_partition not in own}
+    others = throttle_claims.other_throttles(other_moves, cluster.configs, relocating)
+    use = _throttle_use((*moving, *(start.copy for start in starts.moves)), cluster)
+    idle = {target.topic_partition for target in view.state.targets} - cluster.moves.keys()
+    return throttle_claims.claim_throttles(view.state.throttle, use, cluster.configs, others, idle)
+
+
+def lower_rates_at_start(
+    throttle: Throttle, copies: Mapping[TopicPartition, Copy], cluster: Observation
+) -> dict[int, int]:
+    """Return the brokers that would keep a lower rate if these copies started now, with that rate."""
+    other_moves = [move for partition, move in cluster.moves.items() if partition not in copies]
+    others = throttle_claims.other_throttles(other_moves, cluster.configs)
+    use = _throttle_use(copies.values(), cluster)
+    claimed, _ = throttle_claims.claim_throttles(throttle, use, cluster.configs, others, ())
+    return throttle_claims.lower_rates(claimed, cluster.configs)
+
+
+def _throttle_use(copies: Iterable[Copy], cluster: Observation) -> ThrottleUse:
+    routes = {}
+    relocating = set[int]()
+    for copy in copies:
+        relocating |= copy.relocating
+        if copy.destinations:
+            routes[copy.topic_partition] = ReplicationRoute(
+                frozenset(cluster.replicas(copy.topic_partition)), copy.destinations
+            )
+    return ThrottleUse(routes, frozenset(relocating))
+
+
+def _elections(done: Iterable[TargetReplicas], view: RoundView) -> tuple[TopicPartition, ...]:
+    """Return the reassigned partitions that need a preferred leader election.
+
+    The preferred replica must be in sync, and either the reassignment changed it or a demoted broker is the leader.
+    """
+    goal = view.goal
+    partitions = set()
+    for target in done if goal.elect else ():
+        described = view.cluster.partitions[target.topic_partition]
+        preferred = target.replicas[0]
+        is_due = goal.former.get(target.topic_partition, ())[:1] != (preferred,) or described.leader in goal.demoted
+        can_lead = preferred in described.isr and preferred in view.cluster.controller.alive
+        if is_due and can_lead and preferred not in goal.demoted and described.leader != preferred:
+            partitions.add(target.topic_partition)
+    return tuple(sorted(partitions - view.state.elections_tried))
+
+
+def _reordered(targets: tuple[TargetReplicas, ...], first: Sequence[TargetReplicas]) -> tuple[TargetReplicas, ...]:
+    if not first:
+        return targets
+    ranks = {target.topic_partition: rank for rank, target in enumerate(first)}
+    return tuple(sorted(targets, key=lambda target: ranks.get(target.topic_partition, len(ranks))))

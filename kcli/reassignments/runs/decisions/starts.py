@@ -1,0 +1,147 @@
+"""Which pending moves begin in a round: those whose brokers are up, whose disks have room, and that fit the pace."""
+
+from collections.abc import Collection, Mapping, Sequence
+from typing import NamedTuple
+
+from kcli.client.model import TopicPartition
+from kcli.client.model.moves import TargetReplicas
+from kcli.reassignments.rules import disk_order
+from kcli.reassignments.rules.controller_rules import find_obstacle
+from kcli.reassignments.rules.copies import Copy
+from kcli.reassignments.rules.disk_order import DiskUse
+from kcli.reassignments.runs.decisions.next_batch import next_batch
+from kcli.reassignments.runs.decisions.round_view import RoundView
+from kcli.reassignments.runs.decisions.run_state import Start
+from kcli.reassignments.runs.decisions.waits import Wait, Waits
+
+
+class Starts(NamedTuple):
+    """The moves that begin now.
+
+    failed     the pending moves that will never begin, and why
+    new_order  the order in which the other pending moves fit on their disks, if the present order does not
+    """
+
+    moves: tuple[Start, ...] = ()
+    failed: Mapping[TopicPartition, str] = {}
+    new_order: Sequence[TargetReplicas] = ()
+
+
+def wait_for_recovery(pending: Collection[TargetReplicas], view: RoundView, waits: Waits) -> Starts:
+    """Start no moves while partitions outside the plan are under-replicated, and fail them if the wait times out."""
+    wait = Wait("the under-replicated partitions outside the plan", view.goal.pace.broker_timeout_ms)
+    for target in pending:
+        waits.add(target.topic_partition, wait)
+    return Starts(
+        failed={
+            target.topic_partition: wait.timeout_message
+            for target in pending
+            if target.topic_partition in waits.expired
+        }
+    )
+
+
+def decide_starts(
+    pending: Sequence[TargetReplicas], moving: Collection[Copy], view: RoundView, waits: Waits, *, is_settled: bool
+) -> Starts:
+    """Decide which pending partition moves to start now, given broker health, disk space and batch limits.
+
+    `is_settled` is False while disk space may still be freed, by a cancellation or by a move whose metadata is stale.
+    """
+    goal = view.goal
+    failed = {target.topic_partition: reason for target in pending if (reason := _rejection(target, view))}
+    pending = [target for target in pending if target.topic_partition not in failed]
+    copies = {target.topic_partition: view.copy(target) for target in pending}
+    blocked = {
+        target.topic_partition: wait
+        for target in pending
+        if (wait := _broker_wait(target, copies[target.topic_partition], view))
+    }
+    uses = _disk_uses(pending, copies, view)
+    fitting = disk_order.startable_moves(uses, view.in_flight.spaces_for_new_moves, goal.max_disk)
+    startable = [target for target in fitting if target.topic_partition not in blocked]
+    is_idle = is_settled and not (moving or startable)
+    for partition, wait in blocked.items():
+        if is_idle and wait.broker not in goal.alive_at_start:
+            failed[partition] = f"The reassignment needs {wait.subject}."
+            continue
+        waits.add(partition, wait)
+        if partition in waits.expired:
+            failed[partition] = wait.timeout_message
+    if is_idle:
+        without_room = _wait_for_room([use for use in uses if use.target.topic_partition not in blocked], view, waits)
+        return without_room._replace(failed={**failed, **without_room.failed})
+    targets = {
+        target.topic_partition: target for target in sorted(startable, key=lambda target: _spare_replicas(target, view))
+    }
+    batch = next_batch((copies[partition] for partition in targets), moving, goal.pace, view.state.throttle.rate)
+    return Starts(tuple(_start(targets[copy.topic_partition], copy, view) for copy in batch), failed)
+
+
+def _rejection(target: TargetReplicas, view: RoundView) -> str | None:
+    replicas = view.cluster.replicas(target.topic_partition)
+    obstacle = (
+        None if replicas == target.replicas else find_obstacle(view.cluster.controller, replicas, target.replicas)
+    )
+    if obstacle and obstacle.state != "not alive":
+        return f"The controller would reject the reassignment: {obstacle}."
+    return None
+
+
+def _broker_wait(target: TargetReplicas, copy: Copy, view: RoundView) -> Wait | None:
+    # Without its response, neither a broker's disk space nor its throttle is known.
+    involved = (copy.receivers | {copy.leader}) if copy.receivers else frozenset()
+    silent = [broker for broker in view.cluster.silent if broker in involved]
+    wait = view.broker_wait([*view.missing_brokers(target), *silent])
+    has_capacities = bool(view.in_flight.spaces)
+    if wait is None and copy.receivers and has_capacities and target.topic_partition not in view.state.sizes:
+        return Wait(f"broker {copy.leader} to report the size", view.goal.pace.broker_timeout_ms, copy.leader)
+    return wait
+
+
+def _disk_uses(
+    pending: Sequence[TargetReplicas], copies: Mapping[TopicPartition, Copy], view: RoundView
+) -> list[DiskUse]:
+    goal = view.goal
+    rate = view.state.throttle.rate
+    sizes = {partition: copy.size_at_end(rate, goal.pace.moves_per_broker) for partition, copy in copies.items()}
+    replicas = {target.topic_partition: view.cluster.replicas(target.topic_partition) for target in pending}
+    log_dirs = view.cluster.log_dirs
+    spaces = view.in_flight.spaces_for_new_moves
+    targets = disk_order.choose_directories(pending, replicas, sizes, log_dirs, spaces, goal.max_disk)
+    return disk_order.disk_uses(targets, replicas, sizes, log_dirs)
+
+
+def _wait_for_room(uses: Sequence[DiskUse], view: RoundView, waits: Waits) -> Starts:
+    """Wait for the disk space that brokers free by deleting moved replicas.
+
+    At the timeout, fail the moves that do not fit.
+    """
+    if not uses:
+        return Starts()
+    max_disk = view.goal.max_disk
+    order = disk_order.safe_order(uses, view.in_flight.spaces_for_new_moves, max_disk)
+    if order.blocked:
+        broker, path = next(iter(order.blocked.values())).directory
+        wait = Wait(f"space in {path} on broker {broker}", view.goal.pace.broker_timeout_ms)
+        for partition in order.blocked:
+            waits.add(partition, wait)
+        if waits.expired.keys().isdisjoint(order.blocked):
+            return Starts()
+    failed = {
+        partition: f"Not enough disk space: {disk.describe(max_disk)}." for partition, disk in order.blocked.items()
+    }
+    return Starts(failed=failed, new_order=order.targets)
+
+
+def _spare_replicas(target: TargetReplicas, view: RoundView) -> int:
+    """Return the ISR size minus min.insync.replicas, capped at 1, as a sort key that puts partitions at risk first."""
+    if target.topic not in view.goal.min_isr:
+        return 1
+    return min(1, len(view.cluster.partitions[target.topic_partition].isr) - view.goal.min_isr[target.topic])
+
+
+def _start(target: TargetReplicas, copy: Copy, view: RoundView) -> Start:
+    replicas = None if view.cluster.replicas(target.topic_partition) == target.replicas else target.replicas
+    directories = {broker: path for broker, path in target.directories.items() if broker in copy.receivers}
+    return Start(copy, replicas, directories)
