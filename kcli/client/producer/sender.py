@@ -162,6 +162,13 @@ class Sender:
         self._network.flush()
         return ready
 
+    def request_producer_id(self) -> bool:
+        """Request the producer id if one is missing, and return whether the producer can send without waiting."""
+        if self._configs.idempotence and self._producer_ids.producer is None:
+            self._producer_ids.request_id()
+            return False
+        return True
+
     def flush(self, timeout_ms: float = math.inf) -> bool:
         """Send all buffered records, and return whether all Produce responses arrived within `timeout_ms`."""
         self._flushing = True
@@ -247,8 +254,8 @@ class Sender:
 
     def _send_ready(self) -> bool:
         """Send the batches that are ready. Returns whether there were any."""
-        if self._configs.idempotence and self._producer_ids.producer is None and self._active:
-            self._producer_ids.request_id()
+        if self._active:
+            self.request_producer_id()
         if self._producer_ids.must_abandon:
             self.abandon()
         now_ms = self._network.now_ms()
