@@ -228,9 +228,9 @@ def check_options(given: GivenOptions) -> None:
 def command(admin: Admin, action: str, request: ReassignRequest, presentation: Presentation) -> Report:
     """Reassign partition replicas: generate a plan, execute it, and verify it.
 
-    execute starts a whole plan and exits; apply runs it in batches, and waits.
+    `execute` starts a whole plan and exits; `apply` runs it in batches, and waits.
 
-    cancel ends the reassignments of one plan; stop ends all, whoever started them.
+    `cancel` ends the reassignments of one plan; `stop` ends all, whoever started them.
     """
     return _body_of(action)(admin, request, presentation)
 
