@@ -15,7 +15,7 @@ class Presentation(NamedTuple):
     """The defaults are those of a line in Kafka's syntax whose output a program reads.
 
     output         the value of --output
-    is_short_form  whether the line is in kcli's syntax (`topics list`), and not in Kafka's (`topics --list`)
+    is_short_form  whether the line is in kcli's syntax (`topics list`), or has a spelling such as -t on a terminal
     is_terminal    whether standard output is a terminal
     is_script      whether kcli runs under the name of a Kafka script, such as kafka-topics.sh
     """

@@ -56,8 +56,11 @@ class Subject(NamedTuple):
 
 
 def is_interactive() -> bool:
-    """Return whether a user at a terminal reads text output, so that plans and prompts are shown."""
-    return prompts.can_prompt() and is_text_output()
+    """Return whether plans and prompts are shown: for any typed command, whatever its output format.
+
+    A script on a terminal gets them, too, unless it reads JSON or YAML: such scripts rely on running unattended.
+    """
+    return prompts.is_typed() or (prompts.can_prompt() and is_text_output())
 
 
 def show_plan(lines: Sequence[str], *, is_whole: bool = False) -> None:

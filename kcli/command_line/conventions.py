@@ -30,8 +30,18 @@ SHORT_OPTIONS = {
 # This flag stands for `--output json`.
 JSON = "--json"
 # Listing options that Kafka's tools lack. Like a short form, each lets a piped command omit its action.
-OWN_OPTIONS = ("-b", "--context", "--proxy", "--connect-to", "--output", "--sizes", "--internal")
-
+OWN_OPTIONS = ("-b", "--context", "--proxy", "--connect-to", "--sizes", "--internal")
+# All that kcli's own syntax does differently from Kafka's. `gathering` sets the fields of a request with these names.
+OWN_BEHAVIORS = (
+    "uses_context_throttle",  # reassign execute
+    "is_repeatable",  # reassign execute: the moves of the plan itself may be in progress
+    "confirms_warnings",  # reassign execute
+    "respects_cordons",  # reassign generate and execute
+    "previews_losses",  # leader-election unclean
+    "requires_visible_offsets",  # a reset of all topics fails if ACLs may hide the group's offsets
+    "rejects_mistyped_topic",  # produce, on a terminal
+    "retries_longer",  # produce
+)
 
 # An option's metavar determines its units. For a duration, these are the milliseconds that a bare number stands for.
 DURATION_METAVARS = {"MS": 1, "[MS]": 1, "S": 1000, "SECONDS": 1000, "MINUTES": 60_000}

@@ -15,7 +15,7 @@ import functools
 from collections.abc import Callable
 from typing import Any, NamedTuple, TypeVar
 
-from kcli.command_line import invocation
+from kcli.command_line import conventions, invocation
 
 Result = TypeVar("Result")
 # The attribute of a decorated function that holds its classes. A test uses it to compare all fields with their options.
@@ -27,7 +27,7 @@ def gathered(**classes: type[NamedTuple]) -> Callable[[Callable[..., Result]], C
 
     The instances are made in order, so a field of a later class may be the keyword of an earlier one. A field with
     a default needs no option, so commands can share a class even if some of them lack one of its options.
-    A field `is_short_form` says whether the line is in kcli's syntax, for a value whose meaning depends on that.
+    The fields of `conventions.OWN_BEHAVIORS` are true for a line in kcli's own syntax.
     """
 
     def decorate(body: Callable[..., Result]) -> Callable[..., Result]:
@@ -37,7 +37,9 @@ def gathered(**classes: type[NamedTuple]) -> Callable[[Callable[..., Result]], C
                 values = class_._field_defaults | {
                     name: arguments.pop(name) for name in class_._fields if name in arguments
                 }
-                values["is_short_form"] = invocation.current().given.presentation.is_short_form
+                given = invocation.current().given
+                values |= dict.fromkeys(conventions.OWN_BEHAVIORS, given.is_own_syntax)
+                values["accepts_informal_time"] = not given.is_kafka_line
                 arguments[keyword] = class_._make(values[name] for name in class_._fields)
             return body(**arguments)
 

@@ -19,8 +19,10 @@ class GivenOptions:
         self.typed: list[tuple[str, str]] = []
         # The actions that were typed without dashes.
         self.action_words: list[str] = []
-        # Whether an action or a name was typed as a plain word, or an option in a short spelling.
-        self.has_short_form = False
+        # Whether the command's name, an action word or a plain word makes this a line in kcli's own syntax.
+        self.is_own_syntax = False
+        # Whether an option has a spelling that Kafka's tool lacks, such as -t. That never changes what a line does.
+        self.has_short_spelling = False
         # The parser sets this before it checks the usage rules.
         self.presentation = Presentation()
 
@@ -30,7 +32,12 @@ class GivenOptions:
 
     def add_action_word(self, action: str) -> None:
         self.action_words.append(action)
-        self.has_short_form = True
+        self.is_own_syntax = True
+
+    @property
+    def is_kafka_line(self) -> bool:
+        """Whether the line is written as for Kafka's tool, and is rejected without an option that the tool requires."""
+        return not (self.is_own_syntax or self.has_short_spelling or self.has("output") or self.has("yes"))
 
     def action(self, actions: Iterable[str]) -> str | None:
         """Return the one of `actions` that was given; None if there is none, or several."""

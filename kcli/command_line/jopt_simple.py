@@ -181,7 +181,7 @@ class Parser:
         if not command.spellings.lists_by_default or self._has_action() or any(map(self.given.has, PRINTING_OPTIONS)):
             return []
         has_own_option = any(word.partition("=")[0] in conventions.OWN_OPTIONS for word in self.given.arguments)
-        if may_omit_action(has_own_syntax=self.given.has_short_form or has_own_option):
+        if may_omit_action(is_kafka_line=self.given.is_kafka_line and not has_own_option):
             for action in ("list", "describe"):
                 if action in command.actions and all(command.takes_option(action, name) for name in self.given.names()):
                     return [self._add_action(action)]
@@ -201,7 +201,7 @@ class Parser:
         values = short_forms.option_values(command, words, self.given, default_action)
         if values is None:
             raise self._stray_word(words, previous)
-        self.given.has_short_form = True
+        self.given.is_own_syntax = True
         actions = [self._add_action(default_action)] if default_action else []
         return actions + [self._add_value(option, value, may_repeat=option.multiple) for option, value in values]
 
@@ -237,7 +237,7 @@ class Parser:
                 if isinstance(error, UnknownWord):
                     error.advice = hints.for_unknown_option(self._command, token.partition("=")[0], self._by_spelling)
                 raise
-            self.given.has_short_form |= short_forms.is_short_spelling(self._command, token)
+            self.given.has_short_spelling |= short_forms.is_short_spelling(self._command, token)
             rest[:0] = long_form
             return None
 
@@ -247,9 +247,9 @@ def options_by_spelling(ctx: click.Context) -> dict[str, click.Option]:
     return {spelled: option for option in options for spelled in _spellings(option)}
 
 
-def may_omit_action(*, has_own_syntax: bool) -> bool:
+def may_omit_action(*, is_kafka_line: bool) -> bool:
     """Return whether a command may list by default. In a pipe, a line in Kafka's syntax fails as it does in Kafka."""
-    return not is_script_call() and (has_own_syntax or sys.stdout.isatty())
+    return not is_script_call() and (not is_kafka_line or sys.stdout.isatty())
 
 
 def _spellings(option: click.Option) -> list[str]:

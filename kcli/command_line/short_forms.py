@@ -64,7 +64,7 @@ def long_form(
 
 
 def is_short_spelling(command: DeclaredCommand, token: str) -> bool:
-    """Return whether an option token is a kcli shorthand, which shows that the command line is not in Kafka's syntax.
+    """Return whether an option token is a kcli shorthand, which selects kcli's view on a terminal.
 
     Old option names do not count, since they are Kafka's; nor does -b, which is treated like --context.
     """

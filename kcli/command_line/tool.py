@@ -119,7 +119,7 @@ class ToolGroup(Tool, click.Group):
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         if self.spellings.lists_by_default and not any(word in self.commands for word in args):
             is_for_list = not args or (args[0].startswith("-") and args[0] not in jopt_simple.options_by_spelling(ctx))
-            if is_for_list and jopt_simple.may_omit_action(has_own_syntax=bool(args)):
+            if is_for_list and jopt_simple.may_omit_action(is_kafka_line=not args):
                 args = ["list", *args]
         return super().parse_args(ctx, args)
 
@@ -140,9 +140,11 @@ def _begin(ctx: click.Context, given: GivenOptions) -> None:
     call = invocation.of(ctx)
     # With actions, their spelling decides: `reassign --generate` is in Kafka's syntax.
     is_renamed = ctx.info_name in conventions.ALIASES and not declared(ctx).actions
+    given.is_own_syntax |= is_renamed or call.given.is_own_syntax
+    given.has_short_spelling |= call.given.has_short_spelling
     given.presentation = Presentation(
         output=(given.values("output") or ["text"])[-1],
-        is_short_form=is_renamed or given.has_short_form or call.given.presentation.is_short_form,
+        is_short_form=given.is_own_syntax or (given.has_short_spelling and sys.stdout.isatty()),
         is_terminal=sys.stdout.isatty(),
         is_script=is_script_call(),
     )

@@ -80,7 +80,7 @@ def name_positional_arguments(args: list[str]) -> list[str]:
 
 def check_options(given_options: GivenOptions) -> None:
     """Check the options against the usage rules of Kafka's tool, in the same order."""
-    if not given_options.presentation.is_short_form:
+    if given_options.is_kafka_line:
         length = "duration" if given_options.has("duration") else "num-records"
         given_options.need("topic", length, "producer-acks", "record-size")
     if not {*given_options.values("producer-acks")} <= {"1", "all"}:
@@ -179,8 +179,7 @@ def command(
             print_result(f"{index}\t{render.plain_double(latency_ns / 1000.0 / 1000.0)}")
 
     connection = connection._replace(configs=configs)
-    if presentation.is_terminal_view:
-        target_topics.confirm_test_records(connection, [topic], yes=yes)
+    target_topics.confirm_test_records(connection, [topic], yes=yes)
     guard.approve_change(connection)
     message = (
         f'Topic "{topic}" does not exist. Will create topic with {PARTITIONS} partition(s) and replication factor '

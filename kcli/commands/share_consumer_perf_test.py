@@ -50,7 +50,7 @@ class SharePerfRequest(NamedTuple):
 
 def check_options(given: GivenOptions) -> None:
     """Apply Kafka's usage checks, in Kafka's order."""
-    if not given.presentation.is_short_form:
+    if given.is_kafka_line:
         given.need("topic")
     perf_consumers.check_records(given)
     perf_consumers.warn_of_deprecated_options(given)

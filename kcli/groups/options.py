@@ -45,6 +45,7 @@ class GroupsRequest(NamedTuple):
     verbose: bool = False
     execute: bool = False
     export: bool = False
+    requires_visible_offsets: bool = False
     scenario: ScenarioOptions = ScenarioOptions()
     dry_run: bool = False
     yes: bool = False

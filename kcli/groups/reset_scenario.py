@@ -30,7 +30,9 @@ class ResetScenario:
         self.without_record: list[TopicPartition] = []
         self._time_ms: int | None = None
         if scenario.to_datetime is not None:
-            timestamp = plan.parse_datetime(scenario.to_datetime, wall_clock_ms(), informal=scenario.is_short_form)
+            timestamp = plan.parse_datetime(
+                scenario.to_datetime, wall_clock_ms(), informal=scenario.accepts_informal_time
+            )
             options.check_timestamp(scenario.to_datetime, timestamp, changes=True, offset_option="--to-offset")
             self._time_ms = timestamp.ms
         elif scenario.by_duration is not None:

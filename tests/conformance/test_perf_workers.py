@@ -180,9 +180,13 @@ def test_two_mixed_runs_count_only_their_own_records(kcli):
 
 @pytest.mark.parametrize(
     ("line", "prompts"),
-    [("perf produce orders", True), ("perf produce orders --yes", False), ("producer-perf-test --topic orders", False)],
+    [
+        ("perf produce orders --json", True),
+        ("perf produce orders --yes", False),
+        ("producer-perf-test --topic orders", True),
+    ],
 )
-def test_a_short_form_prompts_before_it_produces_to_a_topic_that_a_group_consumes(cluster, perf, line, prompts):
+def test_a_typed_benchmark_prompts_before_it_produces_to_a_topic_that_a_group_consumes(cluster, perf, line, prompts):
     perf("produce orders --num-records 1")
     perf("consume orders -g billing")
     command = [

@@ -56,11 +56,7 @@ def check_options(given: GivenOptions) -> None:
     given.forbid("newest", "last", "offset", "include")
     given.forbid("follow", "until", "until-offset")
     offset = given.values("offset")
-    if (
-        offset
-        and not (given.has("partition") or given.presentation.is_short_form)
-        and plan.is_offset_of_kafka(offset[0])
-    ):
+    if offset and given.is_kafka_line and not given.has("partition") and plan.is_offset_of_kafka(offset[0]):
         everywhere = f"--from-offset {offset[0]}" if offset[0].isdigit() else f"--since {offset[0]}"
         raise UsageError(
             "The partition is required when offset is specified.", f"Add -p N. For all partitions: {everywhere}"

@@ -56,7 +56,7 @@ def _connect(request: ProducerRequest) -> Connection:
 
 def _confirm(request: ProducerRequest, connection: Connection, presentation: Presentation) -> None:
     guard.approve_change(connection)
-    if presentation.is_short_form and presentation.is_terminal and not request.yes:
+    if request.rejects_mistyped_topic and presentation.is_terminal and not request.yes:
         _reject_mistyped_topic(connection, request.topic)
 
 

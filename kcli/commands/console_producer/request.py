@@ -29,7 +29,7 @@ class TuningOptions(NamedTuple):
     max_memory_bytes: int | None
     socket_buffer_size: int | None
     compression_codec: str | None
-    is_short_form: bool = False
+    retries_longer: bool = False
 
 
 class ProducerRequest(NamedTuple):
@@ -51,6 +51,7 @@ class ProducerRequest(NamedTuple):
     print_offsets: bool
     dry_run: bool
     yes: bool
+    rejects_mistyped_topic: bool
     line_reader: str
     reader_config: str | None
     reader_property: tuple[str, ...]
@@ -85,6 +86,6 @@ def producer_configs(configs: Mapping[str, str], tuning: TuningOptions) -> dict[
         merged["batch.size"] = str(tuning.max_partition_memory_bytes)
     has_default_retries = tuning.message_send_max_retries is None and "retries" not in configs
     # Without idempotence, each further retry could store the records once more.
-    if tuning.is_short_form and has_default_retries and ProducerConfig.of(merged, transactions=True).idempotence:
+    if tuning.retries_longer and has_default_retries and ProducerConfig.of(merged, transactions=True).idempotence:
         merged["retries"] = str(RETRIES)
     return merged

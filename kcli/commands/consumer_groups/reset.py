@@ -48,7 +48,7 @@ class ConsumerGroupReset(GroupReset):
         if not self.request.all_topics:
             return dict.fromkeys(self.committed, reset_scope.partitions_of_topics(self.admin, self.request.topic))
         # In Kafka's syntax such a reset succeeds, as in Kafka.
-        if self.request.scenario.is_short_form:
+        if self.request.requires_visible_offsets:
             reset_scope.require_visible_offsets(self.admin, self.committed)
         partitions = reset_scope.all_partitions(self.committed)
         self.pinned.add(partitions)

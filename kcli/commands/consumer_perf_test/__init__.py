@@ -42,9 +42,9 @@ SPELLINGS = options.Spellings(
 
 def check_options(given: GivenOptions) -> None:
     """Apply Kafka's usage checks, in Kafka's order."""
-    perf_consumers.check_records(given, is_optional=given.presentation.is_short_form)
+    perf_consumers.check_records(given, is_optional=not given.is_kafka_line)
     selections = given.has("topic") + given.has("include")
-    if selections > 1 or not (selections or given.presentation.is_short_form):
+    if selections > 1 or (not selections and given.is_kafka_line):
         raise UsageError("Exactly one of the following arguments is required: [topic], [include]")
     given.forbid("latency", "count-only")
     perf_consumers.warn_of_deprecated_options(given)

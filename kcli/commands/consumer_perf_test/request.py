@@ -3,7 +3,7 @@
 from typing import NamedTuple
 
 from kcli.clock import wall_clock_ms
-from kcli.errors import ConfigurationError, UsageError
+from kcli.errors import UsageError
 from kcli.perf import perf_consumers
 from kcli.perf.java_dates import format_local_time
 from kcli.perf.limit_options import StartOptions
@@ -24,7 +24,6 @@ class ConsumerPerfRequest(NamedTuple):
     client: str
     consumers: int
     latency: bool
-    is_short_form: bool
     shared: ConsumerOptions
     start: StartOptions
 
@@ -54,9 +53,4 @@ def check_values(request: ConsumerPerfRequest) -> None:
         raise UsageError("The configured group.id should not be an empty string or whitespace.")
     if not 1 <= request.consumers <= MAX_WORKERS:
         raise UsageError(f"--consumers must be a number from 1 to {MAX_WORKERS}.")
-    if request.topic and "," in request.topic and not request.is_short_form:
-        several = request.topic.replace(",", "|")
-        raise ConfigurationError(
-            f"Invalid topics: [{request.topic}]", f"--topic takes one. For several: --include '{several}'."
-        )
     format_local_time(wall_clock_ms(), request.shared.date_format)

@@ -84,7 +84,7 @@ def _wait_until_in_sync(admin: Admin, selection: Selection, polling: Polling) ->
 
 def _needs_preview(request: ElectionRequest) -> bool:
     """Without a preview, the command sends only the one request of Kafka's tool."""
-    shows_losses = request.is_unclean and (request.is_short_form or _must_prompt(request))
+    shows_losses = request.is_unclean and (request.previews_losses or _must_prompt(request))
     return shows_losses or request.dry_run or request.batch_size is not None
 
 

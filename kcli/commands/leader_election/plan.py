@@ -33,7 +33,7 @@ class ElectionRequest(NamedTuple):
     batch_pause_ms: int
     dry_run: bool
     yes: bool
-    is_short_form: bool
+    previews_losses: bool
 
     @property
     def is_unclean(self) -> bool:

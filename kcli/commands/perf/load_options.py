@@ -14,7 +14,6 @@ from kcli.perf.disk_use import Room, Writing
 from kcli.perf.limits import ENDLESS, Limits
 from kcli.perf.payloads import RECORD_BYTES
 from kcli.perf.target_topics import DEFAULT_TOPIC
-from kcli.presentation import Presentation
 
 RECORDS = 200_000
 
@@ -64,10 +63,9 @@ def check_load(request: LoadOptions) -> None:
         raise UsageError(f"--record-size is above {payloads.MAX_RECORD_BYTES}.")
 
 
-def prepare_topic(connection: Connection, request: LoadOptions, writing: Writing, presentation: Presentation) -> Room:
+def prepare_topic(connection: Connection, request: LoadOptions, writing: Writing) -> Room:
     """Confirm the run, check the disk space, and create the default topic. Raises Failure."""
-    if presentation.is_terminal:
-        target_topics.confirm_test_records(connection, [request.topic_name], yes=request.yes)
+    target_topics.confirm_test_records(connection, [request.topic_name], yes=request.yes)
     guard.approve_change(connection)
     room = disk_check.check_room(connection, [request.topic_name], writing)
     if not request.topic:

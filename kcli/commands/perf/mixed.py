@@ -44,7 +44,7 @@ def mixed(
     schedule = Schedule(request.limits.duration_ms, reporting_interval)
     records_per_s = throughput.records_per_s(request.record_size)
     writing = Writing(request.records, request.record_size, records_per_s, schedule.duration_ms, config.codec != 0)
-    room = prepare_topic(connection, request, writing, presentation)
+    room = prepare_topic(connection, request, writing)
     values = payloads.random_letters(request.record_size, wide=config.codec != 0)
     load = ProducerLoad([request.topic_name], room.limit(request.records), values, schedule, records_per_s)
     # Kafka has no such tool, so every line is in kcli's syntax.

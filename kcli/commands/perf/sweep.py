@@ -76,7 +76,7 @@ def sweep(
         duration_ms=runs * request.limits.duration_ms,
         is_compressed=any(combination.compression != "none" for combination in combinations),
     )
-    room = prepare_topic(connection, request, writing, presentation)
+    room = prepare_topic(connection, request, writing)
     announce = print_result if presentation.is_text else print_message
     results = list[ProducerResult]()
     for number, combination in enumerate(combinations, 1):

@@ -57,9 +57,9 @@ def repeat_property_options(args: Sequence[str]) -> list[str]:
     name = ""
     for word in args:
         if word.startswith("-"):
-            name = word if word.lstrip("-") in ("producer-props", "command-property") else ""
+            name = word if word.lstrip("-") in ("producer-props", "command-property", "X") else ""
             words.append(word)
-        elif name and words[-1] != name:
+        elif name and words[-1] != name and (name != "-X" or "=" in word):
             words += [name, word]
         else:
             words.append(word)

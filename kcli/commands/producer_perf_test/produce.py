@@ -35,7 +35,7 @@ def produce(request: ProducerPerfRequest, presentation: Presentation) -> Report:
     pieces = _read_payloads(request, partial(print_kafka_notice, presentation))
 
     plan = plan_loads(request, config, schedule, pieces)
-    _confirm(request, connection, presentation)
+    _confirm(request, connection)
     plan = plan.limited_to(disk_check.check_room(connection, request.topics, plan.writing))
 
     if request.topic is None:
@@ -82,9 +82,8 @@ def _read_payloads(request: ProducerPerfRequest, notice: Callable[[str], None]) 
     return pieces
 
 
-def _confirm(request: ProducerPerfRequest, connection: Connection, presentation: Presentation) -> None:
-    if presentation.is_terminal_view:
-        target_topics.confirm_test_records(connection, request.topics, yes=request.yes)
+def _confirm(request: ProducerPerfRequest, connection: Connection) -> None:
+    target_topics.confirm_test_records(connection, request.topics, yes=request.yes)
     guard.approve_change(connection)
 
 

@@ -71,7 +71,7 @@ def execute(admin: Admin, request: ReassignRequest, presentation: Presentation) 
     _warn_of_other_moves(admin, execution)
     if request.dry_run:
         return _dry_run_report(execution, presentation)
-    if _confirm(preview, request, presentation):
+    if _confirm(preview, request):
         execution = _unchanged(execution, _prepare(admin, plan, limits, request))
     if presentation.is_text and not presentation.is_terminal_view:
         # Scripts save this for a rollback, so it must be out before anything changes.
@@ -85,7 +85,7 @@ def _prepare(admin: Admin, plan: ReassignmentPlan, limits: PlanLimits, request: 
     if plan.targets or not plan.cluster_id:  # kcli writes an empty plan if nothing has to move
         checks.check_plan(plan)
     moves = admin.list_partition_reassignments()
-    if not request.additional and (planning.other_moves(plan, moves) if request.is_short_form else moves):
+    if not request.additional and (planning.other_moves(plan, moves) if request.is_repeatable else moves):
         raise PlainFailure(render.EXISTING)
     cluster = admin.describe_cluster()
     checks.check_brokers(plan, {broker.id for broker in cluster.brokers})
@@ -95,7 +95,7 @@ def _prepare(admin: Admin, plan: ReassignmentPlan, limits: PlanLimits, request: 
     observed = preflight.observe(admin, cluster, topics, moves, brokers)
     if not request.force:
         planning.check_fit(plan, cluster, observed)
-        if observed.controller.cordoned and (request.is_short_form or request.dry_run):
+        if observed.controller.cordoned and (request.respects_cordons or request.dry_run):
             planning.check_cordons(plan, observed, query_release(admin))
     checks.check_log_dirs(plan, observed.log_dirs)
     return planning.plan_execution(plan, cluster, observed, preflight.with_default_throttle(limits, request, observed))
@@ -108,9 +108,9 @@ def _warn_of_other_moves(admin: Admin, execution: Execution) -> None:
         throttles.warn_of_write_rates(admin, throttle_configs.replication_routes(moves, (), {}), execution.limits.rate)
 
 
-def _confirm(preview: PlanPreview, request: ReassignRequest, presentation: Presentation) -> bool:
+def _confirm(preview: PlanPreview, request: ReassignRequest) -> bool:
     """Prompt for a typed plan with warnings, and for a protected cluster. Return whether there was a prompt."""
-    if preview.warnings and presentation.is_terminal_view and prompts.is_typed():
+    if preview.warnings and request.confirms_warnings and prompts.is_typed():
         confirmation.confirm_plan((), "Execute this plan?", yes=request.yes)
     guard.approve_change()
     return prompts.was_confirmed()

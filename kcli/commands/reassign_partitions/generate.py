@@ -105,7 +105,7 @@ def _propose(
         return assignment.assign(topics, selection.brokers or (), alive)
     selected = {*(selection.brokers or alive)}
     # Kafka's tool proposes cordoned brokers, although the controller rejects them.
-    cordoned = selected.intersection(observed.controller.cordoned if request.is_short_form else ())
+    cordoned = selected.intersection(observed.controller.cordoned if request.respects_cordons else ())
     for broker in sorted(selected.difference(alive) | cordoned):
         reason = "cordoned" if broker in cordoned else "not in the cluster, or not alive"
         print_message(f"Broker {broker} is not used: it is {reason}.")

@@ -42,7 +42,7 @@ def _parse_rate(option: str, text: str | None) -> int | None:
 def with_default_throttle(limits: PlanLimits, request: ReassignRequest, observed: Observation) -> PlanLimits:
     """Give a short form the throttle of its context. That never replaces the rate of reassignments in progress."""
     default = _default_throttle(request)
-    if not (request.is_short_form and isinstance(default, int)):
+    if not (request.uses_context_throttle and isinstance(default, int)):
         return limits
     rate_in_use = lowest_rate(claims_of_listed_moves(observed.moves.values(), observed.configs))
     return limits._replace(rate=default if rate_in_use is None else rate_in_use)

@@ -10,8 +10,7 @@ from kcli.reassignments.runs.log_dir_moves import LOG_DIRS_TIMEOUT_MS
 class ReassignRequest(NamedTuple):
     """The options. Numbers are strings where Kafka's tool parses them only after connecting.
 
-    is_short_form  whether kcli's conventions apply: the context's throttle, cordons, and safe repetition
-    controllers    whether the command is connected to controllers
+    controllers  whether the command is connected to controllers
     """
 
     reassignment_json_file: str
@@ -35,7 +34,10 @@ class ReassignRequest(NamedTuple):
     timeout: str | None
     dry_run: bool
     yes: bool
-    is_short_form: bool
+    uses_context_throttle: bool
+    is_repeatable: bool
+    confirms_warnings: bool
+    respects_cordons: bool
     controllers: bool = False
 
     @property

@@ -27,7 +27,9 @@ def new_offsets(
     if scenario.to_latest:
         return list_offsets(admin, partitions, LATEST)
     if scenario.to_datetime is not None:
-        timestamp = resets.parse_datetime(scenario.to_datetime, wall_clock_ms(), informal=scenario.is_short_form)
+        timestamp = resets.parse_datetime(
+            scenario.to_datetime, wall_clock_ms(), informal=scenario.accepts_informal_time
+        )
         options.check_timestamp(scenario.to_datetime, timestamp, changes=True, offset_option="--to-offset")
         return _at_time(admin, partitions, timestamp.ms)
     if scenario.by_duration is not None:

@@ -36,8 +36,7 @@ def create(admin: Admin, request: TopicsRequest, presentation: Presentation) -> 
 
 def _new_topics(request: TopicsRequest) -> list[NewTopic]:
     assignment = plan.parse_assignment(request.replica_assignment) if request.replica_assignment else ()
-    pairs = plan.split_config_lists(request.config) if request.is_short_form else request.config
-    configs = _check_configs(plan.parse_configs(pairs))
+    configs = _check_configs(plan.parse_configs(plan.split_config_lists(request.config)))
     if "" in request.topic:
         raise Failure("The given topic name '' cannot be represented in a request.")
     names = dict.fromkeys(request.topic)

@@ -25,7 +25,6 @@ class TopicsRequest(NamedTuple):
     partition_size_limit_per_response: int
     dry_run: bool
     yes: bool
-    is_short_form: bool
 
     @property
     def expression(self) -> str | None:

@@ -31,7 +31,7 @@ class ScenarioOptions(NamedTuple):
     to_current: bool = False
     shift_by: int | None = None
     by_duration: str | None = None
-    is_short_form: bool = False
+    accepts_informal_time: bool = False
 
     @property
     def is_relative(self) -> bool:

@@ -9,6 +9,7 @@ from unittest import mock
 import click
 
 from kcli import cli
+from kcli.command_line import invocation
 
 
 class Parsed(NamedTuple):
@@ -21,6 +22,17 @@ class Parsed(NamedTuple):
 
 def parse(line: str) -> Parsed:
     """Parse the words after `kcli`."""
+    context, err = _context(line)
+    return Parsed(context.command, context.params, err) if context else Parsed(None, {}, err)
+
+
+def is_own_syntax(line: str) -> bool | None:
+    """Return whether the line is in kcli's own syntax; None if it is rejected."""
+    context, _ = _context(line)
+    return invocation.of(context).given.is_own_syntax if context else None
+
+
+def _context(line: str) -> tuple[click.Context | None, str]:
     contexts: list[click.Context] = []
     err = io.StringIO()
     with (
@@ -30,7 +42,6 @@ def parse(line: str) -> Parsed:
     ):
         code = cli.run(shlex.split(line))
     if code:
-        return Parsed(None, {}, err.getvalue())
+        return None, err.getvalue()
     # --help and --version end before a command is chosen.
-    last = contexts[-1] if contexts else click.Context(cli.cli)
-    return Parsed(last.command, last.params, err.getvalue())
+    return contexts[-1] if contexts else click.Context(cli.cli), err.getvalue()

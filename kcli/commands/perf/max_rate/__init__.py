@@ -141,7 +141,7 @@ def command(connection: Connection, request: MaxRequest, presentation: Presentat
     workload = _workload(connection, request, values)
     if request.png is not None:
         plot.check_can_plot(request.png)
-    if request.topic and presentation.is_terminal:
+    if request.topic:
         target_topics.confirm_test_records(connection, [request.topic], yes=request.yes)
     guard.approve_change(connection)
     stopped: BaseException | None = None

@@ -8,8 +8,8 @@ import pytest
 
 from kcli.changes.all_changes import JOURNALED
 from kcli.changes.change_history import HistoryCommand
-from kcli.cli import COMMANDS, cli
-from kcli.command_line import conventions, invocation, short_forms
+from kcli.cli import COMMANDS
+from kcli.command_line import conventions, short_forms
 from kcli.command_line.option_types import long_name
 from kcli.errors import UsageError
 from tests.support.running.parsing import parse
@@ -219,25 +219,6 @@ def test_released_abbreviations_keep_their_meaning():
 def test_short_form_of_a_command_line_parses_the_same_as_its_long_form(short, long):
     assert parse(long).command is not None
     assert parse(short) == parse(long)
-
-
-@pytest.mark.parametrize(
-    ("line", "is_short"),
-    [
-        ("topics delete orders", True),
-        ("topics --delete orders", True),
-        ("topics --delete -t orders", True),
-        ("consume --topic orders", True),
-        ("topics --delete --topic orders", False),
-        ("topics --delete --topic orders -b a:1 --yes", False),
-        ("console-producer --topic orders --broker-list a:1", False),
-    ],
-)
-def test_command_line_counts_as_short_form_unless_it_uses_the_kafka_tool_syntax(line, is_short):
-    name, *words = line.split()
-    program = click.Context(cli, info_name="kcli")
-    with cli.get_command(program, name).make_context(name, words, program):
-        assert invocation.current().given.presentation.is_short_form == is_short
 
 
 def test_deprecated_option_spelling_works_with_a_notice():

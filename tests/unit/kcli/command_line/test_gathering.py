@@ -11,13 +11,14 @@ import pytest
 
 from kcli import cli
 from kcli.command_line import options
+from kcli.command_line.conventions import OWN_BEHAVIORS
 from kcli.command_line.gathering import GATHERED
 from kcli.manifests.initial_manifest import InitialManifest
 
 # What the decorators for a connection take from the command line, and what they pass to the body instead.
 CONNECTION_OPTIONS = {"bootstrap_server", "bootstrap_controller", "command_config", "command_property", "old_config"}
 LAZILY_IMPORTED = {"InitialManifest": InitialManifest}
-PASSED_BY_DECORATORS = {"admin", "connection", "controllers", "apply_options", "presentation", "given", "is_short_form"}
+PASSED_BY_DECORATORS = {"admin", "connection", "controllers", "apply_options", "presentation", "given", *OWN_BEHAVIORS}
 
 
 class Range(NamedTuple):

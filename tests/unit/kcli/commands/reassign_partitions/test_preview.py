@@ -87,6 +87,7 @@ def test_apply_names_the_lower_rate_of_another_reassignment(script: Script) -> N
         ("execute plan.json --throttle 1MB", "1000000", "Throttle: 1.0 MB/s"),
         ("execute plan.json --throttle none", None, "Throttle: none"),
         ("--execute --reassignment-json-file plan.json", None, "The context's throttle does not apply"),
+        ("--execute --reassignment-json-file plan.json --json -y", None, "The context's throttle does not apply"),
     ],
 )
 def test_only_the_short_form_has_the_throttle_of_its_context(script, line, rate, notice) -> None:
