@@ -24,6 +24,7 @@
 ##   sim-seeds       replace the seeds that no longer do (MUTANT=...)
 ##   guard-mutants   check that the tests catch the loss of each safety check (MUTANT=...)
 ##   moves           run reassignments on a model of a cluster (SEEDS=1000, SEED=...)
+##   last-release    compare what command lines mean and do with the last release (OLD=0.6, NEW=0.7, ONLY=REGEX)
 ##   kafka-releases  run throttled reassignments on Apache Kafka 2.8, 3.9 and 4.4 (RELEASE=...)
 ##   chaos           kill and pause the nodes of a real cluster under load (SECONDS=60)
 ##   compiled-tests  run the tests of the compiled modules, and chaos, on the compiled build (SECONDS=60)
@@ -39,7 +40,7 @@
 ##   calibration     check that producer-perf-test reports the same figures as Kafka's tool
 
 .DEFAULT_GOAL := help
-.PHONY: help demo test smoke thorough quick pytest lint fmt sim sim-mutants sim-seeds moves kafka-releases guard-mutants chaos compiled compiled-tests conformance differential browser hosts containers bench bench-page calibration cluster rewrite docs pictures
+.PHONY: help demo test smoke thorough quick pytest lint fmt sim sim-mutants sim-seeds moves last-release kafka-releases guard-mutants chaos compiled compiled-tests conformance differential browser hosts containers bench bench-page calibration cluster rewrite docs pictures
 
 # A Python built without --enable-optimizations, as pyenv builds it, is much slower. Prefer the system's Python to it.
 QUICK := import ensurepip, sys, sysconfig; \
@@ -129,6 +130,7 @@ sim: $(READY)          ; $(BIN)/python -m tests.sim --seeds $(or $(SEEDS),1000) 
 sim-mutants: $(READY)  ; $(BIN)/python -m tests.sim.mutants $(MUTANT)
 sim-seeds: $(READY)    ; $(BIN)/python -m tests.sim.mutants --record $(MUTANT)
 moves: $(READY)        ; $(BIN)/python -m tests.campaigns.reassignments --seeds $(or $(SEEDS),1000) $(if $(SEED),--seed $(SEED))
+last-release: $(READY) ; $(BIN)/python -m tests.campaigns.last_release $(if $(OLD),--old $(OLD)) $(if $(NEW),--new $(NEW)) $(if $(ONLY),--only '$(ONLY)')
 kafka-releases: $(READY) ; $(BIN)/python -m tests.campaigns.kafka_releases $(RELEASE)
 guard-mutants: $(READY) ; $(BIN)/python -m tests.campaigns.safety_checks $(MUTANT)
 chaos: $(READY)        ; $(BIN)/python -m tests.campaigns.chaos --seconds $(or $(SECONDS),60) $(CHAOS)

@@ -21,6 +21,7 @@ jobs:
           - make sim SEEDS=2000
           - make moves
           - make guard-mutants
+          - make last-release
           - make chaos SECONDS=540
           - make compiled-tests SECONDS=540
           - make conformance

@@ -31,7 +31,8 @@ VERSION_0_3 = "dbd761ab"
 VERSION_0_4 = "134de107"
 VERSION_0_5 = "74891b2f"
 VERSION_0_6 = "cb9d29f9"
-RELEASES = (VERSION_0_1, VERSION_0_2, VERSION_0_3, VERSION_0_4, VERSION_0_5, VERSION_0_6)
+VERSION_0_7 = "d4211b4a"
+RELEASES = (VERSION_0_1, VERSION_0_2, VERSION_0_3, VERSION_0_4, VERSION_0_5, VERSION_0_6, VERSION_0_7)
 BEFORE_CHANGES = (
     "topics create orders --partitions 2 --config retention.ms=1d",
     "topics create notes --partitions 3 --config cleanup.policy=compact",
@@ -144,7 +145,7 @@ def journal_of_release(commit: str) -> Callable[[Bench], str]:
     def check(bench: Bench) -> str:
         directory = bench.directory / f"journal-{commit}"
         directory.mkdir()
-        paths = _check_out(commit, directory / "source")
+        paths = check_out(commit, directory / "source")
         (directory / "kafka.yaml").write_text(
             "topics: {orders: {partitions: 2, segment.ms: 1d}, returns: {partitions: 1}}"
         )
@@ -214,7 +215,7 @@ def _wait_until_healthy(cluster: Cluster, load: Workload) -> None:
     until(lambda: (view := cluster.view()) is not None and not view.lagging, WAIT_S, "all replicas to be in sync")
 
 
-def _check_out(commit: str, source: Path) -> str:
+def check_out(commit: str, source: Path) -> str:
     """Write the files of a commit into a new directory, and return its PYTHONPATH. Raises Skipped."""
     archive = subprocess.run(["git", "archive", commit], cwd=ROOT, capture_output=True, check=False)
     if archive.returncode:
@@ -226,7 +227,7 @@ def _check_out(commit: str, source: Path) -> str:
 
 def _release(commit: str, source: Path) -> type[Node]:
     """Return a node class that runs the code of a commit. Raises Skipped."""
-    paths = _check_out(commit, source)
+    paths = check_out(commit, source)
 
     class ReleasedBroker(Broker):
         def start_command(self) -> list[str]:

@@ -1,0 +1,1 @@
+"""Compares the command lines of the checkout with those of the last release: see `__main__`."""
