@@ -37,6 +37,7 @@ OWN_BEHAVIORS = (
     "is_repeatable",  # reassign execute: the moves of the plan itself may be in progress
     "confirms_warnings",  # reassign execute
     "respects_cordons",  # reassign generate and execute
+    "keeps_replica_counts",  # reassign generate
     "previews_losses",  # leader-election unclean
     "requires_visible_offsets",  # a reset of all topics fails if ACLs may hide the group's offsets
     "rejects_mistyped_topic",  # produce, on a terminal

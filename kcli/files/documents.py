@@ -44,11 +44,13 @@ def load(
     advice = "Even a plan for a million partitions is smaller."
     if allows_stdin and path == "-":
         name = "/dev/stdin"
-        # Of the output of `reassign generate`, the last part is the plan.
-        _, _, text = read_limited(sys.stdin.buffer, name, MAX_BYTES, advice).rpartition(HEADINGS[0].encode())
+        text = read_limited(sys.stdin.buffer, name, MAX_BYTES, advice)
     else:
         name = path
         text = read_bytes(path, MAX_BYTES, advice)
+    # The output of `reassign generate` ends with the plan. A file that has collected several outputs is rejected.
+    if schema == "reassignment" and (path == "-" or text.count(HEADINGS[0].encode()) == 1):
+        _, _, text = text.rpartition(HEADINGS[0].encode())
     return parse(text, schema, name, empty=empty, lacking=lacking, is_exempt=is_exempt)
 
 

@@ -4,7 +4,8 @@ In addition to Kafka's tool: --generate needs no files; --verify can wait, and r
 --execute is recorded in a journal, so that `rollback` can undo it; a plan may contain the id of its cluster.
 """
 
-from collections.abc import Callable
+import re
+from collections.abc import Callable, Sequence
 
 import click
 
@@ -40,6 +41,13 @@ WAITING_ADVICE = "Wait with kcli reassign verify PLAN --wait, or do both with kc
 BROKERS = "bootstrap-server"
 CONTROLLERS = "bootstrap-controller"
 CHANGE = {"dry-run", "yes"}
+
+
+def _explain_duration(words: Sequence[str]) -> str | None:
+    duration = next((word for word in words if re.fullmatch(r"\d[\dhms]*", word)), None)
+    return duration and f"To limit the wait: --wait --timeout {duration}"
+
+
 ACTIONS = {
     "generate": options.Action(
         "Propose a reassignment plan without executing it.",
@@ -71,6 +79,7 @@ ACTIONS = {
     "verify": options.Action(
         "Show the status of a plan, and clear the throttles once it is complete.",
         {"reassignment-json-file", "preserve-throttles", "strict", "wait", "watch", "timeout", *CHANGE},
+        options.Positional("--reassignment-json-file", name="PLAN", explain_surplus=_explain_duration),
     ),
     "cancel": options.Action(
         "Cancel a plan's reassignments that are still in progress.",

@@ -9,14 +9,14 @@ from typing import NamedTuple
 from kcli import guard
 from kcli.changes.outcomes import is_rejection
 from kcli.client.admin import Admin
-from kcli.client.model import TopicPartition
+from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import ReassignmentPlan, ReplicaKey
 from kcli.command_line import confirmation, dry_runs, prompts
 from kcli.command_line.suggestions import suggest_command
 from kcli.commands.reassign_partitions import preflight
 from kcli.commands.reassign_partitions.plan_files import read_plan
 from kcli.commands.reassign_partitions.request import ReassignRequest
-from kcli.errors import BrokerError, Failure
+from kcli.errors import BrokerError, Failure, few_of
 from kcli.presentation import Presentation
 from kcli.printing import print_result
 from kcli.reassignments import queries, render
@@ -65,14 +65,14 @@ def execute(admin: Admin, request: ReassignRequest, presentation: Presentation) 
     plan = read_plan(request.reassignment_json_file)
     timeout_ms = request.parse_timeout_ms()
     limits = preflight.parse_limits(request)
-    execution = _prepare(admin, plan, limits, request)
+    execution = _prepare(admin, plan, limits, request, presentation)
     preview = preflight.read_preview(admin, plan.targets, execution.cluster, execution.observed, execution.limits)
     preflight.show_preview("Plan", preview, request, presentation)
     _warn_of_other_moves(admin, execution)
     if request.dry_run:
         return _dry_run_report(execution, presentation)
     if _confirm(preview, request):
-        execution = _unchanged(execution, _prepare(admin, plan, limits, request))
+        execution = _unchanged(execution, _prepare(admin, plan, limits, request, presentation))
     if presentation.is_text and not presentation.is_terminal_view:
         # Scripts save this for a rollback, so it must be out before anything changes.
         print_result(render.before(execution.current), nl=False)
@@ -80,13 +80,16 @@ def execute(admin: Admin, request: ReassignRequest, presentation: Presentation) 
     return _report(execution, preview, outcome, request, presentation)
 
 
-def _prepare(admin: Admin, plan: ReassignmentPlan, limits: PlanLimits, request: ReassignRequest) -> Execution:
+def _prepare(
+    admin: Admin, plan: ReassignmentPlan, limits: PlanLimits, request: ReassignRequest, presentation: Presentation
+) -> Execution:
     """Read the cluster, and check the plan against it in the order of Kafka's tool. Raises Failure."""
     if plan.targets or not plan.cluster_id:  # kcli writes an empty plan if nothing has to move
         checks.check_plan(plan)
     moves = admin.list_partition_reassignments()
-    if not request.additional and (planning.other_moves(plan, moves) if request.is_repeatable else moves):
-        raise PlainFailure(render.EXISTING)
+    obstacles = planning.other_moves(plan, moves) if request.is_repeatable else moves
+    if obstacles and not request.additional:
+        raise PlainFailure(render.EXISTING) if presentation.has_kafka_notices else _others_in_progress(obstacles)
     cluster = admin.describe_cluster()
     checks.check_brokers(plan, {broker.id for broker in cluster.brokers})
     topics = queries.describe_topics(admin, (target.topic for target in plan.targets))
@@ -101,6 +104,15 @@ def _prepare(admin: Admin, plan: ReassignmentPlan, limits: PlanLimits, request: 
     return planning.plan_execution(plan, cluster, observed, preflight.with_default_throttle(limits, request, observed))
 
 
+def _others_in_progress(moves: Sequence[Reassignment]) -> Failure:
+    partitions = few_of(sorted(move.topic_partition for move in moves))
+    return Failure(
+        f"Other reassignments are in progress: {partitions}",
+        "Wait for them, end them with 'cancel PLAN' or 'stop', or add --additional.\nTo see them:",
+        command=("reassign", "status"),
+    )
+
+
 def _warn_of_other_moves(admin: Admin, execution: Execution) -> None:
     """With --additional, the throttle also limits the reassignments outside the plan."""
     if execution.limits.rate is not None:
@@ -109,8 +121,8 @@ def _warn_of_other_moves(admin: Admin, execution: Execution) -> None:
 
 
 def _confirm(preview: PlanPreview, request: ReassignRequest) -> bool:
-    """Prompt for a typed plan with warnings, and for a protected cluster. Return whether there was a prompt."""
-    if preview.warnings and request.confirms_warnings and prompts.is_typed():
+    """Prompt for a typed plan with risks, and for a protected cluster. Return whether there was a prompt."""
+    if preview.needs_confirmation and request.confirms_warnings and prompts.is_typed():
         confirmation.confirm_plan((), "Execute this plan?", yes=request.yes)
     guard.approve_change()
     return prompts.was_confirmed()

@@ -26,6 +26,7 @@ from kcli.text.tables import wrapped_text
 
 NOT_JSON = "The input string is not a valid JSON"
 TOPICS_EXAMPLE = 'Expected format: {"topics": [{"topic": "orders"}], "version": 1}'
+LISTING_ADVICE = "To list all: kcli reassign execute PLAN --dry-run | cat"
 SEEDS = 100_000  # a random seed is short, because the user may type it to get the same plan again
 
 
@@ -55,7 +56,7 @@ def generate(admin: Admin, request: ReassignRequest, presentation: Presentation)
         previous = {partition: observed.replicas(partition) for partition in observed.partitions}
         write_plan(request.plan_file, ReassignmentPlan(targets, cluster.id, previous))
 
-    preflight.show_preview("Proposal", preview, request, presentation)
+    preflight.show_preview("Proposal", preview, request, presentation, LISTING_ADVICE)
     current = current_targets(targets, replicas_by_partition(topics), observed.log_dirs)
     data = {
         "action": "generate",
@@ -110,7 +111,8 @@ def _propose(
         reason = "cordoned" if broker in cordoned else "not in the cluster, or not alive"
         print_message(f"Broker {broker} is not used: it is {reason}.")
     brokers = assignment.usable_brokers(cluster.brokers, selected - cordoned, rack_aware=not request.disable_rack_aware)
-    return tuple(sorted(assignment.propose(topics, brokers, random.Random(selection.seed).randrange)))
+    factors = {tp: len(observed.replicas(tp)) for tp in observed.partitions} if request.keeps_replica_counts else None
+    return tuple(sorted(assignment.propose(topics, brokers, random.Random(selection.seed).randrange, factors)))
 
 
 def _next_steps(

@@ -24,7 +24,7 @@ from kcli.reassignments import cordons, render
 from kcli.reassignments.model import Moves, ReplicaLayout
 from kcli.reassignments.planner import adoption, obstacles, render_effects, replica_placement
 from kcli.reassignments.planner.comparison import Comparison, compare
-from kcli.reassignments.planner.effects import copy_warnings, disk_limit_warnings, estimate_effects
+from kcli.reassignments.planner.effects import copy_warnings, disk_limit_warnings, estimate_effects, factor_warnings
 from kcli.reassignments.rates import current_write_rates
 from kcli.reassignments.rules.directories import layout_after, order_moves
 from kcli.reassignments.rules.end_state import EndState, with_wrong_leader
@@ -294,7 +294,8 @@ def _show_preview(
     )
     is_limit_given = plan_options.apply_options.disk_limit is not None
     disk_warnings = disk_limit_warnings(planned_layout, effects.brokers, is_limit_given=is_limit_given)
-    effects = effects._replace(warnings=(*effects.warnings, *copy_warnings(layout, moves), *disk_warnings))
+    warnings = (*factor_warnings(layout, moves), *effects.warnings, *copy_warnings(layout, moves), *disk_warnings)
+    effects = effects._replace(warnings=warnings)
     with Wait("the preview"):
         comparison = compare(layout, planned_layout)
     notes = [

@@ -83,10 +83,16 @@ def read_preview(
     return with_write_rates(admin, preview)
 
 
-def show_preview(title: str, preview: PlanPreview, request: ReassignRequest, presentation: Presentation) -> None:
+def show_preview(
+    title: str,
+    preview: PlanPreview,
+    request: ReassignRequest,
+    presentation: Presentation,
+    listing_advice: str = render_runs.LISTING_ADVICE,
+) -> None:
     """Print the moves in the terminal view, and the throttle and the warnings on standard error."""
     if presentation.is_terminal_view:
-        print_result(wrapped_text([render_runs.moves(title, preview.moves)]), nl=False)
+        print_result(wrapped_text([render_runs.moves(title, preview.moves, listing_advice)]), nl=False)
     # A script in Kafka's syntax gets nothing on standard error that it already knows.
     is_kafka_script = presentation.is_script or not (presentation.is_short_form or presentation.is_terminal)
     is_quiet = (

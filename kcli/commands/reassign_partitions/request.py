@@ -38,6 +38,7 @@ class ReassignRequest(NamedTuple):
     is_repeatable: bool
     confirms_warnings: bool
     respects_cordons: bool
+    keeps_replica_counts: bool
     controllers: bool = False
 
     @property

@@ -15,12 +15,13 @@ from kcli.commands.reassign_partitions.plan_files import read_plan
 from kcli.commands.reassign_partitions.plan_throttles import Clearing, PlanThrottles
 from kcli.commands.reassign_partitions.progress import POLL_S, MovesProgress
 from kcli.commands.reassign_partitions.request import ReassignRequest
-from kcli.errors import FAILED, SUCCESS
+from kcli.errors import FAILED, SUCCESS, few_of
 from kcli.polling import Polling
 from kcli.presentation import Presentation
 from kcli.printing import print_result
 from kcli.reassignments import queries, render
 from kcli.reassignments.rules.partition_status import (
+    electable_partitions,
     leaders_by_partition,
     log_dir_statuses,
     partition_statuses,
@@ -36,14 +37,19 @@ from kcli.text.units import count_of, format_size
 EXIT_CODES = {"done": SUCCESS, "failed": FAILED, "in progress": 2}
 # Brokers learn of the end of a move after the controller, so a wait believes in a failure only after this many reads.
 CONFIRMING_READS = 6
+MAX_TOPICS = 10  # in a suggested election; for more, it covers the whole cluster
 
 
 class PlanStatus(NamedTuple):
-    """The status of the partitions and log directories in a plan, and all reassignments of the cluster."""
+    """The status of the partitions and log directories in a plan, and all reassignments of the cluster.
+
+    electable  the plan's partitions whose preferred replica is in sync but does not lead
+    """
 
     partitions: tuple[MoveStatus, ...]
     replicas: tuple[DirectoryMoveStatus, ...]
     moves: tuple[Reassignment, ...]
+    electable: tuple[TopicPartition, ...]
 
     @property
     def state(self) -> str:
@@ -82,12 +88,13 @@ def _read_status(admin: Admin, plan: ReassignmentPlan) -> PlanStatus:
     moves = admin.list_partition_reassignments()
     moves_by_partition = {move.topic_partition: move for move in moves}
     topics = sorted({target.topic for target in plan.targets if target.topic_partition not in moves_by_partition})
-    replicas = replicas_by_partition(admin.describe_topics(topics)) if topics else {}
+    described = admin.describe_topics(topics) if topics else ()
     log_dirs = queries.describe_log_dirs(admin, {replica.broker for replica in plan.directories})
     return PlanStatus(
-        partition_statuses(plan.targets, moves_by_partition, replicas),
+        partition_statuses(plan.targets, moves_by_partition, replicas_by_partition(described)),
         log_dir_statuses(plan.directories, log_dirs),
         moves,
+        electable_partitions(plan.targets, described),
     )
 
 
@@ -146,11 +153,8 @@ def _summary(status: PlanStatus) -> list[str]:
     total = len(status.partitions)
     verdict = {"done": "complete", "failed": "not complete, and not running"}.get(status.state, status.state)
     summary = f"The plan is {verdict}: {total - len(unfinished)} of {count_of(total, 'partition')} in place."
-    return (
-        [summary, "", *render_runs.partition_table(("NOW", "PLAN", "STATE"), unfinished), ""]
-        if unfinished
-        else [summary]
-    )
+    table = render_runs.partition_table(("NOW", "PLAN", "STATE"), unfinished, "To list all, add '| cat'.")
+    return [summary, "", *table, ""] if unfinished else [summary]
 
 
 def _unfinished_partitions(status: PlanStatus) -> dict[TopicPartition, tuple[str, str, str]]:
@@ -199,6 +203,8 @@ def _report(
         exit_code=EXIT_CODES[status.state] if request.strict or request.waits else SUCCESS,
     )
     report = plan_throttles.add_to_report(report, clearing, presentation)
+    if presentation.is_terminal_view:
+        report = report._replace(text=report.text + wrapped_text(_election_advice(status)))
     return report_or_raise(report, clearing.failure if clearing else None, presentation)
 
 
@@ -213,3 +219,11 @@ def _next_steps(status: PlanStatus, progress: CopyProgress | None, request: Reas
         yield "Other reassignments are in progress, so no throttle was cleared. Repeat this command after them."
     if status.state == "failed" and all(partition.replicas for partition in status.partitions):
         yield f"Preview the rest: {suggest_command('reassign', 'execute', plan_file, '--dry-run')}"
+
+
+def _election_advice(status: PlanStatus) -> Iterator[str]:
+    if status.state == "done" and status.electable:
+        topics = sorted({partition.topic for partition in status.electable})
+        command = suggest_command("leader-election", "preferred", *(topics if len(topics) <= MAX_TOPICS else ()))
+        yield f"The preferred replica does not lead {few_of(status.electable)} yet."
+        yield f"Elect it: {command}"

@@ -98,6 +98,17 @@ def placement_warnings(
     yield from _worse_racks(layout, moves)
 
 
+def factor_warnings(layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas]) -> Iterator[str]:
+    """Warnings about partitions whose number of replicas would change, beginning with those that lose some."""
+    changes = defaultdict[tuple[int, int], list[TopicPartition]](list)
+    for partition, replicas in moves.items():
+        if len(replicas) != len(layout.partitions[partition]):
+            changes[len(layout.partitions[partition]), len(replicas)].append(partition)
+    for before, after in sorted(changes, key=lambda counts: (counts[1] - counts[0], counts)):
+        verb = "lowers" if after < before else "raises"
+        yield f"the plan {verb} the replication factor from {before} to {after}: {_names(changes[before, after])}"
+
+
 def _too_few_replicas(
     partitions: Mapping[TopicPartition, Replicas], moves: Mapping[TopicPartition, Replicas], min_isr: Mapping[str, int]
 ) -> Iterator[str]:

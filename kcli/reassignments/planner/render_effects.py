@@ -22,7 +22,7 @@ MAX_BROKERS = 20
 MOST_CHANGED = 5
 DRY_RUN = (
     "Nothing has been changed: this was a dry run. --execute applies the plan;\n"
-    "--plan-file FILE saves it for 'reassign apply'."
+    "--plan-file FILE saves it for 'reassign apply'; --json lists every move."
 )
 WHAT_IF = "Nothing has been changed. --plan-file FILE saves the plan for 'reassign apply'."
 MEASURES = {

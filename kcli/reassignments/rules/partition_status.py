@@ -81,6 +81,17 @@ def partition_statuses(
     )
 
 
+def electable_partitions(targets: Iterable[TargetReplicas], topics: Iterable[Topic]) -> tuple[TopicPartition, ...]:
+    """Return the partitions of `targets` whose leader a preferred election would change."""
+    electable = {
+        TopicPartition(topic.name, partition.id)
+        for topic in topics
+        for partition in topic.partitions
+        if partition.replicas and partition.replicas[0] != partition.leader and partition.replicas[0] in partition.isr
+    }
+    return tuple(sorted(electable.intersection(target.topic_partition for target in targets)))
+
+
 def log_dir_statuses(targets: Mapping[ReplicaKey, str], log_dirs: LogDirs) -> tuple[DirectoryMoveStatus, ...]:
     """The status of each replica that is to be in a certain log directory, by broker."""
     paths: dict[tuple[ReplicaKey, bool], str] = {

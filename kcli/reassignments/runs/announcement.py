@@ -56,7 +56,7 @@ def confirm_run(admin: Admin, run: PreparedRun) -> None:
     preview = _show_preview(admin, run, with_table=True)
     # Scripts apply the plans that kcli has written without --yes, even on a terminal.
     is_from_kcli = run.plan.cluster_id and not run.task.undone
-    must_prompt = preview.warnings and prompts.is_typed() if is_from_kcli else prompts.can_prompt()
+    must_prompt = preview.needs_confirmation and prompts.is_typed() if is_from_kcli else prompts.can_prompt()
     subject = Subject(admin, {topic for topic, _ in run.first.partitions})
     if must_prompt and not run.task.yes and not prompt_yes_no("Apply this plan?", subject=subject):
         raise ConfigurationError("Nothing was changed.")

@@ -17,6 +17,7 @@ MIN_BAR_WIDTH = 10
 MAX_NAMED = 10  # partitions in a line
 MAX_ROWS = 20  # of a table or message with a line for each partition
 MAX_TERMINAL_ROWS = 10  # a preview has to fit 24 lines
+LISTING_ADVICE = "To list all, add '--dry-run | cat'."
 
 
 def names(partitions: Sequence[TopicPartition]) -> str:
@@ -33,7 +34,7 @@ def skipped(partitions: Sequence[TopicPartition]) -> tuple[str, ...]:
     )
 
 
-def moves(title: str, replica_moves: Sequence[ReplicaMove]) -> str:
+def moves(title: str, replica_moves: Sequence[ReplicaMove], listing_advice: str = LISTING_ADVICE) -> str:
     """Render a table of each partition's current and new replicas. `title` states the plan's purpose."""
     if not replica_moves:
         return f"{title}: Nothing has to move."
@@ -42,6 +43,9 @@ def moves(title: str, replica_moves: Sequence[ReplicaMove]) -> str:
     unknown = sum(move.size is None and move.copies > 0 for move in replica_moves)
     to_copy = amount_to_copy(size, unknown)
     counts = f"{count_of(len(replica_moves), 'partition')} to change, {count_of(new_replicas, 'new replica')}"
+    removed = sum(len({*move.before} - {*move.after}) for move in replica_moves)
+    if removed not in (0, new_replicas):
+        counts += f", {removed} to remove"
     summary = f"{title}: {counts}, {to_copy}."
     cells = {
         move.topic_partition: (
@@ -51,15 +55,17 @@ def moves(title: str, replica_moves: Sequence[ReplicaMove]) -> str:
         )
         for move in replica_moves
     }
-    return "\n".join([summary, "", *partition_table(("FROM", "TO", "COPY"), cells), ""])
+    return "\n".join([summary, "", *partition_table(("FROM", "TO", "COPY"), cells, listing_advice), ""])
 
 
-def partition_table(headings: Sequence[str], rows: Mapping[TopicPartition, Sequence[str]]) -> list[str]:
-    """Return a table that fits a screen: the first rows, those of the user's topics first, and a count of the rest."""
+def partition_table(
+    headings: Sequence[str], rows: Mapping[TopicPartition, Sequence[str]], listing_advice: str
+) -> list[str]:
+    """Return a table that fits a screen: the first rows, those of the user's topics first, and how to see the rest."""
     partitions = sorted(rows, key=lambda partition: is_internal(partition.topic))
     max_rows = MAX_TERMINAL_ROWS if is_on_terminal() else MAX_ROWS
     lines = table_lines(("PARTITION", *headings), [(str(tp), *rows[tp]) for tp in partitions[:max_rows]])
-    return [*lines, f"and {len(rows) - max_rows} more"] if len(rows) > max_rows else lines
+    return [*lines, f"and {len(rows) - max_rows} more. {listing_advice}"] if len(rows) > max_rows else lines
 
 
 def submitted(partitions: Sequence[TopicPartition], remaining: int) -> str:

@@ -12,10 +12,10 @@ reproduces a plan; numbers are drawn in the same order as in Kafka.
 Source: KIP-36 (racks), KIP-455; the striped placement of Kafka's controller, which its tool uses, too.
 """
 
-from collections.abc import Callable, Collection, Mapping, MutableSequence
+from collections.abc import Callable, Collection, Mapping, MutableSequence, Sequence
 from typing import Any
 
-from kcli.client.model import Broker, Topic
+from kcli.client.model import Broker, Topic, TopicPartition
 from kcli.client.model.moves import ANY, TargetReplicas
 from kcli.errors import Failure
 from kcli.reassignments.model import Replicas
@@ -28,15 +28,24 @@ NO_RACK = ""
 
 
 def propose(
-    topics: Collection[Topic], brokers: Collection[Broker], random_below: RandomBelow
+    topics: Collection[Topic],
+    brokers: Collection[Broker],
+    random_below: RandomBelow,
+    factors: Mapping[TopicPartition, int] | None = None,
 ) -> tuple[TargetReplicas, ...]:
-    """New replicas for all partitions of `topics`; each topic keeps the replication factor of its first one.
+    """New replicas for all partitions of `topics`.
+
+    factors  each partition's replica count. None, as in Kafka's tool: as many as the topic's first partition has now
 
     Raises Failure: there are fewer brokers than replicas.
     """
     targets = []
     for topic in sorted(topics, key=lambda topic: topic.name):
-        assignments = place(brokers, len(topic.partitions), len(topic.partitions[0].replicas), random_below)
+        if factors is None:
+            counts = [len(topic.partitions[0].replicas)] * len(topic.partitions)
+        else:
+            counts = [factors[TopicPartition(topic.name, partition.id)] for partition in topic.partitions]
+        assignments = place(brokers, counts, random_below)
         targets += [
             TargetReplicas(topic.name, partition.id, replicas, (ANY,) * len(replicas))
             for partition, replicas in zip(topic.partitions, assignments, strict=True)
@@ -66,17 +75,17 @@ def with_partitions(topic: Topic, ids: Collection[int]) -> Topic:
     )
 
 
-def place(brokers: Collection[Broker], count: int, factor: int, random_below: RandomBelow) -> list[Replicas]:
-    """Replica lists for `count` partitions. Raises Failure: there are fewer than `factor` brokers."""
+def place(brokers: Collection[Broker], factors: Sequence[int], random_below: RandomBelow) -> list[Replicas]:
+    """Return a replica list of each length in `factors`. Raises Failure if there are too few brokers."""
     if not brokers:
         raise Failure("All brokers are currently fenced, or have all their log directories cordoned.")
-    if factor > len(brokers):
+    if (factor := max(factors, default=0)) > len(brokers):
         raise Failure(
             f"The target replication factor of {factor} cannot be reached because only {len(brokers)} broker(s) are "
             "registered or some brokers have all their log directories cordoned."
         )
     racks = _Racks(brokers, random_below)
-    return [racks.place(factor) for _ in range(count)]
+    return [racks.place(factor) for factor in factors]
 
 
 def usable_brokers(

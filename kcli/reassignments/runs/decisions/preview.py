@@ -10,7 +10,7 @@ from kcli.client.model import Broker, TopicPartition
 from kcli.client.model.moves import ConfigKey, ReplicaKey, TargetReplicas
 from kcli.errors import few_of
 from kcli.reassignments.model import MAX_DISK, ReplicaLayout, ReplicaMove
-from kcli.reassignments.planner.effects import copy_warnings, placement_warnings
+from kcli.reassignments.planner.effects import copy_warnings, factor_warnings, placement_warnings
 from kcli.reassignments.rules import disk_order
 from kcli.reassignments.rules.broker_health import brokers_text
 from kcli.reassignments.rules.copies import Copy, duration_notice, joint_throttle_warnings, throttle_warnings
@@ -40,13 +40,15 @@ class PlanLimits(NamedTuple):
 class PlanPreview(NamedTuple):
     """What a plan would do.
 
-    risks      the warnings that do not depend on the throttle
-    throttle   sentences about the throttle that will hold; none if nothing is copied
-    throttled  the copies that `rate` limits
+    factor_changes  the warnings about new replication factors
+    risks           the other warnings that do not depend on the throttle
+    throttle        sentences about the throttle that will hold; none if nothing is copied
+    throttled       the copies that `rate` limits
     """
 
     moves: Sequence[ReplicaMove]
     limits: PlanLimits
+    factor_changes: Sequence[str]
     risks: Sequence[str]
     throttle: Sequence[str]
     rate: int | None
@@ -58,9 +60,17 @@ class PlanPreview(NamedTuple):
 
     @property
     def warnings(self) -> list[str]:
+        return [f"Warning: {warning}" for warning in (*self.factor_changes, *self.risks, *self._rate_warnings())]
+
+    @property
+    def needs_confirmation(self) -> bool:
+        """Whether the plan has a warning other than a higher replication factor, which endangers nothing."""
+        loses_replicas = any(len(move.after) < len(move.before) for move in self.moves)
+        return bool(loses_replicas or self.risks or self._rate_warnings())
+
+    def _rate_warnings(self) -> list[str]:
         check_traffic = joint_throttle_warnings if self.limits.moves_per_broker is None else throttle_warnings
-        too_slow = () if self.rate is None else check_traffic(self.throttled, self.rate)
-        return [f"Warning: {warning}" for warning in (*self.risks, *too_slow)]
+        return [] if self.rate is None else [*check_traffic(self.throttled, self.rate)]
 
     @property
     def notices(self) -> list[str]:
@@ -89,7 +99,8 @@ def preview_plan(
         *_full_disks(targets, layout, cluster, limits.max_disk),
     ]
     copies = [_copy(move, cluster) for move in moves if move.copies]
-    return PlanPreview(moves, limits, risks, *_throttle(copies, cluster.configs, limits))
+    factor_changes = [*factor_warnings(layout, new_replicas)]
+    return PlanPreview(moves, limits, factor_changes, risks, *_throttle(copies, cluster.configs, limits))
 
 
 def _moves(targets: Sequence[TargetReplicas], layout: ReplicaLayout, cluster: Observation) -> Iterator[ReplicaMove]:

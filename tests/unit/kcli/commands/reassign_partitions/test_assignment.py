@@ -55,7 +55,7 @@ def brokers(text: str) -> list[Broker]:
 def test_replica_placement_equals_kafkas_striped_replica_placer(
     seed: int, factor: int, cluster: str, placed: str
 ) -> None:
-    placements = assignment.place(brokers(cluster), len(placed.split()), factor, java_random(seed))
+    placements = assignment.place(brokers(cluster), [factor] * len(placed.split()), java_random(seed))
     assert " ".join("".join(map(str, replica_list)) for replica_list in placements) == placed
 
 
@@ -72,7 +72,7 @@ def test_every_partition_has_its_replication_factor_and_is_spread_over_racks(
         Broker(10 * rack + at, "host", 9092, f"rack{rack}") for rack, size in enumerate(racks) for at in range(size)
     ]
     factor = data.draw(st.integers(1, len(cluster)))
-    placements = assignment.place(cluster, partitions, factor, random.Random(seed).randrange)
+    placements = assignment.place(cluster, [factor] * partitions, random.Random(seed).randrange)
     assert [len(replica_list) for replica_list in placements] == [factor] * partitions
     for replica_list in placements:
         assert len({*replica_list}) == factor
@@ -88,7 +88,7 @@ def test_replicas_are_spread_evenly_when_the_broker_count_divides_the_partition_
     factor = data.draw(st.integers(1, size))
     one_rack = data.draw(st.booleans())
     cluster = [Broker(broker_id, "host", 9092, None if one_rack else f"rack{broker_id}") for broker_id in range(size)]
-    placements = assignment.place(cluster, rounds * size, factor, random.Random(seed).randrange)
+    placements = assignment.place(cluster, [factor] * rounds * size, random.Random(seed).randrange)
     leaders, replicas = (
         Counter(replica_list[0] for replica_list in placements),
         Counter(broker for replica_list in placements for broker in replica_list),
@@ -100,7 +100,7 @@ def test_replicas_are_spread_evenly_when_the_broker_count_divides_the_partition_
 @given(seed=st.integers(0, 2**32), size=st.integers(1, 8), partitions=st.integers(1, 8))
 def test_the_numbers_of_leaders_differ_by_one_at_most(seed: int, size: int, partitions: int) -> None:
     cluster = [Broker(broker_id, "host", 9092) for broker_id in range(size)]
-    placements = assignment.place(cluster, min(partitions, size), 1, random.Random(seed).randrange)
+    placements = assignment.place(cluster, [1] * min(partitions, size), random.Random(seed).randrange)
     counted = Counter(replica_list[0] for replica_list in placements)
     assert max(counted.values()) - min(counted[broker.id] for broker in cluster) <= 1
 
@@ -120,9 +120,9 @@ def test_the_same_seed_gives_the_same_plan() -> None:
 
 def test_placement_with_too_few_brokers_is_rejected() -> None:
     with pytest.raises(Failure, match="All brokers are currently fenced"):
-        assignment.place([], 1, 1, random.Random(0).randrange)
+        assignment.place([], [1], random.Random(0).randrange)
     with pytest.raises(Failure, match="factor of 2 cannot be reached because only 1 broker"):
-        assignment.place(brokers("1:"), 1, 2, random.Random(0).randrange)
+        assignment.place(brokers("1:"), [1, 2], random.Random(0).randrange)
 
 
 def test_rack_aware_placement_requires_racks_on_all_brokers_or_none() -> None:

@@ -188,7 +188,7 @@ def test_partly_rejected_plan_reports_which_partitions_have_started(world, tmp_p
     (tmp_path / "plan.json").write_text(json.dumps({"partitions": partitions}))
     line = f"reassign --execute {PLAN_OPTION} --disallow-replication-factor-change --throttle 1000"
     _, err, code = run(line.split(), world, tmp_path)
-    assert err.startswith("The rest of the plan has started: orders-0. The throttles remain until --verify ")
+    assert "\nThe rest of the plan has started: orders-0. The throttles remain until --verify " in err
     assert "\nTo roll it back: kcli reassign rollback " in err
     assert code == 1
 

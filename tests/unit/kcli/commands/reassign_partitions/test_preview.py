@@ -43,6 +43,8 @@ def replicas(script: Script) -> tuple[int, ...]:
     ("state", "target", "notice"),
     [
         ("set pay min.insync.replicas=2", "1", "pay would have 1 replica, and min.insync.replicas is 2"),
+        ("", "3", "the plan lowers the replication factor from 2 to 1: pay-0"),
+        ("", "1,2,3", "the plan raises the replication factor from 2 to 3: pay-0"),
         ("rack 1 a\nrack 2 b\nrack 3 a", "1,3", "in fewer racks than now: pay-0"),
         (f"set 3 {RATE}=100000", "1,3", "Throttle: none."),
         (f"set 3 {RATE}=100000\nset pay {REPLICAS}=*", "1,3", "Throttle: 100.0 kB/s, which is already set for pay-0."),
@@ -121,10 +123,16 @@ def test_execute_starts_no_plan_that_a_cordon_would_break(script: Script, option
 
 
 @pytest.mark.parametrize("route", ["execute plan.json", "apply plan.json --interval 1"])
-@pytest.mark.parametrize(("is_typed", "expected"), [(True, (1, 2)), (False, (1,))])
-def test_warnings_prompt_a_person_but_no_script_on_a_terminal(script, route, is_typed, expected, monkeypatch) -> None:
-    script("set pay min.insync.replicas=2")
-    generate(script, "1")
+@pytest.mark.parametrize(
+    ("target", "is_typed", "expected"),
+    [("1", True, (1, 2)), ("1", False, (1,)), ("1,2,3", True, (1, 2, 3))],
+)
+@pytest.mark.parametrize("min_isr", [1, 2])
+def test_risks_prompt_a_person_but_no_script_on_a_terminal(
+    script, route, target, is_typed, expected, min_isr, monkeypatch
+) -> None:
+    script(f"set pay min.insync.replicas={min_isr}")
+    generate(script, target)
     terminal = SlowUser("n\n")
     terminal.fileno = lambda: 0
     monkeypatch.setattr("sys.stdin", terminal)
