@@ -7,6 +7,7 @@ from pathlib import Path
 
 from kcli.printing import RED
 from tests.support import ROOT
+from tests.support.project.pages import code_blocks
 from tests.support.running.browser import launch, open_tab
 from tests.support.running.monitor_page import running_monitor
 from tests.support.running.shell import Shell, temporary_shell
@@ -16,16 +17,8 @@ ORDERS = 3000
 # Records a second, each for one minute: the charts show at least five.
 RATES = (400, 900, 1500, 700, 1000)
 
-SESSION = (
-    "kcli topics create first --replica-assignment 0:1",
-    "seq 1 100000 | kcli produce first",
-    "kcli consume first --last 1 -v",
-    "kcli reassign generate first -p 0 --replicas 2,1,0 --plan-file plan.json",
-    "kcli reassign execute plan.json --throttle 50MB",
-    "kcli reassign verify plan.json --wait",
-    "kcli leader-election preferred first",
-    "kcli perf produce first --num-records 10k",
-)
+# Lines of the quick start: the shell has a cluster already, and Kafka's own formats are wider than the picture.
+NOT_DRAWN = ("kcli cluster ", "kcli topics --describe ", "cat ")
 COLUMNS = 80
 # In pixels, for a font of 14.
 LINE_HEIGHT = 19
@@ -65,9 +58,12 @@ def picture_of_the_page(shell: Shell) -> None:
 
 
 def picture_of_a_terminal(shell: Shell) -> None:
+    """Run the README's quick start, and draw it."""
+    (quick_start,) = code_blocks((ROOT / "README.md").read_text(), "sh")
     lines = []
-    for command in SESSION:
-        lines += [f"$ {command}", *shell.output_on_terminal(command, COLUMNS).split("\n")]
+    for command in quick_start.splitlines():
+        if command and not command.startswith(NOT_DRAWN):
+            lines += [f"$ {command}", *shell.output_on_terminal(command, COLUMNS).split("\n")]
     (PICTURES / "terminal.svg").write_text(terminal_svg(lines[:-1]))
 
 
