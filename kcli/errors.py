@@ -80,6 +80,10 @@ class ClusterChanged(ConfigurationError):
         )
 
 
+class WrongRule(ConfigurationError):
+    """A rule of --connect-to leads to another broker than the one that advertises its address. Never retried."""
+
+
 class NotAuthenticated(ConfigurationError):
     """The TLS or SASL handshake failed. `exception` and `reason` are what Kafka's clients report."""
 
@@ -110,6 +114,10 @@ class HungUp(Unreachable):
 
 class TunnelFailed(Unreachable):
     """No connection could be made through the proxy, or to the address of --connect-to."""
+
+
+class TunnelHungUp(HungUp, TunnelFailed):
+    """A new connection through a tunnel was closed. OpenSSH accepts a connection before it tries the target."""
 
 
 def unsupported_groups(kind: str) -> ConfigurationError:

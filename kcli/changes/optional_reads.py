@@ -6,11 +6,11 @@ from typing import TypeVar, final
 from kcli.changes import outcomes
 from kcli.client.admin import Admin
 from kcli.client.transport import request_trace
-from kcli.errors import ClusterChanged, Failure
+from kcli.errors import ClusterChanged, Failure, WrongRule
 from kcli_protocol.errors import Rejected
 
 Result = TypeVar("Result")
-# How long a read for a preview waits for a broker.
+# How long each call for a preview may take.
 PREVIEW_TIMEOUT_MS = 5000
 # Brokers deny a request for this topic unless the user may describe all topics, whether or not it exists.
 ANY_TOPIC = "__any_topic"
@@ -46,9 +46,9 @@ def if_allowed(
 def if_available(admin: Admin, read: Callable[[], Result]) -> Result | Unknown:
     """Call `read` to fetch optional data from the cluster; return Unknown if it fails or times out."""
     try:
-        with request_trace.optional_requests(), admin.within(PREVIEW_TIMEOUT_MS):
+        with request_trace.optional_requests(), admin.within(PREVIEW_TIMEOUT_MS, limits_calls=True):
             return read()
-    except ClusterChanged:
+    except (ClusterChanged, WrongRule):
         raise
     except Failure as failure:
         return Unknown(failure)

@@ -43,7 +43,7 @@ def complete(
         # Warnings would garble the prompt.
         with ctx.scope(cleanup=False), contextlib.redirect_stderr(io.StringIO()):
             connection = find_cluster() if find_cluster else named_cluster(ctx)
-            names = list_names(connection._replace(configs={**connection.configs, **timeouts}))
+            names = list_names(connection._replace(configs={**connection.configs, **timeouts}, limits_calls=True))
     except Failure:
         return []
     return [f"{before}{comma}{name}" for name in sorted(names) if name.startswith(beginning)]

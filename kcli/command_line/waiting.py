@@ -27,13 +27,15 @@ def also_for_first_broker(context: click.Context, parameter: click.Parameter, wa
 
 
 def with_wait(connection: Connection) -> Connection:
-    """Return a copy of `connection` with the running command's timeout for reaching the first broker.
+    """Return a copy of `connection` with the running command's timeouts for the first broker and for whole calls.
 
     During shell completion, which never waits, `connection` is returned unchanged.
     """
     context = invocation.click_context()
     if context is None or context.resilient_parsing:
         return connection
+    has_timeout = context.get_parameter_source(CONNECTION_TIMEOUT) is ParameterSource.COMMANDLINE
+    connection = connection._replace(limits_calls=has_timeout or "default.api.timeout.ms" in connection.configs)
     wait_s = invocation.of(context).wait_s
     timeout_ms = _timeout_ms(context, connection.configs) if wait_s is None else wait_s * 1000
     if timeout_ms is None:

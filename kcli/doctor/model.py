@@ -24,6 +24,7 @@ SEVERITIES = (CRITICAL, WARNING, NOTE)  # the most serious first
 NO_NAME = "no name"
 NO_RESPONSE = "no answer"
 NOT_AUTHENTICATED = "no login"
+WRONG_RULE = "wrong rule"  # of --connect-to
 TOO_SLOW = "too slow"
 
 
@@ -53,7 +54,7 @@ Fact = Union[str, int, ByteSize, Count, Duration, Timestamp, Sequence[str], Sequ
 class ConnectionProblem(NamedTuple):
     """Why an address or a broker could not be contacted.
 
-    kind  NO_NAME, NO_RESPONSE, NOT_AUTHENTICATED or TOO_SLOW
+    kind  NO_NAME, NO_RESPONSE, NOT_AUTHENTICATED, WRONG_RULE or TOO_SLOW
     """
 
     kind: str

@@ -16,8 +16,8 @@ from kcli.client.connection.broker_wait import is_unknown_host
 from kcli.client.model import Broker, Cluster
 from kcli.client.model.results import require
 from kcli.client.transport import parallel, sockets
-from kcli.doctor.model import NO_NAME, NO_RESPONSE, NOT_AUTHENTICATED, TOO_SLOW, ConnectionProblem, Snapshot
-from kcli.errors import ClusterChanged, ConfigurationError, Failure, HungUp
+from kcli.doctor.model import NO_NAME, NO_RESPONSE, NOT_AUTHENTICATED, TOO_SLOW, WRONG_RULE, ConnectionProblem, Snapshot
+from kcli.errors import ClusterChanged, ConfigurationError, Failure, HungUp, TunnelHungUp, WrongRule
 
 RESPONSE_TIMEOUT_MS = 3_000
 CERTIFICATE_TIMEOUT_S = 2.0
@@ -113,7 +113,7 @@ def _text(address: Address) -> str:
 
 def certificates(snapshot: Snapshot, connection: Connection) -> dict[int, int]:
     """The expiry times of the brokers' certificates, in ms, if they use TLS and accept this client."""
-    if not connection.configs.get("security.protocol", "").upper().endswith("SSL"):
+    if not sockets.uses_tls(connection.configs):
         return {}
 
     def expiry_ms(broker: Broker) -> int | None:
@@ -143,6 +143,10 @@ def _kind(failure: Failure) -> str:
     causes = errors.causes(failure)
     if is_unknown_host(failure):
         return NO_NAME
+    if isinstance(failure, WrongRule):
+        return WRONG_RULE
+    if any(isinstance(cause, TunnelHungUp) for cause in causes):
+        return NO_RESPONSE
     if any(isinstance(cause, ConfigurationError | HungUp) for cause in causes) and not isinstance(
         failure, ClusterChanged
     ):

@@ -37,7 +37,7 @@ class SimConnection(BlockingConnection):
     def version(self, name):
         return api.served_versions(codec(name).key)[1]
 
-    def request(self, requests, timeout_s):
+    def request(self, requests, timeout_s, limit_s):
         key = codec_of(requests[0]).key
         self._client.use_newest(key)
         self._client.patience_s = timeout_s

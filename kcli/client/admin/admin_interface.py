@@ -425,8 +425,11 @@ class Admin(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None: ...
 
-    def within(self, timeout_ms: int) -> AbstractContextManager[None]:
-        """Limit the time of all calls in this block, whatever the user's timeouts are."""
+    def within(self, timeout_ms: int, *, limits_calls: bool = False) -> AbstractContextManager[None]:
+        """Wait no longer than this for a silent broker in this block, whatever the user's timeouts are.
+
+        limits_calls  also end each call after this time if its responses are still arriving
+        """
 
     def pause(self, seconds: float) -> None:
         """Wait between two calls, by the clock of this client."""

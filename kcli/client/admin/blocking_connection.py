@@ -1,7 +1,7 @@
 """One blocking connection to one broker; every request has a deadline.
 
 The broker's API versions are requested first. Each request is then sent in the newest version that both sides support.
-Source: KIP-35 (ApiVersions), KIP-219 (quotas), KIP-368 (SASL session expiry).
+Source: KIP-35 (ApiVersions), KIP-219 (quotas), KIP-368 (SASL session expiry), KAFKA-13559 (pipelining with TLS).
 """
 
 import math
@@ -36,14 +36,23 @@ RENEWED = 0.85  # the usable share of a SASL session's lifetime: brokers close t
 # ReadTelemetry: kcli's broker lists it only for a client that sends its software name, as the first request does not.
 UNLISTED_VERSIONS = {10714: (0, 0)}
 OPEN_CONNECTIONS: "WeakSet[BlockingConnection]" = WeakSet()  # of all admin clients of the process
+UPDATE_METADATA = 6  # an API that only brokers with ZooKeeper have
+# The API versions that show Kafka 3.4 with ZooKeeper, and 3.5. With KRaft, 3.4 looks like 3.3.
+PIPELINING_WITH_TLS = {UPDATE_METADATA: 8, ApiKey.FETCH: 14}
 Clock = Callable[[], float]
 
 
-class NoResponse(Unreachable):
+class Interrupted(Unreachable):
+    """Not all requests of a list got a response."""
+
+    responses: Sequence[Any] = ()  # to the first requests
+
+
+class NoResponse(Interrupted):
     """The broker accepted a request and did not respond in time."""
 
 
-class ConnectionBroken(Unreachable):
+class ConnectionBroken(Interrupted):
     """The connection ended during a call."""
 
 
@@ -75,7 +84,7 @@ class BlockingConnection:
         """Connect within `connect_s`, and negotiate within `timeout_s`.
 
         expected  the broker that must be at this address; None: any broker
-        raises    Unreachable, WrongBroker, ConfigurationError
+        raises    Unreachable, WrongBroker, ConfigurationError, WrongRule
         """
         self.address = address
         self._clock = ports.clock
@@ -86,22 +95,35 @@ class BlockingConnection:
         self._client_id = sockets.client_id(configs)
         self._correlation = 0
         self.is_identified = False  # the broker has shown that it belongs to the pinned cluster
-        # Set only until the broker has responded to a request other than ApiVersions.
-        self._authentication_advice = None if expected else sockets.sasl_advice(configs)
-        has_check = pin is not None and pin.has_broker_check
-        self._socket, lifetime_ms, versions = sockets.open_session(address, configs, connect_s, is_recent=has_check)
+        self._configs = configs
+        self._pin = pin = pin or ClusterPin()
+        self._max_in_flight_bytes = MAX_IN_FLIGHT_BYTES
+        has_check = pin.has_broker_check
+        self._socket, lifetime_ms, versions = sockets.open_session(address, configs, connect_s, pin)
         self._session_ends_s = self._clock() + RENEWED * lifetime_ms / 1000 if lifetime_ms else math.inf
+        step = sockets.API_VERSIONS
         try:
             if expected and has_check:
                 versions = self._check_broker(expected, timeout_s)
             self.versions = versions or self._request_versions(timeout_s)
+            pin.reached_addresses.add(address)
             if expected and not has_check and cluster_check.is_supported(self.versions):
                 self._check_broker(expected, timeout_s)
+            if expected and not self.is_identified:
+                step = "DescribeConfigs"
+                deadline = Deadline(timeout_s, self._clock)
+                cluster_check.check_rule(self._socket, expected, self.versions, configs, pin, deadline)
+        except OSError as error:
+            self.close()
+            raise sockets.closed_connection(address, configs, pin, step, error) from error
         except BaseException:
             self.close()
             raise
-        if pin:
-            pin.has_broker_check = cluster_check.is_supported(self.versions)
+        pin.has_broker_check = cluster_check.is_supported(self.versions)
+        # Before Kafka 3.4, a TLS listener may wait 300 ms before each request that it has read with an earlier one.
+        is_fixed = any(self.versions.get(key, (0, 0))[1] >= version for key, version in PIPELINING_WITH_TLS.items())
+        if sockets.uses_tls(configs) and not is_fixed:
+            self._max_in_flight_bytes = 0
         OPEN_CONNECTIONS.add(self)
 
     def _check_broker(
@@ -151,11 +173,13 @@ class BlockingConnection:
         newest = min(high, api_codec.newest)
         return newest if newest >= max(low, api_codec.oldest) else None
 
-    def request(self, requests: Sequence[Any], timeout_s: float) -> list[Any]:
+    def request(self, requests: Sequence[Any], timeout_s: float, limit_s: float = math.inf) -> list[Any]:
         """Send requests of one API together, then read their responses.
 
-        raises  BrokerError(UNSUPPORTED_VERSION): the broker does not know the API
-                NoResponse, ConnectionBroken: no response in time, or none at all
+        timeout_s  how long the broker may be silent
+        limit_s    how long all responses together may take
+        raises     BrokerError(UNSUPPORTED_VERSION): the broker does not know the API
+                   NoResponse, ConnectionBroken: with the responses that have arrived
         """
         api_codec = codec_of(requests[0])
         name = api_codec.name
@@ -171,26 +195,38 @@ class BlockingConnection:
             raise BrokerError(
                 ErrorCode.INVALID_REQUEST, f"The values do not fit into a request {name}: {error}"
             ) from error
-        with Wait(f"the response of {self.named} to {name}"):
-            responses = self._exchange(api_codec.key, version, bodies, timeout_s, name)
+        responses: list[memoryview] = []
+        try:
+            with Wait(f"the response of {self.named} to {name}"):
+                self._exchange(api_codec.key, name, version, bodies, responses, timeout_s, limit_s)
+        except Interrupted as error:
+            error.responses = self._decode(api_codec, version, bodies, responses)
+            raise
+        return self._decode(api_codec, version, bodies, responses)
+
+    def _decode(
+        self, api_codec: ApiCodec, version: int, bodies: Sequence[Buffer], responses: Sequence[memoryview]
+    ) -> list[Any]:
+        name = api_codec.name
         if request_trace.tracer and not request_trace.is_optional:
-            for body, response in zip(bodies, responses, strict=True):
+            for body, response in zip(bodies, responses, strict=False):
                 request_trace.tracer.on_response(api_codec.key, version, [body], response)
         try:
             messages = [api_codec.decode(version, response) for response in responses]
         except (struct.error, IndexError, ValueError, Rejected) as error:
             why = error.message if isinstance(error, Rejected) else error
             raise Unreachable(f"The broker at {self.named} sent an unreadable response to {name}: {why}") from error
-        throttled_ms = max(getattr(message, "throttle_time_ms", None) or 0 for message in messages)
+        throttled_ms = max((getattr(message, "throttle_time_ms", None) or 0 for message in messages), default=0)
         if throttled_ms > 0:  # a quota was exceeded: the broker reads no request for this time
             self._throttled_until_s = self._clock() + throttled_ms / 1000
         return messages
 
     def _request_versions(self, timeout_s: float) -> Mapping[int, tuple[int, int]]:
         """The oldest and newest version of each API that the broker supports, by API key."""
-        (response,) = self._exchange(ApiKey.API_VERSIONS, 0, [b""], timeout_s, "ApiVersions")
+        responses: list[memoryview] = []
+        self._exchange(ApiKey.API_VERSIONS, "ApiVersions", 0, [b""], responses, timeout_s, math.inf)
         try:
-            code, versions = frames.decode_first_api_versions(response)
+            code, versions = frames.decode_first_api_versions(responses[0])
         except struct.error as error:
             raise self._not_kafka() from error
         if code:
@@ -201,20 +237,28 @@ class BlockingConnection:
         return Unreachable(f"The server at {self.named} does not speak Kafka's protocol", "Check the port.")
 
     def _exchange(
-        self, key: int, version: int, bodies: Sequence[Buffer], timeout_s: float, name: str
-    ) -> list[memoryview]:
-        """Send a frame for each body, and return the bodies of the responses. Each may take `timeout_s`."""
+        self,
+        key: int,
+        name: str,
+        version: int,
+        bodies: Sequence[Buffer],
+        responses: list[memoryview],
+        timeout_s: float,
+        limit_s: float,
+    ) -> None:
+        """Send a frame for each body, and append the body of each response to `responses` when it arrives."""
+        start_s = self._clock()
+        deadline = Deadline(timeout_s, self._clock, limit_s)
         self._wait_for_quota(timeout_s)
         header_version = api.header_versions(key, version)[1]
         error_class: type[ConnectionBroken] = RequestNotSent
         unsent = deque(bodies)
         in_flight = deque[tuple[int, int]]()  # the correlation id and the size of each request
         in_flight_bytes = 0
-        responses = []
         try:
             while unsent or in_flight:
-                deadline = Deadline(timeout_s, self._clock)
-                while unsent and (not in_flight or in_flight_bytes + len(unsent[0]) <= MAX_IN_FLIGHT_BYTES):
+                deadline.renew()
+                while unsent and (not in_flight or in_flight_bytes + len(unsent[0]) <= self._max_in_flight_bytes):
                     self._correlation += 1
                     header = frames.RequestHeader(key, version, self._correlation, self._client_id)
                     frame = frames.request_frame(header, unsent.popleft())
@@ -226,20 +270,15 @@ class BlockingConnection:
                 in_flight_bytes -= size
                 responses.append(self._read_response(correlation_id, header_version, deadline))
         except TimeoutError as error:
+            waited_s = limit_s if self._clock() >= start_s + limit_s else timeout_s
             raise NoResponse(
-                f"The broker at {self.named} did not answer {name} within {in_seconds(timeout_s)}",
+                f"The broker at {self.named} did not answer {name} within {in_seconds(waited_s)}",
                 "Is this the port of a Kafka broker?" if key == ApiKey.API_VERSIONS else None,
             ) from error
         except OSError as error:
-            if key == ApiKey.API_VERSIONS:
-                raise sockets.early_end(self.address, error, name) from error
-            raise error_class(
-                f"The broker at {self.named} closed the connection during {name}", self._authentication_advice
-            ) from error
-        if key != ApiKey.API_VERSIONS:
-            self._authentication_advice = None
+            failure = sockets.closed_connection(self.address, self._configs, self._pin, name, error)
+            raise failure if key == ApiKey.API_VERSIONS else error_class(failure.message, failure.advice) from error
         self._last_used_s = self._clock()
-        return responses
 
     def _read_response(self, expected_id: int, header_version: int, deadline: Deadline) -> memoryview:
         """Read the next frame, check that it has the expected correlation id, and return its body."""

@@ -10,9 +10,13 @@ id raises ClusterChanged.
 
 A connection that was closed, or has been unused for long, is replaced before the next request. A request that was never
 sent completely is sent again. A query without a response is repeated; a change is not repeated here, since it may have
-been made: see `kcli/client/admin/retries.py`.
+been made: see `kcli/client/admin/retries.py`. Of requests that are sent together, those with a response are done.
+
+Timeouts measure silence: a call continues while its responses arrive. Only a limit that the user or a preview sets ends
+it regardless.
 """
 
+import math
 import threading
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
@@ -26,6 +30,7 @@ from kcli.client.admin.blocking_connection import (
     OPEN_CONNECTIONS,
     BlockingConnection,
     ConnectionBroken,
+    Interrupted,
     NoResponse,
     Ports,
     RequestNotSent,
@@ -36,7 +41,7 @@ from kcli.client.connection.cluster_pin import ClusterPin
 from kcli.client.connection.properties import advice_on_value
 from kcli.client.model import Cluster, Topic
 from kcli.client.transport import cluster_check, parallel, request_kinds, sockets
-from kcli.errors import NO_BROKER, ConfigurationError, Failure, HungUp, TunnelFailed, Unreachable
+from kcli.errors import NO_BROKER, ConfigurationError, Failure, HungUp, TunnelFailed, Unreachable, WrongRule
 from kcli.printing import print_message
 from kcli.waits import Wait
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
@@ -81,7 +86,6 @@ class BrokerConnections:
         self._broker_addresses: dict[int, Address] = {}  # the listeners of the brokers
         self._metadata_source: Address = ("", 0)  # the address of the broker whose metadata this is
         self._unreachable_brokers: set[int] = set()  # brokers that did not respond at their addresses
-        self._reached_addresses: set[Address] = set()  # addresses at which a broker has responded
         self._failed_at: dict[Address, float] = {}  # when a connection there last failed
         self._silence_reported = False
         self._checks_brokers = cluster_check.is_enabled(connection.configs)
@@ -90,6 +94,8 @@ class BrokerConnections:
         self.request_ms = _milliseconds(connection.configs, "request.timeout.ms", DEFAULT_REQUEST_TIMEOUT_MS)
         # As in Kafka's admin client: by default a call may take twice as long as a request.
         self.call_ms = _milliseconds(connection.configs, "default.api.timeout.ms", 2 * self.request_ms)
+        self._limit_s = self.call_ms / 1000 if connection.limits_calls else math.inf  # of a whole call
+        self._round_end_s = math.inf  # when the limit ends the requests of the running round: see retries.py
         setup = _milliseconds(connection.configs, "socket.connection.setup.timeout.ms", DEFAULT_CONNECT_TIMEOUT_MS)
         self._connect_ms = min(setup, self.request_ms)
 
@@ -103,14 +109,17 @@ class BrokerConnections:
             self._connections.popitem()[1].close()
 
     @contextmanager
-    def within(self, timeout_ms: int) -> Iterator[None]:
-        """Limit the time of all requests in this block; see kcli.client.admin.admin_interface.Admin."""
-        previous = self.request_ms, self.call_ms
-        self.request_ms, self.call_ms = (min(limit, timeout_ms) for limit in previous)
+    def within(self, timeout_ms: int, *, limits_calls: bool = False) -> Iterator[None]:
+        """Shorten the timeouts of all requests in this block; see kcli.client.admin.admin_interface.Admin."""
+        previous = self.request_ms, self.call_ms, self._limit_s
+        self.request_ms = min(self.request_ms, timeout_ms)
+        self.call_ms = min(self.call_ms, timeout_ms)
+        if limits_calls:
+            self._limit_s = self.call_ms / 1000
         try:
             yield
         finally:
-            self.request_ms, self.call_ms = previous
+            self.request_ms, self.call_ms, self._limit_s = previous
 
     def pause(self, seconds: float) -> None:
         """See kcli.client.admin.admin_interface.Admin."""
@@ -167,13 +176,19 @@ class BrokerConnections:
         """As `request_from`, for several queries of one API that are sent together."""
         self._approve(requests)
         deadline = self._deadline_after(self.call_ms)
+        end_s = self._end_of_call_s()
+        responses: list[Any] = []
         attempts = 0
         while True:
             connection = self._connection_to(broker, deadline)
             try:
-                return self._exchange(connection, requests, deadline)
+                return responses + self._exchange(connection, requests[len(responses) :], deadline, end_s)
             except Unreachable as error:
                 self._close_connection(broker)
+                if isinstance(error, Interrupted) and error.responses:
+                    responses += error.responses
+                    deadline = min(self._deadline_after(self.call_ms), end_s)
+                    attempts = 0
                 attempts += 1
                 other_brokers = min(len(self._addresses()), MAX_TRIES) if broker == ANY else 1
                 may_retry = isinstance(error, ConnectionBroken) or (
@@ -190,13 +205,14 @@ class BrokerConnections:
         return self.change_all_at(broker, [request])[0]
 
     def change_all_at(self, broker: int, requests: Sequence[Any]) -> list[Any]:
-        """As `change_at`, for several requests of one API that are sent together."""
+        """As `change_at`, for several requests of one API that are sent together. Raises Interrupted, Unreachable."""
         self._approve(requests)
         deadline = self._deadline_after(self.request_ms)
+        end_s = self._end_of_call_s()
         for is_last in (False, True):
             connection = self._connection_to(broker, deadline)
             try:
-                return self._exchange(connection, requests, deadline)
+                return self._exchange(connection, requests, deadline, end_s)
             except Unreachable as error:
                 self._close_connection(broker)
                 if broker == ANY and isinstance(error, NoResponse):
@@ -222,15 +238,21 @@ class BrokerConnections:
 
         return parallel.run_all({broker: partial(call_in_slot, broker) for broker in brokers})
 
-    def _exchange(self, connection: BlockingConnection, requests: Sequence[Any], deadline: float) -> list[Any]:
-        """Send requests of one API to a node of the pinned cluster, and return their responses."""
-        if codec_of(requests[0]).name not in REPORTING_CLUSTER_ID:
+    def _exchange(
+        self, connection: BlockingConnection, requests: Sequence[Any], deadline: float, end_s: float
+    ) -> list[Any]:
+        """Send requests of one API to a node of the pinned cluster, and return their responses.
+
+        A response must begin by `deadline`, and the last one must be complete by `end_s`.
+        """
+        reports_cluster_id = codec_of(requests[0]).name in REPORTING_CLUSTER_ID
+        if not reports_cluster_id:
             self._identify(connection, deadline)
-            return connection.request(requests, self._request_timeout_s(deadline))
-        responses = connection.request(requests, self._request_timeout_s(deadline))
-        connection.is_identified = False
-        self.pin.check(connection.named, responses[0].cluster_id)
-        connection.is_identified = True
+        responses = connection.request(requests, self._request_timeout_s(deadline), max(end_s - self.clock(), 0.001))
+        if reports_cluster_id:
+            connection.is_identified = False
+            self.pin.check(connection.named, responses[0].cluster_id)
+            connection.is_identified = True
         return responses
 
     def _identify(self, connection: BlockingConnection, deadline: float) -> None:
@@ -245,7 +267,7 @@ class BrokerConnections:
 
             request = DescribeClusterRequest(endpoint_type=CONTROLLERS)
         try:
-            self._exchange(connection, [request], deadline)
+            self._exchange(connection, [request], deadline, deadline)
         except ConnectionBroken as error:
             raise RequestNotSent(error.message, error.advice) from error
 
@@ -254,8 +276,11 @@ class BrokerConnections:
 
         Raises ChangeNotAllowed.
         """
+        start_s = self.clock()
         for request in requests:
             request_kinds.approve_request(self._connection, codec_of(request).name, request)
+        if threading.current_thread() is threading.main_thread():
+            self._round_end_s += self.clock() - start_s
 
     def version_at(self, broker: int, name: str) -> int:
         """The newest version of an API that both kcli and the broker support; -1 if there is none."""
@@ -276,7 +301,11 @@ class BrokerConnections:
     def _deadline_after(self, timeout_ms: int) -> float:
         """Wait for the cluster if the command does so, then return the deadline of a call that starts now."""
         self._wait_for_cluster()
-        return self.clock() + timeout_ms / 1000
+        return min(self.clock() + timeout_ms / 1000, self._round_end_s)
+
+    def _end_of_call_s(self) -> float:
+        """When a call that starts now ends even if it makes progress; infinite unless there is a limit."""
+        return min(self.clock() + self._limit_s, self._round_end_s)
 
     # -- connections
 
@@ -322,7 +351,7 @@ class BrokerConnections:
             if isinstance(error, cluster_check.WrongBroker):
                 self._needs_bootstrap = True
                 raise
-            if address in self._reached_addresses:  # it has worked before: it may be restarting
+            if address in self.pin.reached_addresses:  # it has worked before: it may be restarting
                 raise
             raise sockets.wrong_advertised_address(
                 error, broker, self._broker_addresses, self._metadata_source, self.route
@@ -365,9 +394,11 @@ class BrokerConnections:
         timeout = max(0.001, min(self._connect_ms / 1000, deadline - self.clock()))
         expected = None
         if self._checks_brokers and self.pin.cluster_id and broker is not None:
-            expected = cluster_check.ExpectedBroker(self.pin.cluster_id, broker, address)
+            expected = cluster_check.ExpectedBroker(
+                self.pin.cluster_id, broker, address, self.route, dict(self._broker_addresses)
+            )
         try:
-            connection = BlockingConnection(
+            return BlockingConnection(
                 address,
                 self._connection.configs,
                 timeout,
@@ -376,13 +407,11 @@ class BrokerConnections:
                 expected=expected,
                 pin=self.pin,
             )
-        except cluster_check.WrongBroker:
+        except (cluster_check.WrongBroker, WrongRule):
             # The response does not say whether it is another broker of this cluster, or another cluster.
             with closing(self._open(address, deadline, None)) as other_connection:
                 self._identify(other_connection, deadline)
             raise
-        self._reached_addresses.add(address)
-        return connection
 
     def _addresses(self) -> list[Address]:
         """Return all known broker addresses: bootstrap addresses first, the most recently failed last."""

@@ -9,6 +9,7 @@ from functools import partial
 from typing import Any
 
 from kcli.client.admin import response_values
+from kcli.client.admin.blocking_connection import Interrupted
 from kcli.client.admin.retries import chunks
 from kcli.client.admin.routing import GROUP, Routing, partitions_by_topic, unknown_group
 from kcli.client.model import Broker, TopicPartition
@@ -225,11 +226,16 @@ def change_offsets(
     If a group's first request fails as a whole, that error is the group's result, and its other batches are not sent.
     """
 
-    def send(index: int, broker: int, groups: list[str]) -> dict[str, PartitionErrors | BrokerError]:
+    def send(index: int, broker: int, groups: list[str]) -> dict[str, PartitionErrors | BrokerError | Unreachable]:
         try:
             responses = kafka.change_all_at(broker, [request(group, batches[group][index]) for group in groups])
         except BrokerError as error:  # the other coordinators may have made their changes
             return dict.fromkeys(groups, error)
+        except Interrupted as error:
+            return {
+                **dict.fromkeys(groups, error),
+                **dict(zip(groups, map(read_errors, error.responses), strict=False)),
+            }
         return dict(zip(groups, map(read_errors, responses), strict=True))
 
     errors: dict[str, PartitionErrors] = {group: {} for group in batches}

@@ -6,16 +6,18 @@ other keys. Keys that do not fit into one request are split across several.
 A change that timed out or lost its response may have been made. It is sent again, as Kafka's admin client does: each
 request specifies the desired state, so repeating it is harmless. Where the second request would fail because the first
 succeeded (a topic already exists, or is deleted), `find_results` checks the cluster first.
+
+The time for a key's retries begins with its first failure; a timeout has begun when its round did.
 Source: KafkaAdminClient (Call.fail), AdminApiDriver.
 """
 
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping
 from typing import TypeVar
 
-from kcli.client.admin.blocking_connection import ConnectionBroken, NoResponse, RequestNotSent
+from kcli.client.admin.blocking_connection import ConnectionBroken, Interrupted, RequestNotSent
 from kcli.client.admin.broker_connections import ANY, BrokerConnections, NoSuchBroker
 from kcli.client.model.results import ByBroker, as_broker_error, broker_errors
-from kcli.errors import BrokerError, Unreachable
+from kcli.errors import BrokerError, HungUp, Unreachable, causes
 from kcli.printing import print_message
 from kcli.waits import Wait
 from kcli_protocol.errors import ErrorCode
@@ -23,8 +25,8 @@ from kcli_protocol.errors import ErrorCode
 Key = TypeVar("Key", bound=Hashable)
 Item = TypeVar("Item")
 Result = TypeVar("Result")
-# Sends a request about some keys to a broker.
-RequestKeys = Callable[[int, list[Key]], Mapping[Key, Result | BrokerError]]
+# Sends a request about some keys to a broker. If only some get a response, the others have the reason.
+RequestKeys = Callable[[int, list[Key]], Mapping[Key, Result | BrokerError | Unreachable]]
 FindBrokers = Callable[[list[Key]], Mapping[Key, int | BrokerError]]  # the broker for each key
 FindResults = Callable[[list[Key]], Mapping[Key, Result]]
 Split = Callable[[list[Key]], Iterable[list[Key]]]
@@ -37,6 +39,8 @@ RetryTimes = Mapping[int, float | None]
 # The backoff before the third and later rounds; the second follows at once.
 SHORTEST_PAUSE_S = 0.05
 LONGEST_PAUSE_S = 1.0
+# The pauses before a broker that has closed a connection is tried again, if no other broker can take its place.
+RECONNECT_PAUSES_S = (0.0, 0.25, 1.0)
 # An election takes less than a second. If there is no leader after this time, no replica can lead.
 ELECTION_S = 2.0
 # A crashed broker is fenced after 9 s (broker.session.timeout.ms); then other brokers take over its partitions.
@@ -58,7 +62,7 @@ class RetryingRequests(BrokerConnections):
         self._waits_for_quota = False
 
     def at_brokers(self, brokers: Collection[int], send: Callable[[int], Result]) -> ByBroker[Result]:
-        """Call `send` for all these brokers in parallel. No other broker can take over, so there is only one round."""
+        """Call `send` for these brokers in parallel. No other can take over, so only closed connections are retried."""
 
         def send_or_fail(broker: int) -> Result | BrokerError | Unreachable:
             try:
@@ -66,10 +70,20 @@ class RetryingRequests(BrokerConnections):
             except (BrokerError, Unreachable) as error:
                 return error
 
-        missing = self.look_up(brokers)
+        def send_to_all(targets: Collection[int]) -> dict[int, Result | BrokerError | Unreachable]:
+            missing = self.look_up(targets)
+            return {**missing, **self.in_parallel({*targets} - missing.keys(), send_or_fail)}
+
+        self._wait_for_cluster()
+        end_s = self._end_of_call_s()
         with Wait("the brokers"):
-            results = self.in_parallel({*brokers} - missing.keys(), send_or_fail)
-        return {broker: missing.get(broker) or results[broker] for broker in sorted(brokers)}
+            results = send_to_all(brokers)
+            for pause_s in RECONNECT_PAUSES_S:
+                closed = [broker for broker, result in results.items() if _is_closed_connection(result)]
+                if closed and self.clock() + pause_s < end_s:
+                    self.ports.sleep(pause_s)
+                    results |= send_to_all(closed)
+        return dict(sorted(results.items()))
 
     def request_each(
         self,
@@ -101,26 +115,35 @@ class RetryingRequests(BrokerConnections):
         results: dict[Key, Result | BrokerError | Unreachable] = {}
         without_response: dict[Key, None] = {}  # keys whose change may have been made
         self._wait_for_cluster()
-        start_s = self.clock()
+        end_s = self._end_of_call_s()
+        failing_since_s: dict[Key, float] = {}
         pending = list(dict.fromkeys(keys))
         pause_s = 0.0
         with Wait("the brokers") as wait:
             while True:
+                round_start_s = self.clock()
                 unknown = [key for key in pending if key not in remembered]
                 brokers = {**remembered, **(find_brokers(unknown) if unknown else {})}
-                for new_results, lost_keys in self._one_round(pending, brokers, send_to):
+                for new_results, lost_keys in self._one_round(pending, brokers, send_to, end_s):
                     results.update(new_results)
                     without_response.update(dict.fromkeys(lost_keys))
                 if find_results and not self._find_lost_results(find_results, without_response, results):
                     break
                 if moved := _moved_keys(remembered, results, find_brokers, retry_times):
-                    start_s = self.clock()  # an attempt at the wrong broker does not count
+                    end_s = self._end_of_call_s()  # an attempt at the wrong broker does not count
                 remembered = {}
-                elapsed_s = self.clock() - start_s
+                now_s = self.clock()
+                failed = [key for key in pending if isinstance(results[key], BrokerError | Unreachable)]
+                for key in failed:
+                    # A broker that closes each connection after some responses is slow, but has not failed.
+                    if key in moved or (len(failed) < len(pending) and isinstance(results[key], ConnectionBroken)):
+                        failing_since_s[key] = now_s
+                    failing_since_s.setdefault(key, round_start_s if _is_silence(results[key]) else now_s)
                 pending = [
                     key
-                    for key in pending
-                    if key in moved or elapsed_s < self._retry_time_s(key, results[key], retry_times, unreachable_s)
+                    for key in (failed if now_s < end_s else ())
+                    if key in moved
+                    or now_s < failing_since_s[key] + self._retry_time_s(key, results[key], retry_times, unreachable_s)
                 ]
                 if not pending:
                     break
@@ -142,8 +165,12 @@ class RetryingRequests(BrokerConnections):
         keys: list[Key],
         brokers: Mapping[Key, int | BrokerError],
         send_to: Callable[[int, list[Key]], _Attempt[Key, Result]],
-    ) -> Iterator[_Attempt[Key, Result]]:
-        """Send the requests for `keys` (topics, partitions or groups) to their brokers in parallel, once."""
+        end_s: float,
+    ) -> list[_Attempt[Key, Result]]:
+        """Send the requests for `keys` (topics, partitions or groups) to their brokers in parallel, once.
+
+        end_s  the limit of the call. The last round may exceed it a little, since a timeout would hide the real error
+        """
         keys_by_broker: dict[int, list[Key]] = {}
         failures: dict[Key, Result | BrokerError | Unreachable] = {}
         for key in keys:
@@ -154,8 +181,13 @@ class RetryingRequests(BrokerConnections):
                 keys_by_broker.setdefault(broker_or_error, []).append(key)
         for broker, error in self.look_up(keys_by_broker.keys() - {ANY}).items():
             failures |= dict.fromkeys(keys_by_broker.pop(broker), error)
-        yield failures, []
-        yield from self.in_parallel(keys_by_broker, lambda broker: send_to(broker, keys_by_broker[broker])).values()
+        outer_end_s = self._round_end_s
+        self._round_end_s = max(end_s, self.clock() + min(LONGEST_PAUSE_S, self._limit_s))
+        try:
+            attempts = self.in_parallel(keys_by_broker, lambda broker: send_to(broker, keys_by_broker[broker]))
+        finally:
+            self._round_end_s = outer_end_s
+        return [(failures, []), *attempts.values()]
 
     def _find_lost_results(
         self,
@@ -172,7 +204,7 @@ class RetryingRequests(BrokerConnections):
         return True
 
     def _retry_time_s(self, key: Hashable, result: object, retry_times: RetryTimes, unreachable_s: float) -> float:
-        """Return how many seconds after the first attempt a request that got `result` may still be retried."""
+        """Return how many seconds after its first failure a request that got `result` may still be retried."""
         if _is_over_quota(result) and not self._waits_for_quota:
             return 0.0
         retry_s: float | None = 0.0
@@ -221,6 +253,18 @@ def _moved_keys(
     return {key for key, broker in find_brokers(failed).items() if broker != remembered[key]} if failed else set()
 
 
+def _is_closed_connection(result: object) -> bool:
+    return isinstance(result, Unreachable) and any(
+        isinstance(cause, HungUp | ConnectionBroken) for cause in causes(result)
+    )
+
+
+def _is_silence(result: object) -> bool:
+    if isinstance(result, Unreachable):
+        return any(isinstance(cause, TimeoutError) for cause in causes(result))
+    return isinstance(result, BrokerError) and result.code == ErrorCode.REQUEST_TIMED_OUT
+
+
 def _is_over_quota(result: object) -> bool:
     return isinstance(result, BrokerError) and result.code == ErrorCode.THROTTLING_QUOTA_EXCEEDED
 
@@ -261,21 +305,17 @@ def _request_from_broker(
         except BrokerError as rejection:
             if not results and rejection.code not in retry_times:
                 raise
-            results |= dict.fromkeys(keys, rejection)
+            new_results = dict.fromkeys(keys, rejection)
         except Unreachable as error:
-            lost_connection = error
-            results |= dict.fromkeys(keys, error)
-            without_response = (
-                keys
-                if isinstance(error, ConnectionBroken | NoResponse) and not isinstance(error, RequestNotSent)
-                else []
+            new_results = dict.fromkeys(keys, error)
+        for key in keys:
+            result = results[key] = (
+                new_results[key] if key in new_results else BrokerError(ErrorCode.UNKNOWN_SERVER_ERROR)
             )
-        else:
-            results |= {
-                key: new_results[key] if key in new_results else BrokerError(ErrorCode.UNKNOWN_SERVER_ERROR)
-                for key in keys
-            }
-    uncertain = [
-        key for key, error in results.items() if isinstance(error, BrokerError) and is_uncertain(broker, error)
-    ]
-    return results, [*without_response, *uncertain]
+            if isinstance(result, Unreachable):
+                lost_connection = result
+                if isinstance(result, Interrupted) and not isinstance(result, RequestNotSent):
+                    without_response.append(key)
+            elif isinstance(result, BrokerError) and is_uncertain(broker, result):
+                without_response.append(key)
+    return results, without_response

@@ -110,7 +110,7 @@ class Routing(RetryingRequests):
         size  returns the number of metadata changes that the request for a key causes
         """
 
-        def send_and_check(broker: int, keys: list[Key]) -> Mapping[Key, Result | BrokerError]:
+        def send_and_check(broker: int, keys: list[Key]) -> Mapping[Key, Result | BrokerError | Unreachable]:
             try:
                 results = send(broker, keys)
             except BrokerError as error:

@@ -19,8 +19,9 @@ if TYPE_CHECKING:
 class Connection(NamedTuple):
     """How a client connects: bootstrap servers, client configs, and the saved context that they came from.
 
-    pin   the expected cluster id, shared by all clients that use this connection; None: each client keeps its own
-    wait  the shared timeout for reaching a first broker; None: a client fails at once if no broker responds
+    pin           the expected cluster id, shared by all clients of this connection; None: each client keeps its own
+    wait          the shared timeout for reaching a first broker; None: a client fails at once if no broker responds
+    limits_calls  whether default.api.timeout.ms also ends an admin call whose responses are still arriving
     """
 
     bootstrap: tuple[Address, ...]
@@ -28,6 +29,7 @@ class Connection(NamedTuple):
     context: str | None = None
     pin: ClusterPin | None = None
     wait: "BrokerWait | None" = None
+    limits_calls: bool = False
 
     @property
     def named(self) -> str:

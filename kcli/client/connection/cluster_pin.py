@@ -1,5 +1,6 @@
 """The id of the cluster that a command works with. Addresses are forwarded and reused, so they do not identify it."""
 
+from kcli.client.connection.routes import Address
 from kcli.errors import ClusterChanged
 
 
@@ -10,12 +11,16 @@ class ClusterPin:
         self.cluster_id = cluster_id
         # Whether the broker of the latest connection can verify its identity: see `transport/cluster_check.py`.
         self.has_broker_check = False
+        self.has_reported_unverified_rule = False
+        self.reached_addresses: set[Address] = set()  # a broker has responded there, at least to ApiVersions
+        self.has_metadata = False  # a broker has accepted the client's security configs
 
     def check(self, address: str, reported_id: str | None) -> None:
         """Raise ClusterChanged if the node at `address` belongs to another cluster.
 
         Some Kafka implementations report no cluster id, and neither do error responses; a missing id passes.
         """
+        self.has_metadata = True
         if reported_id and self.cluster_id is None:
             self.cluster_id = reported_id
         if reported_id and self.cluster_id and reported_id != self.cluster_id:

@@ -69,6 +69,21 @@ class Route:
         via = "" if destination == address else f" (via {format_address(destination)})"
         return f"{address[0]}:{address[1]}{via}"
 
+    def rule(self, address: Address) -> str | None:
+        """The option that replaces an address, or None."""
+        destination = self.destination(address)
+        return (
+            None if destination == address else f"--connect-to {format_address(address)}={format_address(destination)}"
+        )
+
+    def peer(self, address: Address) -> str:
+        """Name all who can close a connection to an address. A tunnel does so if it cannot reach its target."""
+        if self.proxy:
+            return f"the proxy at {format_address(self.proxy.address)} or its target {self.describe(address)}"
+        if self.is_direct(address):
+            return f"the broker at {address[0]}:{address[1]}"
+        return f"the tunnel at {format_address(self.destination(address))} or its target {format_address(address)}"
+
 
 DIRECT = Route({})
 

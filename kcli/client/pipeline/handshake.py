@@ -20,7 +20,7 @@ from kcli.client.pipeline.broker_connection import (
 )
 from kcli.client.transport import cluster_check, sockets
 from kcli.client.transport.deadlines import Deadline, in_seconds, receive, send
-from kcli.errors import BrokerError, Failure, HungUp, Unreachable
+from kcli.errors import BrokerError, Failure, Unreachable
 from kcli_protocol import api as protocol
 from kcli_protocol import frames
 from kcli_protocol.api_keys import ApiKey
@@ -44,12 +44,15 @@ def open_connection(
     pin       the cluster that the broker must belong to, if its id is known
     raises    Unreachable: no broker responds (in time), or another one (WrongBroker)
               ClusterChanged: the broker belongs to another cluster
+              WrongRule: --connect-to leads to another broker
               Failure: an invalid config, a rejected certificate or password, or no Kafka broker
     """
     client_id = sockets.client_id(configs)
-    has_check = pin is not None and pin.has_broker_check
-    opened, lifetime_ms, _ = sockets.open_session(address, configs, timeout_s, is_recent=has_check)
+    pin = pin or ClusterPin()
+    has_check = pin.has_broker_check
+    opened, lifetime_ms, _ = sockets.open_session(address, configs, timeout_s, pin)
     broker = f"{address[0]}:{address[1]}"
+    step = sockets.API_VERSIONS
     try:
         deadline = Deadline(timeout_s)
         checked = cluster_check.check_broker(opened, expected, client_id, deadline) if expected and has_check else None
@@ -60,12 +63,16 @@ def open_connection(
             or _request_versions(opened, deadline, broker, client_id, 0)
         )
         assert versions, "version 0 is always known"
+        pin.reached_addresses.add(address)
         if expected and not has_check and cluster_check.is_supported(versions.versions):
             checked = cluster_check.check_broker(opened, expected, client_id, deadline)
-        if pin:
-            pin.has_broker_check = cluster_check.is_supported(versions.versions)
-        if pin and pin.cluster_id and not checked:
+        pin.has_broker_check = cluster_check.is_supported(versions.versions)
+        if pin.cluster_id and not checked:
+            step = "Metadata"
             pin.check(broker, _request_cluster_id(opened, deadline, broker, client_id, versions))
+        if expected and not checked:
+            step = "DescribeConfigs"
+            cluster_check.check_rule(opened, expected, versions.versions, configs, pin, deadline)
         return BrokerConnection(opened, address, client_id, versions, now_ms, lifetime_ms)
     except TimeoutError as error:
         opened.close()
@@ -74,7 +81,7 @@ def open_connection(
         ) from error
     except OSError as error:
         opened.close()
-        raise sockets.early_end(address, error, "ApiVersions") from error
+        raise sockets.closed_connection(address, configs, pin, step, error) from error
     except Failure:
         opened.close()
         raise
@@ -83,7 +90,7 @@ def open_connection(
 def _request_cluster_id(
     opened: socket.socket, deadline: Deadline, broker: str, client_id: str, versions: BrokerVersions
 ) -> str | None:
-    """Request the cluster id with Metadata; return None if the broker does not report it. Raises Failure."""
+    """Request the cluster id with Metadata; return None if the broker does not report it. Raises Failure, OSError."""
     version = api_versions.common_version(ApiKey.METADATA, *versions.versions.get(ApiKey.METADATA, (0, -1)))
     if version is None:
         return None
@@ -92,8 +99,6 @@ def _request_cluster_id(
         response: MetadataResponse = sockets.request(opened, deadline, ApiKey.METADATA, version, client_id, request)
     except TimeoutError as error:
         raise Unreachable(f"The broker at {broker} did not answer Metadata in time") from error
-    except OSError as error:
-        raise HungUp(f"The broker at {broker} closed the connection during Metadata") from error
     except Rejected as error:
         raise Malformed(f"The broker at {broker} sent an invalid response to Metadata: {error.message}") from error
     return response.cluster_id

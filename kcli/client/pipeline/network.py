@@ -115,8 +115,8 @@ class Network:
         self._metadata_requested = False
         self._next_metadata_ms = 0.0
         self.metadata_at = float("-inf")  # when the newest metadata arrived; -inf: never
-        # Given once, if a broker hangs up before any metadata has arrived
-        self._sasl_advice = sockets.sasl_advice(connection.configs)
+        self._has_advised = False  # about a broker that hangs up before any metadata has arrived
+        self._route = connection.route
 
     def __enter__(self) -> Self:
         return self
@@ -386,7 +386,8 @@ class Network:
     def _identify_seed(self) -> None:
         """Register the connection to a bootstrap server under the id of the node that advertises its address."""
         seed_connection = self._connections.get(SEED)
-        if seed_connection is None:
+        # A rule of --connect-to may lead to another broker, and only a connection to a known node is verified.
+        if seed_connection is None or (self._route.rule(seed_connection.address) and len(self.topology.nodes) > 1):
             return
         for node, address in self.topology.nodes.items():
             if address == seed_connection.address and node not in self._connections:
@@ -413,7 +414,9 @@ class Network:
         cluster_id = self._pin.cluster_id
         expected = None
         if self._checks_brokers and cluster_id and node != SEED:
-            expected = cluster_check.ExpectedBroker(cluster_id, _node_id(node), address)
+            expected = cluster_check.ExpectedBroker(
+                cluster_id, _node_id(node), address, self._route, self.topology.nodes
+            )
         return open_connection(address, self._connection.configs, timeout_ms / 1000, self.now_ms, expected, self._pin)
 
     def _open_in_thread(self, node: int, address: Address) -> None:
@@ -473,9 +476,7 @@ class Network:
         node = _node_id(node)
         has_advice = isinstance(failure, cluster_check.WrongBroker)
         if metadata_source and node != SEED and node not in self._reached_nodes and not has_advice:
-            failure = wrong_advertised_address(
-                failure, node, self.topology.nodes, metadata_source, self._connection.route
-            )
+            failure = wrong_advertised_address(failure, node, self.topology.nodes, metadata_source, self._route)
             has_advice = True
         yield f"{failure.message}; trying again"
         if has_advice:
@@ -544,9 +545,11 @@ class Network:
             if connection.can_switch():
                 self._switch_connection(connection)
         except ConnectionLost:
-            self._lose_connection(
-                connection, f"Lost the connection to the broker at {connection.named}; trying again", hung_up=True
-            )
+            self._on_hang_up(connection)
+
+    def _on_hang_up(self, connection: BrokerConnection) -> None:
+        message = f"Lost the connection to {self._route.peer(connection.address)}; trying again"
+        self._lose_connection(connection, message, hung_up=True)
 
     def flush(self) -> None:
         """Send as much as the sockets accept."""
@@ -556,9 +559,7 @@ class Network:
                     connection.flush()
                     self._update_selector(connection)
             except ConnectionLost:
-                self._lose_connection(
-                    connection, f"Lost the connection to the broker at {connection.named}; trying again", hung_up=True
-                )
+                self._on_hang_up(connection)
 
     def _update_selector(self, connection: BrokerConnection) -> None:
         wants_to_write = connection.has_sendable_data
@@ -605,9 +606,11 @@ class Network:
         self._retry_at[node, connection.address] = self.now_ms() + self.configs.reconnect_ms
         if message and not was_idle:  # brokers close idle connections: that is not reported
             self.notice(message)
-            if hung_up and self._sasl_advice and self.metadata_at == float("-inf"):
-                self.notice(self._sasl_advice)
-                self._sasl_advice = None
+            if hung_up and not self._has_advised:
+                self._has_advised = True
+                failure = sockets.closed_connection(connection.address, self._connection.configs, self._pin, "Metadata")
+                if failure.advice:
+                    self.notice(failure.advice)
         connection.drop()
 
     def _select_timeout(self, timeout_ms: float) -> float:

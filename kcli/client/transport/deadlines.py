@@ -1,25 +1,36 @@
 """Deadlines for whole exchanges over sockets.
 
-The timeout of a socket restarts with each byte, so a peer that sends a byte a second would never time out.
+The timeout of a socket restarts with each byte, so a peer that sends a byte a second would never time out. Here,
+bytes that arrive extend a deadline only by the time that they would take on the slowest usable link.
 """
 
+import math
 import socket
 import time
 from collections.abc import Callable
 from typing import Any
 
 PORTION_BYTES = 1 << 20
+SLOWEST_BYTES_PER_S = 1000  # of one connection; a hundred may share a narrow link
 
 
 class Deadline:
-    """The time by which a network operation, such as a request and its response, must be complete."""
+    """The time by which a network operation, such as a request and its response, must make progress.
 
-    def __init__(self, timeout_s: float, clock: Callable[[], float] = time.monotonic) -> None:
-        self._clock, self._end_s = clock, clock() + timeout_s
+    limit_s  the time after which it ends even if bytes still arrive
+    """
+
+    def __init__(
+        self, timeout_s: float, clock: Callable[[], float] = time.monotonic, limit_s: float = math.inf
+    ) -> None:
+        self._clock = clock
+        self._timeout_s = timeout_s
+        self._end_s = clock() + timeout_s
+        self._latest_end_s = clock() + limit_s
 
     def left_s(self) -> float:
         """Return the remaining seconds. Raises TimeoutError if the deadline has passed."""
-        left_s = self._end_s - self._clock()
+        left_s = min(self._end_s, self._latest_end_s) - self._clock()
         if left_s <= 0:
             raise TimeoutError("the time is over")
         return left_s
@@ -27,6 +38,10 @@ class Deadline:
     def postpone(self, seconds: float) -> None:
         """Extend the deadline by time that was not spent waiting for the peer."""
         self._end_s += seconds
+
+    def renew(self, received_bytes: float = math.inf) -> None:
+        """Extend the deadline for bytes that have arrived, at most to the whole timeout."""
+        self._end_s = min(self._end_s + received_bytes / SLOWEST_BYTES_PER_S, self._clock() + self._timeout_s)
 
 
 def in_seconds(seconds: float) -> str:
@@ -54,6 +69,7 @@ def receive(connected: socket.socket, size: int, deadline: Deadline) -> bytearra
         if not chunk:
             raise ConnectionError("the connection was closed")
         received += chunk
+        deadline.renew(len(chunk))
     return received
 
 

@@ -14,6 +14,7 @@ from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 from kcli.client.connection import Address
+from kcli.client.connection.cluster_pin import ClusterPin
 from kcli.client.connection.properties import advice_on_value
 from kcli.client.connection.routes import GUIDE, Route, format_address
 from kcli.client.transport import request_trace
@@ -25,6 +26,7 @@ from kcli.errors import (
     HungUp,
     NotAuthenticated,
     TunnelFailed,
+    TunnelHungUp,
     Unreachable,
 )
 from kcli_protocol import api, frames
@@ -41,6 +43,15 @@ PROTOCOLS = ("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")
 ADDRESS_TIMEOUT_S = 0.5  # per address, if a name has several: longer than any round trip on earth
 MAX_SASL_RESPONSE_BYTES = 512 * 1024
 BUFFERS = {"send.buffer.bytes": socket.SO_SNDBUF, "receive.buffer.bytes": socket.SO_RCVBUF}
+# What a wrong security.protocol can explain, by the step during which a new connection was closed.
+TLS_HANDSHAKE = "the TLS handshake"
+SASL_HANDSHAKE = "the SASL handshake"
+API_VERSIONS = "ApiVersions"
+PROTOCOL_ADVICE = {
+    TLS_HANDSHAKE: "If this happens each time, check security.protocol: this listener may not use TLS.",
+    SASL_HANDSHAKE: "If this happens each time, check security.protocol: this listener may not use SASL.",
+    API_VERSIONS: "Check the port and security.protocol: this may be a TLS listener, or ZooKeeper.",
+}
 
 
 class Session(NamedTuple):
@@ -54,27 +65,30 @@ class Session(NamedTuple):
     versions: Mapping[int, tuple[int, int]] | None = None
 
 
-def open_session(address: Address, configs: Mapping[str, str], timeout_s: float, *, is_recent: bool = False) -> Session:
+def open_session(
+    address: Address, configs: Mapping[str, str], timeout_s: float, pin: ClusterPin | None = None
+) -> Session:
     """Open, encrypt and authenticate a connection within `timeout_s`, which remains its timeout.
 
     The timeout does not cover requests for tokens and Kerberos tickets, which have separate timeouts.
 
-    is_recent  the broker is known to be of Kafka 2.2 or later, so SASL need not request its API versions
-    raises     Unreachable: rejected, unknown host, no response, closed (HungUp)
-               ConfigurationError: an invalid or unsupported config, a rejected certificate or password
+    pin     what earlier connections have shown; a recent broker need not be asked for its API versions before SASL
+    raises  Unreachable: rejected, unknown host, no response, closed (HungUp)
+            ConfigurationError: an invalid or unsupported config, a rejected certificate or password
     """
+    pin = pin or ClusterPin()
     protocol = configs.get("security.protocol", "PLAINTEXT").upper()
     if protocol not in PROTOCOLS:
         raise ConfigurationError(
             f"security.protocol: {protocol} is not one of {', '.join(PROTOCOLS)}", advice_on_value(protocol)
         )
     if protocol == "PLAINTEXT":
-        session = _session(protocol, address, configs, timeout_s, is_recent)
+        session = _session(protocol, address, configs, timeout_s, pin)
     else:
         from kcli_security.security_error import ProviderUnavailable, SecurityError  # as below
 
         try:
-            session = _session(protocol, address, configs, timeout_s, is_recent)
+            session = _session(protocol, address, configs, timeout_s, pin)
         except ProviderUnavailable as error:
             raise AuthenticationUnavailable(error.message, error.advice) from error
         except SecurityError as error:
@@ -85,7 +99,7 @@ def open_session(address: Address, configs: Mapping[str, str], timeout_s: float,
     return session
 
 
-def _session(protocol: str, address: Address, configs: Mapping[str, str], timeout_s: float, is_recent: bool) -> Session:
+def _session(protocol: str, address: Address, configs: Mapping[str, str], timeout_s: float, pin: ClusterPin) -> Session:
     route = Route(configs)
     server_name = route.server_name(address)
     sasl_exchange = _start_sasl(configs, server_name) if protocol.startswith("SASL") else None
@@ -113,11 +127,16 @@ def _session(protocol: str, address: Address, configs: Mapping[str, str], timeou
         if route.is_direct(address):
             raise Unreachable(message) from error
         raise TunnelFailed(message, "Check that the broker and any tunnel to it are running.") from error
+    step = TLS_HANDSHAKE
     try:
         if tls_context:
             _start_tls(cast("ssl.SSLSocket", connected), address, deadline)
+        step = SASL_HANDSHAKE
         if sasl_exchange:
-            return _authenticate(connected, configs, sasl_exchange, address, deadline, is_recent=is_recent)
+            return _authenticate(connected, configs, sasl_exchange, address, deadline, pin)
+    except OSError as error:
+        connected.close()
+        raise closed_connection(address, configs, pin, step, error) from error
     except BaseException:
         connected.close()
         raise
@@ -147,6 +166,10 @@ def wrong_advertised_address(
     )
 
 
+def uses_tls(configs: Mapping[str, str]) -> bool:
+    return configs.get("security.protocol", "").upper().endswith("SSL")
+
+
 def client_id(configs: Mapping[str, str]) -> str:
     """The name by which brokers know this client. Raises ConfigurationError: it is too long for requests."""
     name = configs.get("client.id", "kcli")
@@ -155,30 +178,38 @@ def client_id(configs: Mapping[str, str]) -> str:
     return name
 
 
-def early_end(address: Address, error: OSError, during: str) -> Failure:
-    """Return the error to raise when a broker closes a new connection before its first response.
+def closed_connection(
+    address: Address, configs: Mapping[str, str], pin: ClusterPin, during: str, error: OSError | None = None
+) -> Failure:
+    """Explain why a connection was closed. Returns HungUp, or NotAuthenticated if TLS has told the reason.
 
-    With TLS 1.3, a broker rejects a missing or wrong client certificate only after the handshake.
+    during  a step of the handshake, or the name of an API
     """
-    broker = f"{address[0]}:{address[1]}"
     reason = str(getattr(error, "reason", None) or "")
-    if "ALERT" in reason:
+    # With TLS 1.3, a broker rejects a missing or wrong client certificate only after the handshake.
+    if "ALERT" in reason and address not in pin.reached_addresses:
         return _tls_failure(
-            f"The broker at {broker} rejects this client: {_reason_text(reason)}",
+            f"The broker at {address[0]}:{address[1]} rejects this client: {_reason_text(reason)}",
             "It requires a trusted client certificate: set ssl.keystore.location and its password.",
         )
-    return HungUp(
-        f"The broker at {broker} closed the connection during {during}",
-        "Check the port and security.protocol: this may be a TLS listener, or ZooKeeper.",
+    route = Route(configs)
+    peer = route.peer(address)
+    message = f"{peer[0].upper()}{peer[1:]} closed the connection during {during}"
+    if during not in PROTOCOL_ADVICE:
+        # A SASL listener responds to ApiVersions, and to nothing else before authentication.
+        protocol = configs.get("security.protocol", "PLAINTEXT").upper()
+        advice = (
+            f"This port may require SASL: set security.protocol=SASL_{protocol}, sasl.mechanism and sasl.jaas.config."
+        )
+        return HungUp(message, None if pin.has_metadata or protocol.startswith("SASL") else advice)
+    is_reached = route.destination(address) in map(route.destination, [*pin.reached_addresses])
+    if route.is_direct(address):
+        advice = "It has responded before: it may be restarting, or at a limit of connections."
+        return HungUp(message, advice if is_reached else PROTOCOL_ADVICE[during])
+    advice = "Check that this broker is up, and that the far end of the tunnel can reach it by this name and port."
+    return TunnelHungUp(
+        message, advice if is_reached or pin.has_metadata else f"{advice} If so, check security.protocol."
     )
-
-
-def sasl_advice(configs: Mapping[str, str]) -> str | None:
-    """Return advice for a broker that responds to ApiVersions and then disconnects, as a SASL port does."""
-    protocol = configs.get("security.protocol", "PLAINTEXT").upper()
-    if protocol.startswith("SASL"):
-        return None
-    return f"This port may require SASL: set security.protocol=SASL_{protocol}, sasl.mechanism and sasl.jaas.config."
 
 
 def _start_sasl(configs: Mapping[str, str], server_name: str) -> "SaslExchange":
@@ -262,11 +293,8 @@ def _start_tls(connected: "ssl.SSLSocket", address: Address, deadline: Deadline)
         connected.do_handshake()
     except TimeoutError as error:
         raise Unreachable(f"The broker at {host}:{port} did not answer the TLS handshake in time") from error
-    except (ConnectionError, ssl.SSLEOFError, ssl.SSLZeroReturnError) as error:
-        raise HungUp(
-            f"The broker at {host}:{port} closed the connection during the TLS handshake",
-            "If this happens each time, check security.protocol: this listener may not use TLS.",
-        ) from error
+    except (ConnectionError, ssl.SSLEOFError, ssl.SSLZeroReturnError):
+        raise  # the caller explains a closed connection
     except OSError as error:
         openssl_reason = getattr(error, "verify_message", "") or getattr(error, "reason", "")
         reason = _reason_text(str(openssl_reason)) if openssl_reason else error.strerror or str(error)
@@ -286,8 +314,7 @@ def _authenticate(
     sasl_exchange: "SaslExchange",
     address: Address,
     deadline: Deadline,
-    *,
-    is_recent: bool,
+    pin: ClusterPin,
 ) -> Session:
     from kcli_protocol.messages.sasl_authenticate import SaslAuthenticateRequest, SaslAuthenticateResponse
     from kcli_protocol.messages.sasl_handshake import SaslHandshakeRequest, SaslHandshakeResponse
@@ -298,10 +325,11 @@ def _authenticate(
     lifetime_ms = 0
     versions = None
     try:
-        if not is_recent:
+        if not pin.has_broker_check:
             _, versions = frames.decode_first_api_versions(
                 exchange(connected, deadline, ApiKey.API_VERSIONS, 0, name, b"")
             )
+            pin.reached_addresses.add(address)
         handshake_request = SaslHandshakeRequest(mechanism)
         handshake: SaslHandshakeResponse = request(
             connected=connected,
@@ -342,11 +370,6 @@ def _authenticate(
         return Session(connected, lifetime_ms, versions)
     except TimeoutError as error:
         raise Unreachable(f"The broker at {broker} did not answer the SASL handshake in time") from error
-    except OSError as error:
-        raise HungUp(
-            f"The broker at {broker} closed the connection during the SASL handshake",
-            "If this happens each time, check security.protocol: this listener may not use SASL.",
-        ) from error
     except (struct.error, Malformed) as error:
         raise ConfigurationError(
             f"The server at {broker} does not speak Kafka's SASL handshake", "Check the port and security.protocol."

@@ -13,6 +13,7 @@ from kcli.doctor.model import (
     NOTE,
     TOO_SLOW,
     WARNING,
+    WRONG_RULE,
     ConnectionProblem,
     Fact,
     Finding,
@@ -66,6 +67,8 @@ def listeners(snapshot: Snapshot) -> Iterator[Finding]:
     for broker in _brokers_with(NO_RESPONSE, snapshot):
         message = "Broker {broker} advertises {address}, but does not respond there."
         yield _wrong_advertised_address("listeners", message, broker, snapshot)
+    for broker in _brokers_with(WRONG_RULE, snapshot):
+        yield _original_error("listeners", "{reason}.", snapshot.contact_problems[broker.id], {"broker": broker.id})
     for broker in _brokers_with(TOO_SLOW, snapshot):
         message = "Broker {broker} is alive, but the request to {address} timed out."
         advice = "It may be overloaded, or a firewall may be dropping packets."

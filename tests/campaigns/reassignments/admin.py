@@ -48,7 +48,7 @@ class ModelAdmin:
     def __exit__(self, *exception):
         return None
 
-    def within(self, timeout_ms):
+    def within(self, timeout_ms, *, limits_calls=False):
         return contextlib.nullcontext()
 
     def cluster_id(self):

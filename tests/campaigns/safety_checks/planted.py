@@ -50,7 +50,7 @@ PINNED_CLUSTER = (
     GuardBug(
         name="producer-connections-are-not-identified",
         file="kcli/client/pipeline/handshake.py",
-        old="if pin and pin.cluster_id and not checked:",
+        old="if pin.cluster_id and not checked:",
         new="if False:",
         harm="records go to the cluster that has taken a broker's address",
         tests=(PIN_TESTS,),

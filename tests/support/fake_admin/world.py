@@ -143,7 +143,7 @@ class World(
         hosts = {host for host, _ in connection.bootstrap}
         return CutOff(self) if hosts and hosts <= {f"host{broker}" for broker in self.cut_off} else self
 
-    def within(self, timeout_ms: int) -> "contextlib.nullcontext[None]":
+    def within(self, timeout_ms: int, *, limits_calls: bool = False) -> "contextlib.nullcontext[None]":
         return contextlib.nullcontext()
 
     def list_topics(self) -> tuple[TopicListing, ...]:

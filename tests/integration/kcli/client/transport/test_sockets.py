@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from kcli.client.connection.cluster_pin import ClusterPin
 from kcli.client.transport import sockets
 from kcli.client.transport.deadlines import Deadline, receive
 from kcli.errors import ConfigurationError
@@ -133,6 +134,6 @@ def test_missing_client_certificate_is_reported_as_certificate_required(identity
         pytest.raises(ssl.SSLError) as rejected,
     ):
         opened.recv(1)
-    failure = sockets.early_end(("localhost", port), rejected.value, "ApiVersions")
+    failure = sockets.closed_connection(("localhost", port), configs, ClusterPin(), "ApiVersions", rejected.value)
     assert isinstance(failure, ConfigurationError)
     assert failure.message.endswith("rejects this client: certificate required")
