@@ -32,6 +32,7 @@ from kcli.printing import print_message, print_result
 from kcli.report import Report
 from kcli.waits import Wait
 
+TOOL = "e2e-latency"
 REPORT_INTERVAL = 1000  # records
 RECORDS = 1000
 PARTITIONS = REPLICAS = 1
@@ -205,13 +206,14 @@ def _report(
     requested = request.num_records
     stats = run.stats
     records = stats.records
+    period = json_results.period(stats)
     failures = [*reporting.failures(run.stopped)]
     if run.stopped and requested and records < requested:
         failures.append(f"{requested - records} of {requested} records were not read back.")
     if presentation.is_terminal_view:
-        text = render_summary.summary({"Topic": request.topic}, "Read back", stats, None, "end to end")
+        text = render_summary.summary(TOOL, {"Topic": request.topic}, "Read back", period)
     else:
         text = render.latency_summary(stats.latencies, run.total_ns) if records else ""
     data = json_results.latency_result(stats, request._asdict() | limits.run_data, connection.configs)
-    checks = limits.check(stats.latencies, records, stats.bytes, stats.elapsed_ms)
+    checks = limits.check(TOOL, period)
     return with_checks(Report(text, data, tuple(failures), exit_code=reporting.signal_exit_code(run.stopped)), checks)

@@ -174,7 +174,7 @@ def _report(
         exit_code=reporting.signal_exit_code(run.stopped),
         advice=_idle_notice(run),
     )
-    return with_checks(report, request.shared.limits.check(run.waits, records, size, run.elapsed_ms))
+    return with_checks(report, request.shared.limits.check(data["tool"], data))
 
 
 def _idle_notice(run: share_consumer_run.ShareConsumersResult) -> str | None:

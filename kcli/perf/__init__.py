@@ -17,6 +17,7 @@ render, render_summary   Kafka's text, and the view for terminals; reporting has
 progress                 the output during a run
 machine                  the machine and versions of a result
 json_results             the JSON result of a run
+latency_kinds            the names of a result's latencies, and its main one
 plot                     a chart of a run
 kafka_metrics            measurements under the names of Kafka's metrics
 """

@@ -20,7 +20,7 @@ from kcli.client.pipeline.network import Network
 from kcli.errors import Failure
 from kcli.perf.consumer_stats import ConsumerResult, ConsumerTask, Poll, measure
 from kcli.perf.model import RunListener
-from kcli.perf.workers import Worker, load_libraries
+from kcli.perf.workers import Worker, connect_to_leaders, load_libraries
 from kcli_protocol.records.fast_reader import FastRecord
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
@@ -79,6 +79,7 @@ class _Consumer:
     def prepare(self, wait_ms: float) -> None:
         wait_ms = self._discover(wait_ms)
         self._fetcher.look_up_positions()
+        connect_to_leaders(self._network, {partition.topic for partition in self._fetcher.positions})
         self._network.poll(wait_ms)
 
     def poll(self, wait_ms: float, missing_records: int) -> Poll:

@@ -60,7 +60,7 @@ class ConsumerResult(NamedTuple):
     batches: int | None = None
 
     @classmethod
-    def merged(cls, results: Sequence["ConsumerResult"], interruption: KeyboardInterrupt | None) -> "ConsumerResult":
+    def merged(cls, results: Sequence["ConsumerResult"], interruption: BaseException | None) -> "ConsumerResult":
         batches = [result.batches for result in results if result.batches is not None]
         return cls(
             RunResult.merged([result.run for result in results], interruption),
@@ -210,7 +210,7 @@ class ConsumerStats:
             self._steady = RunStats(steady_start_ms, schedule.interval_ms)
         received_ms = wall_clock_ms()
         for stats in filter(None, (self._total, self._steady)):
-            stats.add(time_ms - self._waiting_since_ms, polled.records, polled.bytes)
+            stats.add(time_ms, time_ms - self._waiting_since_ms, polled.records, polled.bytes)
             for timestamp, count in polled.timestamps.items():
                 if timestamp is not None and timestamp in VALID_TIMESTAMPS:
                     stats.end_to_end.add(received_ms - timestamp, count)
@@ -225,7 +225,7 @@ class ConsumerStats:
             self._timed_out = self._deadline_ms <= time_ms < self._end_ms and not self._is_complete
             return
         self._records_of_all = records_of_all
-        if window := total.close_if_due(time_ms):
+        if window := total.report_if_due(time_ms):
             self._listener.on_interval(Interval(window, joining_ms=0 if window.start_ms else int(self._joined_ms)))
         self._listener.on_progress(total.records, total.bytes, time_ms - total.start_ms)
         self._deadline_ms = self._clock() + self._task.timeout_ms
@@ -239,7 +239,7 @@ class ConsumerStats:
         was_idle = was_waiting and may_be_idle and has_run_out()
         ends_with_last_record = self._total.records and (was_idle or self._is_complete)
         for stats in filter(None, (self._total, self._steady)):
-            stats.finish(self._waiting_since_ms if ends_with_last_record else time_ms)
+            stats.end_ms = self._waiting_since_ms if ends_with_last_record else time_ms
         started_ms = round(self._epoch_offset_ms + self._total.start_ms)
         run = RunResult(self._total, self._steady, started_ms, late_ms, stopped, measurements={})
         return ConsumerResult(run, self._joined_ms, self._timed_out, idle_ms=waited_ms if was_idle else 0.0)

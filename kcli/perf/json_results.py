@@ -12,19 +12,13 @@ from typing import TYPE_CHECKING, Any
 from kcli.client.connection.properties import HIDDEN, SECRET, hide_url_passwords
 from kcli.perf import hdr_histogram
 from kcli.perf.client_option import KAFKA_PYTHON
+from kcli.perf.latency_kinds import END_TO_END, SCHEDULE_TO_ACK, SEND_TO_ACK, SHARE_NAMES, Period
 from kcli.perf.machine import machine, versions
 from kcli.perf.model import MB, SHARES, Latencies, RunStats, StatsWindow, per_second
 
 if TYPE_CHECKING:  # each tool imports only its own client
     from kcli.perf.share_consumer_run import ShareConsumersResult
 
-SHARE_NAMES = ("p50", "p95", "p99", "p999")
-# The field with the percentiles of each kind of latency, and the field with its histogram.
-LATENCY_FIELDS = {
-    "latency_ms": "histogram",
-    "corrected_latency_ms": "corrected_histogram",
-    "end_to_end_ms": "end_to_end_histogram",
-}
 COUNTS = ("start_ms", "elapsed_ms", "records", "bytes")
 
 
@@ -56,6 +50,20 @@ def series(windows: list[StatsWindow]) -> list[dict[str, float | int | None]]:
     ]
 
 
+def stored_windows(result: Period, offset_ms: float = 0.0) -> list[StatsWindow]:
+    return [
+        StatsWindow(
+            start_ms=offset_ms + interval["start_ms"],
+            elapsed_ms=interval["elapsed_ms"],
+            records=interval["records"],
+            bytes=interval["bytes"],
+            total_ms=(interval.get("avg_ms") or 0.0) * interval["records"],
+            max_ms=interval.get("max_ms", 0.0),
+        )
+        for interval in result["series"]
+    ]
+
+
 def rates(records: int, size: int, elapsed_ms: float) -> dict[str, float | int | None]:
     return {
         "records": records,
@@ -78,10 +86,10 @@ def histogram(latencies: Latencies) -> dict[str, Any]:
 def period(stats: RunStats) -> dict[str, Any]:
     """The throughput of a run or of its steady state, and the kinds of latency that it has measured."""
     data: dict[str, Any] = rates(stats.records, stats.bytes, stats.elapsed_ms)
-    kinds = (stats.latencies, stats.from_due, stats.end_to_end)
-    for (summary_field, histogram_field), latencies in zip(LATENCY_FIELDS.items(), kinds, strict=True):
+    by_kind = {SEND_TO_ACK: stats.latencies, SCHEDULE_TO_ACK: stats.from_due, END_TO_END: stats.end_to_end}
+    for kind, latencies in by_kind.items():
         if latencies.records or latencies is stats.latencies:
-            data |= {summary_field: latency_data(latencies), histogram_field: histogram(latencies)}
+            data |= {kind.field: latency_data(latencies), kind.histogram_field: histogram(latencies)}
     return data
 
 

@@ -16,7 +16,7 @@ from kcli.errors import Failure
 from kcli.perf.log_offsets import fetcher_at_end
 from kcli.perf.model import RunStats
 from kcli.perf.payloads import new_run_id, random_letters
-from kcli.perf.producer_run import wait_for_topics
+from kcli.perf.producer_run import prepare_producer, wait_for_topics
 from kcli.perf.workers import load_libraries
 from kcli_protocol.records.batch import Record
 
@@ -83,6 +83,7 @@ class LatencyRun:
                 connection_loop.start()
                 wait_for_topics(connection_loop, [self._topic])
             producer = Producer(network, self._configs, failed=self._on_failed)
+            prepare_producer(network, producer, self._configs, [self._topic])
             fetcher = fetcher_at_end(reader_network, self._fetch, self._topic)
             load_libraries(encodes=True, decodes=True)
             stats = RunStats(network.now_ms(), inf)
@@ -90,13 +91,13 @@ class LatencyRun:
                 for index in range(count):
                     latency_ns = self._send_and_read_back(reader_network, producer, fetcher)
                     total_ns += latency_ns
-                    stats.add(latency_ns / 1e6, 1, self._shape.value)
+                    stats.add(network.now_ms(), latency_ns / 1e6, 1, self._shape.value)
                     self._on_latency(index, latency_ns)
                     if network.now_ms() - stats.start_ms >= duration_ms:
                         break
             except (Failure, KeyboardInterrupt) as error:
                 stopped = error
-            stats.finish(network.now_ms())
+            stats.end_ms = network.now_ms()
             return LatencyResult(stats, total_ns, stopped)
 
     def _send_and_read_back(self, reader_network: Network, producer: Producer, fetcher: Fetcher) -> int:

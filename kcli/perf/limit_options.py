@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Callable
+from contextlib import suppress
 from math import isinf
 from typing import NamedTuple
 
@@ -103,7 +104,7 @@ def check_throughput(rate: Rate) -> None:
 
 
 start_and_warmup = together(
-    click.option("--start-at", metavar="TIME", help="Connect, then start at this time, such as 2026-01-31T12:00:00Z."),
+    click.option("--start-at", metavar="TIME", help="Connect, then start at this time, such as 12:00:00Z or +30s."),
     DURATION.option("--warmup-time", help="Also report the steady state, which begins after this time, such as 10s."),
 )
 
@@ -125,9 +126,12 @@ class StartOptions(NamedTuple):
 def _start_time_ms(text: str) -> int:
     from kcli.text.parse_timestamps import parse_timestamp  # few runs have a start time
 
+    if text.startswith("+"):
+        with suppress(ValueError):  # it is rejected below
+            return wall_clock_ms() + min(round(quantities.parse_duration_ms(text[1:])), quantities.MAX_LONG // 2)
     # In other commands, a time of day is in the past. Here it is the nearest one.
     timestamp = parse_timestamp(text, wall_clock_ms() + (HALF_DAY_MS if re.match(r"\d+:", text) else 0))
     if timestamp is None:
-        raise UsageError(f"--start-at: '{text}' is not a time, such as 2026-01-31T12:00:00Z or 12:00 (UTC).")
+        raise UsageError(f"--start-at: '{text}' is not a time, such as 2026-01-31T12:00:00Z, 12:00 (UTC) or +30s.")
     check_timestamp(text, timestamp, changes=True)
     return timestamp.ms

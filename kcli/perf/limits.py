@@ -4,7 +4,8 @@ from collections.abc import Sequence
 from math import inf
 from typing import Any, NamedTuple
 
-from kcli.perf.model import Latencies, per_second
+from kcli.perf.latency_kinds import Period, main_latency, percentiles
+from kcli.perf.model import per_second
 from kcli.report import Report
 from kcli.text.units import format_size
 
@@ -28,6 +29,7 @@ class Rate(NamedTuple):
 class CheckedLimit(NamedTuple):
     """The result of comparing a benchmark with --max-p99 or --min-rate. If `measured` is None, the limit is not met."""
 
+    subject: str
     option: str
     unit: str
     limit: float
@@ -36,11 +38,11 @@ class CheckedLimit(NamedTuple):
 
     @property
     def complaint(self) -> str:
-        subject, side = ("The 99th percentile", "above") if self.unit == "ms" else ("The throughput", "below")
+        side = "above" if self.unit == "ms" else "below"
         limit = f"--{self.option} {format_amount(self.limit, self.unit)}"
         if self.measured is None:
-            return f"{subject} is unknown, so {limit} is not met."
-        return f"{subject} was {format_amount(self.measured, self.unit)}, {side} {limit}."
+            return f"The {self.subject} is unknown, so {limit} is not met."
+        return f"The {self.subject} was {format_amount(self.measured, self.unit)}, {side} {limit}."
 
 
 class Limits(NamedTuple):
@@ -65,18 +67,23 @@ class Limits(NamedTuple):
             return typed
         return default if self.duration is None else ENDLESS
 
-    def check(self, latencies: Latencies, records: int, size: int, elapsed_ms: float) -> list[CheckedLimit]:
-        """Compare a run with the limits that were given."""
+    def check(self, tool: str, period: Period) -> list[CheckedLimit]:
+        """Compare a result, or its steady state, with the limits that were given."""
         checks = []
         if self.max_p99 is not None:
-            p99_ms = latencies.p99_ms
-            checks.append(
-                CheckedLimit("max-p99", "ms", self.max_p99, p99_ms, p99_ms is not None and p99_ms <= self.max_p99)
-            )
+            kind = main_latency(tool, period)
+            # A negative latency means that two clocks differ, so the true latency is unknown.
+            is_known = "negative_hdr" not in period.get(kind.histogram_field, {})
+            p99_ms = percentiles(period, kind).get("p99") if is_known else None
+            is_met = p99_ms is not None and p99_ms <= self.max_p99
+            checks.append(CheckedLimit(f"99th percentile ({kind.name})", "max-p99", "ms", self.max_p99, p99_ms, is_met))
         if self.min_rate is not None:
             minimum, unit = self.min_rate
-            rate = round(per_second(size if unit == BYTES_PER_S else records, elapsed_ms), 3) if elapsed_ms else None
-            checks.append(CheckedLimit("min-rate", unit, minimum, rate, rate is not None and rate >= minimum))
+            rate = None
+            if elapsed_ms := period.get("elapsed_ms"):
+                rate = round(per_second(period["bytes" if unit == BYTES_PER_S else "records"], elapsed_ms), 3)
+            is_met = rate is not None and rate >= minimum
+            checks.append(CheckedLimit("throughput", "min-rate", unit, minimum, rate, is_met))
         return checks
 
 
@@ -88,7 +95,8 @@ def format_amount(amount: float, unit: str) -> str:
 
 def limits_data(checks: Sequence[CheckedLimit]) -> dict[str, Any]:
     """The field `limits` of a JSON result; nothing if no limit was given."""
-    return {"limits": [check._asdict() for check in checks]} if checks else {}
+    entries = [{name: value for name, value in check._asdict().items() if name != "subject"} for check in checks]
+    return {"limits": entries} if checks else {}
 
 
 def with_complaints(report: Report, complaints: Sequence[str]) -> Report:

@@ -8,10 +8,14 @@ length needs the same small amount of memory, and the results of several process
 computed as in Kafka's tool: the element at index `int(share * count)` of the sorted latencies, in whole milliseconds.
 """
 
-from bisect import bisect_left
+from bisect import bisect_left, bisect_right
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
+from itertools import pairwise
 from math import inf
 from typing import NamedTuple, Protocol, Self
+
+from kcli.errors import Failure
 
 SHARES = (0.5, 0.95, 0.99, 0.999)
 KEPT_BITS = 14
@@ -21,6 +25,10 @@ INTERVAL_MS = 5000
 IDLE_SHARE = 0.05
 # Records that were due within this time get the same latency: counting each record would cost more than sending it.
 SAME_DUE_MS = 0.1
+
+
+class WorkerLost(Failure):
+    """A worker's process has ended without a result, so nobody knows how many records it has handled."""
 
 
 class Schedule(NamedTuple):
@@ -149,6 +157,24 @@ class StatsWindow(NamedTuple):
         )
 
 
+def regrouped(windows: Sequence[StatsWindow], edges_ms: Sequence[float]) -> list[StatsWindow]:
+    """Redistribute the windows' records over the intervals between `edges_ms`. Rounding loses no record or byte."""
+    intervals = [
+        StatsWindow(start_ms=start_ms, elapsed_ms=end_ms - start_ms, records=0, bytes=0, total_ms=0.0, max_ms=0.0)
+        for start_ms, end_ms in pairwise(edges_ms)
+    ]
+    for window in windows:
+        first = min(bisect_right(edges_ms, window.start_ms), len(intervals)) - 1
+        stop = min(bisect_left(edges_ms, window.start_ms + window.elapsed_ms), len(intervals))
+        inner_shares = [(edge_ms - window.start_ms) / window.elapsed_ms for edge_ms in edges_ms[first + 1 : stop]]
+        for index, (before, until) in enumerate(pairwise([0.0, *inner_shares, 1.0]), first):
+            records, size = (round(total * until) - round(total * before) for total in (window.records, window.bytes))
+            total_ms, max_ms = (window.average_ms * records, window.max_ms) if window.records else (0.0, 0.0)
+            part = intervals[index]._replace(records=records, bytes=size, total_ms=total_ms, max_ms=max_ms)
+            intervals[index] = intervals[index].plus(part)
+    return intervals
+
+
 class Interval(NamedTuple):
     """A reporting interval that has just ended. `joining_ms` is the part of it before a consumer had partitions."""
 
@@ -173,8 +199,31 @@ class RunListener(Protocol):
         """Report a problem. `error` is Kafka's error code, if the problem is a failed record."""
 
 
+class _Counts:
+    """The records of an interval so far."""
+
+    def __init__(self) -> None:
+        self.records = 0
+        self.bytes = 0
+        self.total_ms = 0.0
+        self.max_ms = 0.0
+
+    def add(self, records: int, size: int, total_ms: float, max_ms: float) -> None:
+        self.records += records
+        self.bytes += size
+        self.total_ms += total_ms
+        if max_ms > self.max_ms:
+            self.max_ms = max_ms
+
+    def join(self, other: "_Counts") -> None:
+        self.add(other.records, other.bytes, other.total_ms, other.max_ms)
+
+    def window(self, start_ms: float, elapsed_ms: float) -> StatsWindow:
+        return StatsWindow(start_ms, elapsed_ms, self.records, self.bytes, self.total_ms, self.max_ms)
+
+
 class RunStats:
-    """The records of a run or of its steady state, in windows of `interval_ms`. Times are those of the monotonic clock.
+    """The records of a run or of its steady state. Times are those of the monotonic clock.
 
     latencies   from sending to the acknowledgement; for a consumer, from polling until the record arrived
     from_due    at a fixed throughput: from the scheduled send time to the acknowledgement
@@ -184,77 +233,68 @@ class RunStats:
     def __init__(self, start_ms: float, interval_ms: float) -> None:
         self.start_ms = start_ms
         self.end_ms = start_ms
-        self._interval_ms = interval_ms
         self.latencies = Latencies()
         self.from_due = Latencies()
         self.end_to_end = Latencies()
+        self.records = 0
         self.bytes = 0
-        self.windows: list[StatsWindow] = []
-        self._begin(start_ms)
-
-    @property
-    def records(self) -> int:
-        return self.latencies.records
+        self.reported_ms = start_ms
+        self._unreported = _Counts()
+        self._interval_ms = interval_ms
+        self._intervals = defaultdict[int, _Counts](_Counts)
 
     @property
     def elapsed_ms(self) -> float:
         return self.end_ms - self.start_ms
 
-    def _begin(self, now_ms: float) -> None:
-        self._since = now_ms
-        self._records = 0
-        self._bytes = 0
-        self._total = 0.0
-        self._max = 0.0
-
-    def add(self, latency_ms: float, count: int, size: int) -> None:
+    def add(self, time_ms: float, latency_ms: float, count: int, size: int) -> None:
+        """Add records that were acknowledged or consumed at `time_ms`."""
         self.latencies.add(latency_ms, count)
+        self.add_to_throughput(time_ms, latency_ms, count, size)
+
+    def add_to_throughput(self, time_ms: float, latency_ms: float, count: int, size: int) -> None:
+        """Count records in the totals and intervals, but not in the percentiles."""
+        self.records += count
         self.bytes += size
-        self._records += count
-        self._bytes += size
-        self._total += latency_ms * count
-        if latency_ms > self._max:
-            self._max = latency_ms
+        for counts in (self._unreported, self._intervals[int((time_ms - self.start_ms) / self._interval_ms)]):
+            counts.add(count, size, latency_ms * count, latency_ms)
 
-    def close_if_due(self, now_ms: float) -> StatsWindow | None:
-        """Close and return the current window if its interval has elapsed, else return None."""
-        return self.close(now_ms) if now_ms - self._since >= self._interval_ms else None
-
-    def close(self, now_ms: float) -> StatsWindow:
-        """Close the current window and begin the next one."""
-        window = StatsWindow(
-            start_ms=self._since - self.start_ms,
-            elapsed_ms=now_ms - self._since,
-            records=self._records,
-            bytes=self._bytes,
-            total_ms=self._total,
-            max_ms=self._max,
-        )
-        self.windows.append(window)
-        self._begin(now_ms)
+    def report_if_due(self, now_ms: float) -> StatsWindow | None:
+        """Return the records since the last report, if that was an interval ago or longer."""
+        if now_ms - self.reported_ms < self._interval_ms:
+            return None
+        window = self._unreported.window(self.reported_ms - self.start_ms, now_ms - self.reported_ms)
+        self._unreported = _Counts()
+        self.reported_ms = now_ms
         return window
 
-    def finish(self, end_ms: float) -> None:
-        """End the measurement. `end_ms` may be in the past, but not before the last record."""
-        self.end_ms = end_ms
-        if self._records or end_ms > self._since:
-            self.close(end_ms)
-        self.windows = [
-            window._replace(elapsed_ms=min(window.elapsed_ms, self.elapsed_ms - window.start_ms))
-            for window in self.windows
-            if window.start_ms <= self.elapsed_ms
+    @property
+    def windows(self) -> list[StatsWindow]:
+        """The intervals of a finished measurement.
+
+        Unlike the reports, which wait for a record, they follow the clock, so an outage has intervals without records.
+        A rest of less than half an interval is part of the last one: alone, its throughput would be mostly chance.
+        """
+        all_counts = [_Counts() for _ in range(max(round(self.elapsed_ms / self._interval_ms), 1))]
+        for index, counts in self._intervals.items():
+            all_counts[min(index, len(all_counts) - 1)].join(counts)
+        edges_ms = [0.0, *(index * self._interval_ms for index in range(1, len(all_counts))), self.elapsed_ms]
+        return [
+            counts.window(start_ms, end_ms - start_ms)
+            for counts, (start_ms, end_ms) in zip(all_counts, pairwise(edges_ms), strict=True)
         ]
 
     def join(self, other: "RunStats") -> None:
-        """Add the finished measurement of a process that ran beside this one."""
-        self.start_ms = min(self.start_ms, other.start_ms)
+        """Add the finished measurement of a process that ran beside this one, and did not start before it."""
         self.end_ms = max(self.end_ms, other.end_ms)
         self.latencies.join(other.latencies)
         self.from_due.join(other.from_due)
         self.end_to_end.join(other.end_to_end)
+        self.records += other.records
         self.bytes += other.bytes
-        shared = [*map(StatsWindow.plus, self.windows, other.windows)]
-        self.windows = shared + self.windows[len(shared) :] + other.windows[len(shared) :]
+        shift = round((other.start_ms - self.start_ms) / self._interval_ms)
+        for index, counts in other._intervals.items():
+            self._intervals[index + shift].join(counts)
 
 
 def per_second(amount: float, elapsed_ms: float) -> float:

@@ -2,12 +2,14 @@
 
 import importlib.util
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
+from math import nan
 from typing import Any
 
 from kcli.errors import ConfigurationError
-from kcli.perf import hdr_histogram
-from kcli.perf.model import MB, Latencies
+from kcli.perf import json_results, latency_kinds
+from kcli.perf.latency_kinds import Period
+from kcli.perf.model import MB, SHARES, Latencies, per_second
 from kcli.text.libraries import missing_libraries
 
 SIZE_INCHES = (9, 9)
@@ -15,6 +17,7 @@ DOTS_PER_INCH = 120
 PLAIN_NUMBER = "{x:,.10g}"
 # On the percentile axis, quantile q is at 1 / (1 - q). On a log scale, 90, 99 and 99.9 are then evenly spaced.
 PERCENTILE_TICKS = {1: "0", 2: "50", 10: "90", 100: "99", 1000: "99.9", 10_000: "99.99", 100_000: "99.999"}
+MIN_PERCENTILE_AXIS = 1200  # a little beyond the 99.9th
 
 
 def new_figure(size_inches: tuple[int, int]) -> Any:
@@ -56,14 +59,6 @@ def finish_latency_axes(axes: Any) -> None:
     axes.legend()
 
 
-def stored_latencies(run: Mapping[str, Any], name: str) -> Latencies:
-    """Return the latency histogram stored in a run's result; empty if there is none. Raises ConfigurationError."""
-    try:
-        return Latencies(hdr_histogram.decoded(run["histogram"]["hdr"]) if "histogram" in run else [])
-    except ValueError as error:
-        raise ConfigurationError(f"The histogram of {name} cannot be read: {error}") from error
-
-
 def percentile_curve(latencies: Latencies) -> list[tuple[float, float]]:
     """Return the points of the percentile plot: (position on the percentile axis, latency in ms)."""
     curve = []
@@ -74,43 +69,45 @@ def percentile_curve(latencies: Latencies) -> list[tuple[float, float]]:
     return [*curve, (latencies.records, curve[-1][1])]
 
 
-def draw(run: Mapping[str, Any], title: str, path: str) -> None:
+def draw(run: Period, title: str, path: str) -> None:
     """Write a PNG of the result of a run.
 
     Raises ConfigurationError: no library, no such directory, an invalid result.
     """
     figure = new_figure(SIZE_INCHES)
-    latencies = stored_latencies(run, title)
-    windows = [window for window in run["series"] if window["elapsed_ms"]]
-    latency_windows = [window for window in windows if window.get("avg_ms")]
-    panels = iter(figure.subplots(1 + bool(latency_windows) + bool(latencies.records), squeeze=False)[:, 0])
+    period, kind, label = latency_kinds.shown_latency(run)
+    figures = latency_kinds.percentiles(period, kind)
+    windows = [window for window in json_results.stored_windows(run) if window.elapsed_ms]
+    has_latencies = any(window.max_ms for window in windows)
+    edges_s = [*(window.start_ms / 1000 for window in windows), run["elapsed_ms"] / 1000]
+    panels = iter(figure.subplots(1 + has_latencies + bool(figures), squeeze=False)[:, 0])
     axes = next(panels)
-    axes.plot(
-        _midpoints_s(windows), [window["bytes"] / MB / window["elapsed_ms"] * 1000 for window in windows], marker="."
-    )
-    axes.set(title=title, xlabel="seconds", ylabel="MB/s", xlim=(0, None))
-    axes.set_ylim(0, 1.05 * axes.get_ylim()[1])
+    axes.stairs([per_second(window.bytes / MB, window.elapsed_ms) for window in windows], edges_s, fill=True)
+    axes.set(title=title, xlabel="seconds", ylabel="MB/s", xlim=(0, edges_s[-1] or None), ylim=(0, None))
     axes.grid(visible=True, alpha=0.3)
-    if latency_windows:
+    if has_latencies:
         axes = next(panels)
-        for field, label in (("max_ms", "max"), ("avg_ms", "average")):
-            axes.plot(
-                _midpoints_s(latency_windows), [window[field] for window in latency_windows], marker=".", label=label
-            )
-        axes.set(xlabel="seconds", xlim=(0, None))
+        # An interval without records has no latency, and leaves a gap.
+        axes.stairs([window.max_ms or nan for window in windows], edges_s, baseline=None, label="max")
+        axes.stairs([window.average_ms for window in windows], edges_s, baseline=None, label="average")
+        axes.set(title=f"Latency ({latency_kinds.SEND_TO_ACK.name})", xlabel="seconds", xlim=(0, edges_s[-1]))
         finish_latency_axes(axes)
-    if latencies.records:
-        _draw_percentiles(next(panels), latencies)
+    if figures:
+        axes = next(panels)
+        axes.set(title=f"Latency ({label})")
+        _draw_percentiles(axes, figures, latency_kinds.stored_latencies(period, kind, title))
     save(figure, path)
 
 
-def _midpoints_s(windows: Sequence[Mapping[str, Any]]) -> list[float]:
-    return [(window["start_ms"] + window["elapsed_ms"] / 2) / 1000 for window in windows]
-
-
-def _draw_percentiles(axes: Any, latencies: Latencies) -> None:
-    axes.step(*zip(*percentile_curve(latencies), strict=True), where="post", label=f"{latencies.records:,} records")
+def _draw_percentiles(axes: Any, figures: Mapping[str, float], latencies: Latencies | None) -> None:
+    """Mark the stored percentiles, and draw the curve of all latencies if the result has their histogram."""
+    if latencies and latencies.records:
+        curve = zip(*percentile_curve(latencies), strict=True)
+        axes.step(*curve, where="post", label=f"{latencies.records:,} records")
+    for name, share in zip(latency_kinds.SHARE_NAMES, SHARES, strict=True):
+        if name in figures:
+            axes.plot(1 / (1 - share), max(figures[name], 0.001), "o", label=f"{name}: {figures[name]:,.1f} ms")
     axes.set_xscale("log", subs=())
     axes.set_xticks(list(PERCENTILE_TICKS), list(PERCENTILE_TICKS.values()))
-    axes.set(xlabel="percentile", xlim=(1, max(latencies.records, 2)))
+    axes.set(xlabel="percentile", xlim=(1, max(latencies.records if latencies else 0, MIN_PERCENTILE_AXIS)))
     finish_latency_axes(axes)

@@ -20,7 +20,14 @@ from kcli.perf import payloads
 from kcli.perf.log_offsets import fetcher_at_end
 from kcli.perf.model import Latencies, RunListener, SentRecords
 from kcli.perf.plan import Pace
-from kcli.perf.producer_run import ProducerLoad, ProducerResult, ProducerStats, brokers_failure, wait_for_topics
+from kcli.perf.producer_run import (
+    ProducerLoad,
+    ProducerResult,
+    ProducerStats,
+    brokers_failure,
+    prepare_producer,
+    wait_for_topics,
+)
 from kcli.perf.workers import load_libraries, now_ms
 
 # The time is in microseconds, and wraps around after 71 minutes.
@@ -65,6 +72,7 @@ class _Run:
         self._load = load
         self._stats = ProducerStats(load, listener)
         self._producer = Producer(network, config, failed=self._on_failed, delivered=self._on_delivered)
+        prepare_producer(network, self._producer, config, load.topics)
         self._end_to_end = Latencies()
         self._foreign = 0
         self._failed = 0

@@ -5,7 +5,6 @@ At a fixed rate it is also measured from the time at which the record was due, w
 """
 
 from collections.abc import Mapping, Sequence
-from math import inf
 from typing import NamedTuple
 
 from kcli.client.connection import Connection
@@ -15,6 +14,7 @@ from kcli.client.pipeline.meter import CLIENT, Measurements, timing
 from kcli.client.pipeline.network import FOREVER_MS, Network
 from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.client.producer.partition_queue import ABANDONED
+from kcli.client.producer.producer import Producer
 from kcli.client.producer.sender import FailedRecords
 from kcli.client.producer.txn.periodic_transactions import PeriodicTransactions
 from kcli.clock import wall_clock_ms
@@ -22,12 +22,13 @@ from kcli.errors import BrokerError, Failure, error_message
 from kcli.perf.model import Interval, RunListener, RunStats, Schedule, SentRecords
 from kcli.perf.payloads import Payloads
 from kcli.perf.plan import Pace
-from kcli.perf.workers import RunResult, Worker, load_libraries
+from kcli.perf.workers import RunResult, Worker, connect_to_leaders, load_libraries
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import HEADER_SIZE
 
 CLIENT_ID = "perf-producer-client"
 NEW_TOPIC_MS = 2_000.0  # how long a new topic may take to be in all brokers' metadata
+CONNECT_MS = 10_000.0  # after this time, a run starts without the leaders that it has not reached
 # How much is passed to the producer at a time: each call has a cost.
 MAX_CHUNK = 4096
 CHUNK_BYTES = 1 << 18
@@ -70,7 +71,7 @@ class ProducerResult(NamedTuple):
     missing_from_log: int = 0
 
     @classmethod
-    def merged(cls, results: Sequence["ProducerResult"], interruption: KeyboardInterrupt | None) -> "ProducerResult":
+    def merged(cls, results: Sequence["ProducerResult"], interruption: BaseException | None) -> "ProducerResult":
         return cls(
             RunResult.merged([result.run for result in results], interruption),
             sent=sum(result.sent for result in results),
@@ -107,21 +108,30 @@ class ProducerStats:
         self._total = RunStats(now_ms, self._load.schedule.interval_ms)
         self._started_ms = wall_clock_ms()
         self._late_ms = late_ms
+        if warmup_ms := self._load.schedule.warmup_ms:
+            self._steady = RunStats(now_ms + warmup_ms, self._load.schedule.interval_ms)
 
     def before_send(self, now_ms: float) -> None:
-        """Begin the steady state if the warm-up is over."""
-        schedule = self._load.schedule
-        is_warm = 0 < self._load.warmup_records <= self.sent or now_ms - self.start_ms >= (schedule.warmup_ms or inf)
-        if is_warm and self._steady is None:
-            self._steady = RunStats(now_ms, schedule.interval_ms)
+        """Begin the steady state if all records of the warm-up have been sent."""
+        if 0 < self._load.warmup_records <= self.sent and self._steady is None:
+            self._steady = RunStats(now_ms, self._load.schedule.interval_ms)
             self._first_steady_record = self.sent
+
+    def _steady_at(self, time_ms: float) -> RunStats | None:
+        """Return the steady state if it has begun by this time."""
+        return self._steady if self._steady and time_ms >= self._steady.start_ms else None
 
     def add_acknowledged(self, chunk: SentRecords, indexes: Sequence[int], time_ms: float) -> None:
         """Count the records of `chunk` that have these ascending indexes."""
         size = chunk.bytes(indexes)
-        steady = self._steady if chunk.first >= self._first_steady_record else None
+        latency_ms = time_ms - chunk.sent_ms
+        steady = self._steady_at(time_ms) if chunk.first >= self._first_steady_record else None
+        if steady and chunk.sent_ms < steady.start_ms:
+            # The backlog of a warm-up by time takes time of the steady state, so it is part of its throughput.
+            steady.add_to_throughput(time_ms, latency_ms, len(indexes), size)
+            steady = None
         for stats in filter(None, (self._total, steady)):
-            stats.add(time_ms - chunk.sent_ms, len(indexes), size)
+            stats.add(time_ms, latency_ms, len(indexes), size)
             if self._pace.limited:
                 from_due_ms = time_ms - self.start_ms - self._pace.moment_ms(chunk.first)
                 stats.from_due.add_paced(from_due_ms, self._pace.moment_ms(1), indexes)
@@ -140,14 +150,11 @@ class ProducerStats:
             self._listener.warn("Further failures are not reported.")
 
     def report(self, now_ms: float) -> None:
-        """Report the progress and any completed interval.
-
-        After the warm-up, intervals cover only steady-state records.
-        """
-        steady = self._steady
-        is_first = steady is not None and not steady.windows
-        steady_window = steady.close_if_due(now_ms) if steady and steady.records else None
-        window = self._total.close_if_due(now_ms)
+        """Report the progress and any completed interval, which after the warm-up is one of the steady state."""
+        steady = self._steady_at(now_ms)
+        is_first = steady is not None and steady.reported_ms == steady.start_ms
+        steady_window = steady.report_if_due(now_ms) if steady and steady.records else None
+        window = self._total.report_if_due(now_ms)
         if steady_window:
             self._listener.on_interval(Interval(steady_window, begins_steady_state=is_first))
         elif window and steady is None:
@@ -161,11 +168,10 @@ class ProducerStats:
         measurements: Measurements,
         client_metrics: Mapping[str, float] | None = None,
     ) -> ProducerResult:
-        for stats in filter(None, (self._total, self._steady)):
-            stats.finish(end_ms)
-        run = RunResult(
-            self._total, self._steady, self._started_ms, self._late_ms, stopped, measurements, client_metrics
-        )
+        steady = self._steady_at(end_ms)
+        for stats in filter(None, (self._total, steady)):
+            stats.end_ms = end_ms
+        run = RunResult(self._total, steady, self._started_ms, self._late_ms, stopped, measurements, client_metrics)
         return ProducerResult(run, self.sent, self._failed, self.unconfirmed, self.batch_bytes)
 
 
@@ -202,22 +208,29 @@ class _ProducerRun:
         self._producer = self._transactions.producer
 
     def run(self, worker: Worker) -> ProducerResult:
-        late_ms = worker.wait_for_start(self._load.schedule.start_at_ms, self._network.poll)
-        self._stats.start(self._now(), late_ms)
         stopped: BaseException | None = None
+        self._stats.start(self._now(), late_ms=0)  # even a run that ends while it prepares has a result
         try:
             with DeferredStop(self._network.wake) as stop:
                 self._producer.hold = stop
+                prepare_producer(self._network, self._producer, self._config, self._load.topics)
+                late_ms = worker.wait_for_start(self._load.schedule.start_at_ms, self._stay_connected)
+                self._stats.start(self._now(), late_ms)
                 self._send(stop)
                 with timing(self._meter, "flush"):
                     self._transactions.finish()
         except (Failure, KeyboardInterrupt) as error:
             stopped = error
+            worker.ready[worker.number] = True  # the others must not wait for this one
             self._abort()
         self._count_acknowledged()
         end_ms = self._now()
         self._measure_end_state(end_ms)
         return self._stats.finish(end_ms, stopped or self._brokers_failure, self._meter.rows if self._meter else {})
+
+    def _stay_connected(self, wait_ms: float) -> None:
+        connect_to_leaders(self._network, self._load.topics)
+        self._producer.poll(wait_ms)
 
     def _abort(self) -> None:
         """Abort the open transaction, and wait briefly for the responses to the batches that were sent."""
@@ -330,6 +343,15 @@ def delivery_timeout_failure(limit_ms: int) -> Failure:
         f"No broker has accepted a record for {limit_ms} ms (delivery.timeout.ms): the run ends here",
         "Are the brokers running? Try 'kcli cluster status'.",
     )
+
+
+def prepare_producer(network: Network, producer: Producer, config: ProducerConfig, topics: Sequence[str]) -> None:
+    """Connect to all leaders and get the producer id, so that no measured record waits for that. Raises Failure."""
+    deadline_ms = network.now_ms() + min(CONNECT_MS, config.delivery_ms)
+    while not all((connect_to_leaders(network, topics), producer.request_producer_id())):
+        if (remaining_ms := deadline_ms - network.now_ms()) <= 0:
+            return
+        producer.poll(remaining_ms)
 
 
 def wait_for_topics(network: Network, topics: Sequence[str], *, create: bool = False) -> None:

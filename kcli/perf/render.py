@@ -35,16 +35,17 @@ def window(stats: StatsWindow) -> str:
     )
 
 
-def total(latencies: Latencies, size: int, elapsed_ms: float, *, steady: bool = False) -> str:
-    """Format the producer's final summary line. `size` is in bytes."""
-    count = latencies.records
-    rate = per_second(count, elapsed_ms)
-    speed = per_second(size / MB, elapsed_ms)
+def total(stats: RunStats, *, steady: bool = False) -> str:
+    """Format the producer's final summary line."""
+    latencies = stats.latencies
+    rate = decimal(per_second(stats.records, stats.elapsed_ms), 6)
+    speed = decimal(per_second(stats.bytes / MB, stats.elapsed_ms), 2)
+    sent = f"{stats.records}{' steady state' if steady else ''} records sent, {rate} records/sec ({speed} MB/sec)"
+    if stats.records and not latencies.records:  # all were sent during the warm-up
+        return f"{sent}."
     p50, p95, p99, p999 = map(int, latencies.percentiles())
     return (
-        f"{count}{' steady state' if steady else ''} records sent, {decimal(rate, 6)} records/sec "
-        f"({decimal(speed, 2)} MB/sec), {decimal(latencies.average_ms, 2)} ms avg latency, "
-        f"{decimal(latencies.max_ms, 2)} ms max latency, "
+        f"{sent}, {decimal(latencies.average_ms, 2)} ms avg latency, {decimal(latencies.max_ms, 2)} ms max latency, "
         f"{p50} ms 50th, {p95} ms 95th, {p99} ms 99th, {p999} ms 99.9th."
     )
 

@@ -2,7 +2,8 @@
 
 from collections.abc import Mapping
 
-from kcli.perf.model import Latencies, RunStats, per_second
+from kcli.perf.latency_kinds import LATENCY_KINDS, Period, percentiles
+from kcli.perf.model import per_second
 from kcli.text.tables import labelled_lines, table_text
 from kcli.text.units import format_duration, format_size
 
@@ -10,21 +11,23 @@ LABEL_WIDTH = 12
 HEADINGS = ("LATENCY (ms)", "AVG", "P50", "P95", "P99", "P99.9", "MAX")
 
 
-def summary(facts: Mapping[str, str], verb: str, total: RunStats, steady: RunStats | None, latency_name: str) -> str:
+def summary(tool: str, facts: Mapping[str, str], verb: str, result: Period) -> str:
     """Format the `facts` about a run, and its figures. After a warm-up, throughput and latency are the steady state's.
 
-    verb          the label of the totals, such as "Produced"
-    latency_name  the label of `RunStats.latencies`
+    verb  the label of the totals, such as "Produced"
     """
-    stats = steady or total
-    facts = {**facts, verb: _amount(total)}
-    if steady:
-        facts["Measured"] = f"{_amount(steady)}, after the warm-up"
-    if stats.records:
-        facts["Throughput"] = throughput(stats.records, stats.bytes, stats.elapsed_ms)
+    period = result.get("steady") or result
+    facts = {**facts, verb: _amount(result)}
+    if period is not result:
+        facts["Measured"] = f"{_amount(period)}, after the warm-up"
+    if period["records"]:
+        facts["Throughput"] = throughput(period["records"], period["bytes"], period["elapsed_ms"])
     lines = [line for label, fact in facts.items() for line in labelled_lines(f"{label}:".ljust(LABEL_WIDTH), fact)]
-    by_name = {latency_name: stats.latencies, "schedule to ack": stats.from_due, "end to end": stats.end_to_end}
-    rows = [_latency_row(name, latencies) for name, latencies in by_name.items() if latencies.records]
+    rows = [
+        [kind.name, *map(_number, figures.values())]
+        for kind in LATENCY_KINDS[tool]
+        if (figures := percentiles(period, kind))
+    ]
     table = "\n" + table_text(HEADINGS, rows, right=range(1, len(HEADINGS))) if rows else ""
     return "".join(f"{line}\n" for line in lines) + table
 
@@ -39,13 +42,9 @@ def duration(elapsed_ms: float) -> str:
     return f"{elapsed_ms:.0f} ms" if elapsed_ms < 1000 else format_duration(elapsed_ms / 1000)
 
 
-def _amount(stats: RunStats) -> str:
-    noun = "record" if stats.records == 1 else "records"
-    return f"{stats.records:,} {noun} ({format_size(stats.bytes)}) in {duration(stats.elapsed_ms)}"
-
-
-def _latency_row(name: str, latencies: Latencies) -> list[str]:
-    return [name, *map(_number, (latencies.average_ms, *latencies.percentiles(), latencies.max_ms))]
+def _amount(period: Period) -> str:
+    noun = "record" if period["records"] == 1 else "records"
+    return f"{period['records']:,} {noun} ({format_size(period['bytes'])}) in {duration(period['elapsed_ms'])}"
 
 
 def _number(value: float) -> str:

@@ -7,7 +7,7 @@ from kcli.client.pipeline.stop_signals import Stopped
 from kcli.command_line import suggestions
 from kcli.errors import Failure
 from kcli.perf import json_results, payloads
-from kcli.perf.model import RunStats
+from kcli.perf.latency_kinds import Period
 from kcli.perf.render_summary import duration
 from kcli.perf.workers import RunResult
 
@@ -26,12 +26,14 @@ def schedule_notices(run: RunResult, *, has_warmup: bool) -> list[str]:
         notices.append(f"Warning: The run started {duration(run.late_ms)} late. Choose a later --start-at.")
     if has_warmup and run.steady is None:
         notices.append("Warning: The run ended during its warm-up, so it has no steady state.")
+    if run.steady and run.steady.records and not run.steady.latencies.records:
+        notices.append("Warning: All records were sent during the warm-up, so the steady state has no latency.")
     return notices
 
 
-def checked_stats(run: RunResult, *, has_warmup: bool) -> RunStats:
-    """Return the part of a run to which --max-p99 and --min-rate apply. It is empty if the warm-up did not end."""
-    return (run.steady or RunStats(0.0, 0.0)) if has_warmup else run.total
+def checked_period(result: Period, *, has_warmup: bool) -> Period:
+    """Return the part of a result to which --max-p99 and --min-rate apply. It is empty if the warm-up did not end."""
+    return (result["steady"] or {}) if has_warmup else result
 
 
 def run_data(

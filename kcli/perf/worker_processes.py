@@ -14,17 +14,20 @@ from kcli.client.connection import Connection
 from kcli.client.pipeline.stop_signals import signals_blocked, stop_on_signals, unblock_signals
 from kcli.client.transport import request_trace
 from kcli.errors import Failure
-from kcli.perf.model import Interval, RunListener
+from kcli.perf.model import Interval, RunListener, WorkerLost
 
 PROGRESS_MS = 200.0  # how often a process reports its progress
+LOST = "A process of the benchmark ended unexpectedly; the result lacks its records"
 
 Result = TypeVar("Result")
 
 
 def run_in_processes(
     jobs: Sequence[Callable[[RunListener], Result]], connection: Connection, listener: RunListener
-) -> tuple[list[Result], KeyboardInterrupt | None]:
-    """Return the results of the jobs, and the signal that ended them, if any. Raises Failure if one cannot start.
+) -> tuple[list[Result], BaseException | None]:
+    """Return the results of the jobs, and the signal or WorkerLost that ended them, if any.
+
+    Raises Failure if one cannot start.
 
     The processes cannot prompt, so the caller must have obtained the guard's approval.
     """
@@ -41,7 +44,7 @@ def run_in_processes(
                 children.append(child)
                 theirs.close()
         messages.collect()
-    except KeyboardInterrupt as interruption:
+    except (KeyboardInterrupt, WorkerLost) as interruption:
         for child in children:
             child.terminate()  # they send their results, and end
         messages.collect(is_stopping=True)
@@ -122,11 +125,13 @@ class _ProcessMessages(Generic[Result]):
             for pipe in wait(self.pipes):
                 assert isinstance(pipe, Pipe), "nothing else is waited for"
                 try:
-                    self._handle(pipe, *pipe.recv())
-                except EOFError as error:
-                    if not is_stopping:
-                        raise Failure("A process of the benchmark ended unexpectedly") from error
-                    self.pipes.remove(pipe)  # it had not started when it was stopped
+                    message = pipe.recv()
+                except (EOFError, OSError) as error:  # the latter in the middle of a message
+                    self.pipes.remove(pipe)
+                    if not is_stopping:  # a process that is stopped before its start has no result
+                        raise WorkerLost(LOST) from error
+                else:
+                    self._handle(pipe, *message)
             while self.pipes and all(self._intervals[pipe] for pipe in self.pipes):
                 oldest = [intervals.pop(0) for intervals in self._intervals.values() if intervals]
                 self._listener.on_interval(reduce(Interval.plus, oldest))

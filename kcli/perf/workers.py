@@ -5,13 +5,14 @@ A worker is one producer or consumer. It uses a whole core, so several workers r
 
 import mmap
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import NamedTuple, TypeVar
 
 from kcli.client.connection import Connection
 from kcli.client.pipeline import fast_builder
 from kcli.client.pipeline.meter import Measurements, Series
+from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.stop_signals import stop_on_signals
 from kcli.clock import wall_clock_ms
 from kcli.perf.model import RunListener, RunStats
@@ -48,7 +49,7 @@ class RunResult(NamedTuple):
     client_metrics: Mapping[str, float] | None = None
 
     @classmethod
-    def merged(cls, runs: Sequence["RunResult"], interruption: KeyboardInterrupt | None) -> "RunResult":
+    def merged(cls, runs: Sequence["RunResult"], interruption: BaseException | None) -> "RunResult":
         """Merge the results of all workers. A worker without records does not extend the measured window."""
         measurements: dict[tuple[str, str], Series] = {}
         for run in runs:
@@ -68,7 +69,7 @@ class RunResult(NamedTuple):
 
 
 def _joined(all_stats: Sequence[RunStats]) -> RunStats:
-    first, *others = all_stats
+    first, *others = sorted(all_stats, key=lambda stats: stats.start_ms)
     for stats in others:
         first.join(stats)
     return first
@@ -116,6 +117,13 @@ def new_workers(count: int) -> list[Worker]:
     return [Worker(number, ready, done, ended, record_counts) for number in range(count)]
 
 
+def connect_to_leaders(network: Network, topics: Iterable[str]) -> bool:
+    """Start to connect to the leaders of these topics, and return whether all are connected."""
+    views = filter(None, map(network.topology.topics.get, topics))
+    nodes = {leader.node for view in views for leader in view.leaders.values() if leader.node >= 0}
+    return None not in [network.connection_to(node) for node in nodes]
+
+
 def load_libraries(*, encodes: bool = False, decodes: bool = False) -> None:
     """Import the libraries that kcli's client loads on first use, so that their import time is not measured."""
     crc32c(b"")
@@ -133,10 +141,10 @@ def now_ms() -> float:
 
 def run_workers(
     runs: Sequence[Callable[[Worker, RunListener], Result]], connection: Connection, listener: RunListener
-) -> tuple[list[Result], KeyboardInterrupt | None]:
+) -> tuple[list[Result], BaseException | None]:
     """Call all `runs` at the same time. Raises Failure if one cannot start.
 
-    Returns their results, and the user's signal if the workers did not get it themselves.
+    Returns their results, and what has ended them from outside: the user's signal, or the loss of one of them.
     """
     jobs = [partial(run, worker) for run, worker in zip(runs, new_workers(len(runs)), strict=True)]
     with stop_on_signals():

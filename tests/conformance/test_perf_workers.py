@@ -131,6 +131,12 @@ def test_a_worker_waits_for_its_start_time_or_says_that_it_was_late(perf, line):
     assert (late["late_ms"] // HOUR_MS, "The run started 1h" in late["stderr"]) == (1, True)
 
 
+def test_a_producer_gets_its_id_before_the_start(cluster, kcli):
+    with cluster.fault("InitProducerId", error="CLUSTER_AUTHORIZATION_FAILED"):
+        _, err, code = kcli("perf produce orders --producers 2 --num-records 2 --start-at +1h")
+    assert ("authorization failed" in err, code) == (True, 1)
+
+
 @pytest.mark.long
 def test_records_that_are_lost_with_acks_0_fail_the_run(kcli, perf):
     assert perf("produce orders --num-records 3 -X acks=0")["unconfirmed"] == 0
@@ -169,6 +175,15 @@ def test_the_consumers_of_a_search_ignore_the_records_of_other_producers(cluster
         finally:
             other.kill()
     assert 0 < search["steps"][-1]["read_per_second"] < 200
+
+
+@pytest.mark.long
+def test_a_search_through_a_tunnel_takes_no_evidence_from_its_sockets(cluster, perf):
+    other_name = "localhost" if cluster.bootstrap.startswith("127.") else "127.0.0.1"
+    rule = f"{cluster.bootstrap}={other_name}:{cluster.bootstrap.rpartition(':')[2]}"
+    search = perf(f"max orders --p99 20s --max-rate 100 --duration 200ms --connect-to {rule}")
+    evidence = search["steps"][-1]["evidence"]
+    assert [evidence[name] for name in ("congested", "at_brokers", "round_trip_ms")] == [None] * 3
 
 
 def test_two_mixed_runs_count_only_their_own_records(kcli):

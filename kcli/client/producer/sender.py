@@ -166,7 +166,7 @@ class Sender:
         """Request the producer id if one is missing, and return whether the producer can send without waiting."""
         if self._configs.idempotence and self._producer_ids.producer is None:
             self._producer_ids.request_id()
-            return False
+            return self._producer_ids.transactional_id is not None  # its id came from the coordinator, at its start
         return True
 
     def flush(self, timeout_ms: float = math.inf) -> bool:

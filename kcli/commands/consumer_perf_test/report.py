@@ -7,7 +7,7 @@ from typing import Any
 from kcli.client.consumer.group.group_configs import CLASSIC
 from kcli.clock import wall_clock_ms
 from kcli.commands.consumer_perf_test.request import ConsumerPerfRequest
-from kcli.perf import json_results, perf_consumers, render, render_summary, reporting
+from kcli.perf import json_results, latency_kinds, perf_consumers, render, render_summary, reporting
 from kcli.perf.consumer_stats import ConsumerResult, ConsumerTask
 from kcli.perf.java_dates import format_local_time
 from kcli.perf.kafka_metrics import consumer_metrics
@@ -62,8 +62,8 @@ def make_report(
     run = result.run
     has_failed = result.timed_out or not run.total.records
     metrics = _metrics(run, request, configs) if request.shared.print_metrics else {}
-    text = _view(result, request) if presentation.is_terminal_view else _kafka_text(result, request.shared)
     data = _data(result, request, schedule, configs, has_failed=has_failed)
+    text = _view(result, data, request) if presentation.is_terminal_view else _kafka_text(result, request.shared)
     report = Report(
         text + render.metrics(metrics),
         data | json_results.metrics(metrics),
@@ -72,7 +72,7 @@ def make_report(
         exit_code=reporting.signal_exit_code(run.stopped),
         advice="\n".join(_notices(result, request, presentation)),
     )
-    return with_checks(report, _check_limits(run, request))
+    return with_checks(report, _check_limits(data, request))
 
 
 def _metrics(run: RunResult, request: ConsumerPerfRequest, configs: Mapping[str, str]) -> Mapping[str, float | str]:
@@ -82,7 +82,7 @@ def _metrics(run: RunResult, request: ConsumerPerfRequest, configs: Mapping[str,
     )
 
 
-def _view(result: ConsumerResult, request: ConsumerPerfRequest) -> str:
+def _view(result: ConsumerResult, data: Mapping[str, Any], request: ConsumerPerfRequest) -> str:
     total = result.run.total
     facts = {"Topic": request.subject}
     if request.consumers > 1:
@@ -92,7 +92,7 @@ def _view(result: ConsumerResult, request: ConsumerPerfRequest) -> str:
     if request.group and total.records and result.joined_ms >= 1:
         fetching = render_summary.throughput(total.records, total.bytes, total.elapsed_ms - result.joined_ms)
         facts["Joining"] = f"{render_summary.duration(result.joined_ms)} of the run; after that, {fetching}"
-    return render_summary.summary(facts, "Consumed", total, result.run.steady, "poll")
+    return render_summary.summary(data["tool"], facts, "Consumed", data)
 
 
 def _kafka_text(result: ConsumerResult, shared: ConsumerOptions) -> str:
@@ -175,9 +175,8 @@ def _data(
     }
 
 
-def _check_limits(run: RunResult, request: ConsumerPerfRequest) -> list[CheckedLimit]:
-    stats = reporting.checked_stats(run, has_warmup=bool(request.start.warmup_time))
-    latencies = stats.end_to_end if request.latency else stats.latencies
-    if latencies.negative_count:  # the clocks differ, so the true latency is unknown
-        latencies = Latencies()
-    return request.shared.limits.check(latencies, stats.records, stats.bytes, stats.elapsed_ms)
+def _check_limits(data: Mapping[str, Any], request: ConsumerPerfRequest) -> list[CheckedLimit]:
+    period = reporting.checked_period(data, has_warmup=bool(request.start.warmup_time))
+    if request.latency:  # without any valid timestamp it is unknown, and the poll time must not take its place
+        period = {latency_kinds.END_TO_END.field: json_results.latency_data(Latencies()), **period}
+    return request.shared.limits.check(data["tool"], period)

@@ -9,9 +9,12 @@ from kcli.commands.perf import render
 from kcli.commands.perf.max_rate.curve import draw_curve
 from kcli.commands.perf.max_rate.render import search_text
 from kcli.commands.perf.plan import compare_runs, compare_searches
-from kcli.commands.perf.stored_results import MAX_TOOL, load_result
+from kcli.commands.perf.stored_results import load_result
 from kcli.errors import ConfigurationError
-from kcli.perf.plot import draw, stored_latencies
+from kcli.perf import json_results, latency_kinds
+from kcli.perf.latency_kinds import MAX_TOOL, Period
+from kcli.perf.model import MB, per_second, regrouped
+from kcli.perf.plot import draw
 from kcli.printing import print_result, terminal_columns
 from kcli.report import Report
 
@@ -64,18 +67,28 @@ def plot(file: str, png: str | None) -> None:
     if png is not None:
         draw(run, os.path.basename(file), png)
         return
-    rates = [
-        interval["bytes"] / (1 << 20) / interval["elapsed_ms"] * 1000
-        for interval in run["series"]
-        if interval["elapsed_ms"]
-    ]
-    seconds = run["elapsed_ms"] / 1000
-    print_result(render.plot(rates, f"{file}: MB/s over {render.number(seconds)} s", "MB/s"), nl=False)
-    if any(longest_ms := [interval.get("max_ms", 0.0) for interval in run["series"] if interval["elapsed_ms"]]):
-        print_result("\n" + render.plot(longest_ms, "The longest latency of each interval", "ms"), nl=False)
-    latency = {name: value for name, value in run.get("latency_ms", {}).items() if value is not None}
-    if latency:
-        if (histogram := stored_latencies(run, file)).records:
-            latency["p90"] = histogram.percentiles((0.9,))[0]
-        bars = {name: latency[name] for name in LATENCY_BARS if name in latency}
-        print_result("\n" + render.bars(bars, "Latency, ms"), nl=False)
+    print_result(_over_time(run, file) + _latency_bars(run, file), nl=False)
+
+
+def _over_time(run: Period, file: str) -> str:
+    elapsed_ms = run["elapsed_ms"]
+    if not elapsed_ms:
+        return f"{file}: the run took no measurable time.\n"
+    edges_ms = [elapsed_ms * index / render.WIDTH for index in range(render.WIDTH + 1)]
+    columns = regrouped(json_results.stored_windows(run), edges_ms)
+    rates = [per_second(column.bytes / MB, column.elapsed_ms) for column in columns]
+    text = render.plot(rates, f"{file}: MB/s over {render.number(elapsed_ms / 1000)} s", "MB/s", elapsed_ms)
+    if any(longest_ms := [column.max_ms for column in columns]):
+        title = f"The longest latency ({latency_kinds.SEND_TO_ACK.name}) of each interval"
+        text += "\n" + render.plot(longest_ms, title, "ms", elapsed_ms)
+    return text
+
+
+def _latency_bars(run: Period, file: str) -> str:
+    period, kind, label = latency_kinds.shown_latency(run)
+    if not (latency := latency_kinds.percentiles(period, kind)):
+        return ""
+    if histogram := latency_kinds.stored_latencies(period, kind, file):
+        latency["p90"] = histogram.percentiles((0.9,))[0]
+    bars = {name: latency[name] for name in LATENCY_BARS if name in latency}
+    return "\n" + render.bars(bars, f"Latency ({label}), ms")

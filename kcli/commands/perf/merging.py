@@ -4,18 +4,16 @@ Histograms are added bucket by bucket, so the percentiles cover all records. The
 time axis, by the clocks of their machines; within an interval, records are assumed to be spread evenly.
 """
 
-from bisect import bisect_left, bisect_right
 from collections.abc import Mapping, Sequence
 from datetime import datetime
-from itertools import combinations, pairwise
-from math import ceil
+from itertools import combinations
 from typing import Any, NamedTuple
 
 from kcli.commands.perf import render
 from kcli.commands.perf.plan import is_complete
 from kcli.errors import ConfigurationError, few_of
-from kcli.perf import hdr_histogram, json_results
-from kcli.perf.model import Latencies, StatsWindow
+from kcli.perf import json_results, latency_kinds
+from kcli.perf.model import Latencies, StatsWindow, regrouped
 from kcli.perf.render import negative_latencies
 from kcli.text.quantities import MAX_LONG
 from kcli.text.units import format_duration
@@ -36,11 +34,6 @@ OWN_OPTIONS = (
     "transactional.id",
     "transactional_id",
 )
-LATENCY_NAMES = {
-    "latency_ms": "latencies",
-    "corrected_latency_ms": "corrected latencies",
-    "end_to_end_ms": "end-to-end latencies",
-}
 MAX_INTERVALS = 10_000
 # The user is warned if the runs overlap for less than this fraction of the total time.
 MIN_OVERLAP = 0.8
@@ -87,11 +80,15 @@ def merge_runs(runs: Sequence[NamedResult]) -> dict[str, Any]:
     started_ms = min(run.started_ms for run in single_runs)
     offsets_ms = [run.started_ms - started_ms for run in single_runs]
     ends_ms = [run.started_ms - started_ms + run.elapsed_ms for run in single_runs]
-    windows = [window for name, result in runs for window in _windows(result, _started_ms(name, result) - started_ms)]
-    series = json_results.series(_regrouped(windows, _edges(windows, max(ends_ms))))
+    windows = [
+        window
+        for name, result in runs
+        for window in json_results.stored_windows(result, _started_ms(name, result) - started_ms)
+    ]
+    series = json_results.series(regrouped(windows, _edges(windows, max(ends_ms))))
     overlap = None
     if max(offsets_ms) < min(ends_ms):
-        _, shared, _ = _regrouped(windows, [0.0, max(offsets_ms), min(ends_ms), max(ends_ms)])
+        _, shared, _ = regrouped(windows, [0.0, max(offsets_ms), min(ends_ms), max(ends_ms)])
         overlap = {"start_ms": shared.start_ms, **json_results.rates(shared.records, shared.bytes, shared.elapsed_ms)}
     merged = {
         "tool": results[0]["tool"],
@@ -107,7 +104,7 @@ def merge_runs(runs: Sequence[NamedResult]) -> dict[str, Any]:
         **json_results.rates(_total(results, "records"), _total(results, "bytes"), max(ends_ms)),
         "late_ms": max(run.late_ms for run in single_runs),
         "complete": all(run.complete for run in single_runs),
-        **_latency_fields(runs),
+        **_latency_fields(results[0]["tool"], runs),
         "steady": _steady_state(runs, started_ms),
     }
     merged |= (
@@ -126,6 +123,9 @@ def summary(merged: Result) -> str:
         text += f"; {render.number(overlap['records_per_s'])} in the {_seconds(overlap)} in which all were active"
     if steady := merged["steady"]:
         text += f"; {render.number(steady['records_per_s'])} after the warm-up"
+    period, kind, label = latency_kinds.shown_latency(merged)
+    if (p99_ms := latency_kinds.percentiles(period, kind).get("p99")) is not None:
+        text += f".\nThe 99th percentile ({label}) was {render.number(p99_ms)} ms"
     return "\n".join([f"{text}.", *(f"Warning: {caution}" for caution in cautions)])
 
 
@@ -215,43 +215,11 @@ def _options(run_options: Sequence[Result]) -> dict[str, Any]:
     }
 
 
-def _windows(result: Result, offset_ms: float) -> list[StatsWindow]:
-    return [
-        StatsWindow(
-            start_ms=offset_ms + interval["start_ms"],
-            elapsed_ms=interval["elapsed_ms"],
-            records=interval["records"],
-            bytes=interval["bytes"],
-            total_ms=(interval.get("avg_ms") or 0.0) * interval["records"],
-            max_ms=interval.get("max_ms", 0.0),
-        )
-        for interval in result["series"]
-    ]
-
-
 def _edges(windows: Sequence[StatsWindow], elapsed_ms: float) -> list[float]:
     """Return the boundaries of the merged intervals, which are about as long as the runs' median interval."""
     lengths_ms = sorted(window.elapsed_ms for window in windows) or [elapsed_ms]
-    count = min(ceil(elapsed_ms / max(lengths_ms[len(lengths_ms) // 2], 1.0)), MAX_INTERVALS) or 1
+    count = min(round(elapsed_ms / max(lengths_ms[len(lengths_ms) // 2], 1.0)), MAX_INTERVALS) or 1
     return [elapsed_ms * index / count for index in range(count + 1)]
-
-
-def _regrouped(windows: Sequence[StatsWindow], edges_ms: Sequence[float]) -> list[StatsWindow]:
-    """Redistribute the windows' records over the intervals between `edges_ms`. Rounding loses no record or byte."""
-    intervals = [
-        StatsWindow(start_ms=start_ms, elapsed_ms=end_ms - start_ms, records=0, bytes=0, total_ms=0.0, max_ms=0.0)
-        for start_ms, end_ms in pairwise(edges_ms)
-    ]
-    for window in windows:
-        first = min(bisect_right(edges_ms, window.start_ms), len(intervals)) - 1
-        stop = min(bisect_left(edges_ms, window.start_ms + window.elapsed_ms), len(intervals))
-        inner_shares = [(edge_ms - window.start_ms) / window.elapsed_ms for edge_ms in edges_ms[first + 1 : stop]]
-        for index, (before, until) in enumerate(pairwise([0.0, *inner_shares, 1.0]), first):
-            records, size = (round(total * until) - round(total * before) for total in (window.records, window.bytes))
-            total_ms, max_ms = (window.average_ms * records, window.max_ms) if records else (0.0, 0.0)
-            part = intervals[index]._replace(records=records, bytes=size, total_ms=total_ms, max_ms=max_ms)
-            intervals[index] = intervals[index].plus(part)
-    return intervals
 
 
 def _steady_state(runs: Sequence[NamedResult], started_ms: int) -> dict[str, Any] | None:
@@ -265,40 +233,30 @@ def _steady_state(runs: Sequence[NamedResult], started_ms: int) -> dict[str, Any
     return {
         **json_results.rates(_total(states, "records"), _total(states, "bytes"), max(ends_ms) - start_ms),
         "latency_ms": json_results.latency_data(Latencies()),
-        **_latency_fields([(name, result["steady"]) for name, result in runs]),
+        **_latency_fields(runs[0][1]["tool"], [(name, result["steady"]) for name, result in runs]),
     }
 
 
-def _latency_fields(runs: Sequence[NamedResult]) -> dict[str, Any]:
+def _latency_fields(tool: str, runs: Sequence[NamedResult]) -> dict[str, Any]:
     """Return the percentiles and the histogram of each kind of latency that can be merged."""
     fields: dict[str, Any] = {}
-    for summary_field, histogram_field in json_results.LATENCY_FIELDS.items():
-        if latencies := _joined_latencies(runs, summary_field, histogram_field):
-            fields[summary_field] = json_results.latency_data(latencies)
-            fields[histogram_field] = json_results.histogram(latencies)
+    for kind in latency_kinds.LATENCY_KINDS[tool]:
+        if latencies := _joined_latencies(runs, kind):
+            fields[kind.field] = json_results.latency_data(latencies)
+            fields[kind.histogram_field] = json_results.histogram(latencies)
     return fields
 
 
-def _joined_latencies(runs: Sequence[NamedResult], summary_field: str, histogram_field: str) -> Latencies | None:
+def _joined_latencies(runs: Sequence[NamedResult], kind: latency_kinds.LatencyKind) -> Latencies | None:
     """Merge the runs' latency histograms.
 
     Return None if a run with records has no histogram, since percentiles cannot be merged without one.
     """
     joined = Latencies()
     for name, result in [(name, result) for name, result in runs if result["records"]] or runs:
-        if not result.get(histogram_field):
+        if (latencies := latency_kinds.stored_latencies(result, kind, name)) is None:
             return None
-        try:
-            counts = hdr_histogram.decoded(result[histogram_field]["hdr"])
-            if negative := result[histogram_field].get("negative_hdr"):
-                counts += [(-us, count) for us, count in hdr_histogram.decoded(negative)]
-        except ValueError as error:
-            raise ConfigurationError(f"The histogram of {name} cannot be read: {error}") from error
-        # The histogram rounds its values, while the average and the maximum are exact.
-        exact = result.get(summary_field) or {}
-        records = sum(count for _, count in counts)
-        total_us = None if exact.get("avg") is None else round(exact["avg"] * 1000 * records)
-        joined.join(Latencies(counts, total_us, round((exact.get("max") or 0) * 1000)))
+        joined.join(latencies)
     return joined
 
 
@@ -358,9 +316,11 @@ def _cautions(runs: Sequence[NamedResult], merged: Result, overlap: Result | Non
         cautions.append(f"The runs have different options or client configs: {differing}.")
     if old_names := [name for name, result in runs if "started_ms" not in result]:
         cautions.append(f"An earlier release wrote {', '.join(old_names)}: the start is known only to the second.")
-    for field, subject in LATENCY_NAMES.items():
-        if not merged.get(field) and any(result.get(field) for _, result in runs):
-            cautions.append(f"The {subject} are left out, since not every run has a histogram of them.")
+    cautions += [
+        f"The latency ({kind.name}) is left out, since not every run has a histogram of it."
+        for kind in latency_kinds.LATENCY_KINDS[merged["tool"]]
+        if not merged.get(kind.field) and any(result.get(kind.field) for _, result in runs)
+    ]
     if failed_names := [name for name, result in runs if result.get("failed")]:
         cautions.append(
             f"Some records of {', '.join(failed_names)} were not acknowledged; the latencies leave them out."
@@ -371,7 +331,7 @@ def _cautions(runs: Sequence[NamedResult], merged: Result, overlap: Result | Non
         cautions.append(
             "The latencies of the steady state are unknown, since an earlier release stored no histogram of them."
         )
-    end_to_end = _joined_latencies(runs, "end_to_end_ms", "end_to_end_histogram")
+    end_to_end = _joined_latencies(runs, latency_kinds.END_TO_END)
     if end_to_end and end_to_end.negative_count:
         cautions.append(negative_latencies(end_to_end))
     return cautions

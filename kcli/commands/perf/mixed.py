@@ -22,6 +22,8 @@ from kcli.presentation import Presentation
 from kcli.report import Report
 from kcli.text.units import count_of
 
+TOOL = "perf mixed"
+
 
 @click.command(
     cls=options.Tool,
@@ -72,11 +74,9 @@ def _report(
     run = result.producer.run
     stats = run.total
     if presentation.is_terminal_view:
-        text = render_summary.summary({"Topic": request.topic_name}, "Produced", stats, None, "send to ack")
+        text = render_summary.summary(TOOL, {"Topic": request.topic_name}, "Produced", json_results.period(stats))
     else:
-        text = (
-            f"{render.total(stats.latencies, stats.bytes, stats.elapsed_ms)}\n{render.end_to_end(stats.end_to_end)}\n"
-        )
+        text = f"{render.total(stats)}\n{render.end_to_end(stats.end_to_end)}\n"
     failures = [*room.failures(result.producer.sent), *reporting.failures(run.stopped)]
     planned = request.records if request.limits.duration is None else result.producer.sent
     if stats.end_to_end.records < planned:
@@ -96,4 +96,4 @@ def _report(
         f"The results leave out {count_of(result.foreign, 'record')} of other producers." if result.foreign else None
     )
     report = Report(text, data, tuple(failures), exit_code=reporting.signal_exit_code(run.stopped), advice=notice)
-    return with_checks(report, request.limits.check(stats.end_to_end, stats.records, stats.bytes, stats.elapsed_ms))
+    return with_checks(report, request.limits.check(TOOL, data))

@@ -10,10 +10,12 @@ from typing import Any, NamedTuple
 
 from kcli.commands.perf.max_rate.model import Cause, Outcome
 from kcli.commands.perf.max_rate.render import CAUSES, curve_steps, is_lower_bound
+from kcli.perf.latency_kinds import MAX_TOOL, Period, measured_latencies
 
 RATES = {"records_per_s": "records/s", "mb_per_s": "MB/s"}
 LATENCIES = {"avg": "avg", "p50": "50th", "p95": "95th", "p99": "99th", "p999": "99.9th", "max": "max"}
-LATENCY_KINDS = {"latency_ms": "latency", "corrected_latency_ms": "corrected latency", "end_to_end_ms": "end to end"}
+# The JSON output identifies a latency by its field, whichever tool has measured it.
+FIELD_NAMES = {"latency_ms": "latency", "corrected_latency_ms": "corrected latency", "end_to_end_ms": "end to end"}
 MIN_LATENCY_RATIO = 1.5  # below it, latencies count as equal
 MAX_SPEED_DIFFERENCE = 0.15  # the largest relative difference of the machines' CRC-32C speeds that causes no warning
 
@@ -23,6 +25,8 @@ UNCERTAIN = "too few intervals to say"
 class ComparedMeasure(NamedTuple):
     """One metric, compared between two runs.
 
+    what   its name in the JSON output
+    label  its name in the table
     ratio  the second run's value divided by the first run's
     noise  the combined noise of both runs, as a fraction
     """
@@ -33,6 +37,7 @@ class ComparedMeasure(NamedTuple):
     ratio: float | None
     noise: float | None
     verdict: str
+    label: str
 
 
 class Comparison(NamedTuple):
@@ -53,13 +58,12 @@ def compare_runs(first: Mapping[str, Any], second: Mapping[str, Any]) -> Compari
     noises = [_noise(run["series"]) for run in (first, second)]
     noise = sqrt(sum(value * value for value in noises if value is not None)) if None not in noises else None
     rows = [_rate(name, first.get(field), second.get(field), noise) for field, name in RATES.items()]
-    rows += _latency_rows(first, second, LATENCY_KINDS)
+    rows += _latency_rows(first["tool"], first, second)
     if first.get("steady") and second.get("steady"):
         rows.append(
             _rate("steady records/s", first["steady"]["records_per_s"], second["steady"]["records_per_s"], noise)
         )
-        steady_kinds = {field: f"steady {label}" for field, label in LATENCY_KINDS.items()}
-        rows += _latency_rows(first["steady"], second["steady"], steady_kinds)
+        rows += _latency_rows(first["tool"], first["steady"], second["steady"], "steady ")
     return Comparison(tuple(rows), tuple(_differences(first, second)), tuple(_cautions(first, second, noises)))
 
 
@@ -69,14 +73,15 @@ def compare_searches(first: Mapping[str, Any], second: Mapping[str, Any]) -> Com
     noise = sum(margins) if len(margins) == 2 else None
     highest = _rate("highest records/s", first["records_per_second"], second["records_per_second"], noise)
     rows = [highest._replace(verdict="") if noise is None else highest]
-    rows += _latency_rows(first, second, LATENCY_KINDS)
+    rows += _latency_rows(MAX_TOOL, first, second)
     curves = [
         {step["records_per_second"]: step for step in curve_steps(search) if not is_lower_bound(step)}
         for search in (first, second)
     ]
     for rate in sorted({*curves[0], *curves[1]}):
         steps = [curve.get(rate, {}) for curve in curves]
-        rows.append(_latency(f"99th at {rate:,}/s, ms", *(step.get("latency_ms", {}).get("p99") for step in steps)))
+        name = f"99th at {rate:,}/s, ms"
+        rows.append(_latency(name, name, *(step.get("latency_ms", {}).get("p99") for step in steps)))
     limits = [
         (name, str(first.get(name, "-")), str(second.get(name, "-")))
         for name in ("p99_limit_ms", "end_to_end_p99_limit_ms")
@@ -101,38 +106,33 @@ def _margin(search: Mapping[str, Any]) -> float | None:
     return min((missed / rate - 1 for missed in missed_rates if missed > rate), default=None)
 
 
-def _latency_rows(
-    first: Mapping[str, Any], second: Mapping[str, Any], measures: Mapping[str, str]
-) -> list[ComparedMeasure]:
-    """Compare the latencies that both benchmark results contain. `measures` maps each result field to its label."""
+def _latency_rows(tool: str, first: Period, second: Period, prefix: str = "") -> list[ComparedMeasure]:
+    """Compare the latencies that both results have."""
     return [
-        _latency(f"{measure} {name}, ms", first[field].get(key), second[field].get(key))
-        for field, measure in measures.items()
-        if first.get(field) and second.get(field)
+        _latency(
+            f"{prefix}{FIELD_NAMES[kind.field]} {name}, ms",
+            f"{prefix}{kind.name} {name}, ms",
+            first[kind.field].get(key),
+            second[kind.field].get(key),
+        )
+        for kind in measured_latencies(tool, first)
+        if second.get(kind.field)
         for key, name in LATENCIES.items()
     ]
 
 
-def _latency(name: str, first: float | None, second: float | None) -> ComparedMeasure:
+def _latency(what: str, label: str, first: float | None, second: float | None) -> ComparedMeasure:
     ratio = _ratio(first, second)
-    return ComparedMeasure(
-        what=name, first=first, second=second, ratio=ratio, noise=None, verdict=_latency_verdict(ratio)
-    )
+    return ComparedMeasure(what, first, second, ratio, noise=None, verdict=_latency_verdict(ratio), label=label)
 
 
 def _rate(name: str, first: float | None, second: float | None, noise: float | None) -> ComparedMeasure:
     ratio = _ratio(first, second)
     if ratio is None or noise is None:
-        return ComparedMeasure(
-            what=name,
-            first=first,
-            second=second,
-            ratio=ratio,
-            noise=noise,
-            verdict=UNCERTAIN if ratio is not None else "",
-        )
-    verdict = "within the noise" if abs(ratio - 1) <= noise else "faster" if ratio > 1 else "slower"
-    return ComparedMeasure(name, first, second, ratio, noise, verdict)
+        verdict = "" if ratio is None else UNCERTAIN
+    else:
+        verdict = "within the noise" if abs(ratio - 1) <= noise else "faster" if ratio > 1 else "slower"
+    return ComparedMeasure(name, first, second, ratio, noise, verdict, label=name)
 
 
 def _latency_verdict(ratio: float | None) -> str:

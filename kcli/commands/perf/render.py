@@ -1,19 +1,18 @@
 """Tables and plots of measured runs, for which Kafka has no format."""
 
 from collections.abc import Mapping, Sequence
-from itertools import pairwise
 from typing import Any
 
-from kcli.commands.perf.plan import UNCERTAIN
+from kcli.commands.perf.plan import UNCERTAIN, ComparedMeasure
 from kcli.perf.render import decimal
+from kcli.perf.render_summary import duration
 from kcli.text.quantities import config_with_unit
 from kcli.text.tables import is_on_terminal, on_terminal, table_text
 from kcli.text.wrapping import wrap_sentence
 
 WIDTH, HEIGHT = 60, 12
+TIME_STEPS = 4  # the labels on the axis of time, after the zero
 BLOCKS = " ▁▂▃▄▅▆▇█"
-# The name, the values of both runs, their ratio, the noise, and the verdict.
-Measure = tuple[str, float | None, float | None, float | None, float | None, str]
 
 
 def table(rows: Sequence[Sequence[str]], headings: Sequence[str]) -> str:
@@ -27,7 +26,7 @@ def number(value: float | None) -> str:
 
 
 def comparison(
-    rows: Sequence[Measure],
+    rows: Sequence[ComparedMeasure],
     differences: Sequence[tuple[str, str, str]],
     cautions: Sequence[str],
     names: tuple[str, str],
@@ -41,28 +40,28 @@ def comparison(
         text = _comparison_tables(rows, differences, names)
     notes = list(cautions)
     if columns is not None and max(map(len, text.splitlines())) > columns:
-        short_rows = [(*row[:-1], "?" if row[-1] == UNCERTAIN else row[-1]) for row in rows]
+        short_rows = [row._replace(verdict="?") if row.verdict == UNCERTAIN else row for row in rows]
         text = f"first: {names[0]}\nsecond: {names[1]}\n\n"
         text += _comparison_tables(short_rows, differences, ("first", "second"))
-        notes += [f"?: {UNCERTAIN}."] if any(row[-1] == UNCERTAIN for row in rows) else []
+        notes += [f"?: {UNCERTAIN}."] if any(row.verdict == UNCERTAIN for row in rows) else []
     return (
         text + "".join(f"\n{line}" for note in notes for line in wrap_sentence(note, columns)) + ("\n" if notes else "")
     )
 
 
 def _comparison_tables(
-    rows: Sequence[Measure], differences: Sequence[tuple[str, str, str]], names: tuple[str, str]
+    rows: Sequence[ComparedMeasure], differences: Sequence[tuple[str, str, str]], names: tuple[str, str]
 ) -> str:
     body = [
         (
-            measure,
+            label,
             number(first),
             number(second),
             "-" if ratio is None else f"{decimal(ratio, 2)}x",
             "-" if noise is None else f"± {decimal(100 * noise, 1)} %",
             verdict,
         )
-        for measure, first, second, ratio, noise, verdict in rows
+        for _, first, second, ratio, noise, verdict, label in rows
     ]
     text = table(body, ("", *names, "ratio", "noise", "second is"))
     if differences:
@@ -99,16 +98,18 @@ def sweep(rows: Sequence[Mapping[str, Any]]) -> str:
     return table(body, headings)
 
 
-def plot(values: Sequence[float], title: str, unit: str) -> str:
-    """A plot with a column for each value; if there are too many, each column is the average of several."""
-    columns = _columns(values, WIDTH)
-    top = max(columns, default=0.0)
+def plot(columns: Sequence[float], title: str, unit: str, elapsed_ms: float) -> str:
+    """A plot of values over time; each of the `columns` stands for the same share of `elapsed_ms`."""
+    top = max(columns)
     lines = [title]
     for level in range(HEIGHT, 0, -1):
         label = number(top * level / HEIGHT) if level in (HEIGHT, HEIGHT // 2) else ""
         cells = "".join(_cell(value, top, level) for value in columns)
         lines.append(f"{label:>10} |{cells}".rstrip())
-    lines.append(f"{unit:>10} +{'-' * len(columns)}")
+    step = len(columns) // TIME_STEPS
+    times = [duration(elapsed_ms * index / TIME_STEPS) for index in range(1, TIME_STEPS + 1)]
+    lines.append(f"{unit:>10} +{'+'.rjust(step, '-') * TIME_STEPS}")
+    lines.append(f"{0:>12}{''.join(time.rjust(step) for time in times)}")
     return "".join(f"{line}\n" for line in lines)
 
 
@@ -118,18 +119,12 @@ def bars(values: Mapping[str, float], title: str) -> str:
     width = max(map(len, values), default=0)
     lines = [title]
     for name, value in values.items():
-        length = round(WIDTH * value / top) if top else 0
+        length = round(WIDTH * value / top) if value > 0 else 0
         lines.append(f"  {name:<{width}}  {'█' * length} {decimal(value, 2)}")
     return "".join(f"{line}\n" for line in lines)
 
 
-def _columns(values: Sequence[float], width: int) -> list[float]:
-    if len(values) <= width:
-        return list(values)
-    edges = [len(values) * index // width for index in range(width + 1)]
-    return [sum(values[low:high]) / (high - low) for low, high in pairwise(edges)]
-
-
 def _cell(value: float, top: float, level: int) -> str:
     height = HEIGHT * value / top - (level - 1) if top else 0.0
-    return BLOCKS[min(max(int(height * 8 + 0.5), 0), 8)]
+    lowest = level == 1 and value > 0  # only an outage is empty
+    return BLOCKS[min(max(int(height * 8 + 0.5), lowest), 8)]

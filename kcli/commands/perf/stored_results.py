@@ -8,9 +8,9 @@ from typing import Any
 from kcli.errors import ConfigurationError
 from kcli.files import documents
 from kcli.perf.client_option import KCLI
+from kcli.perf.latency_kinds import MAX_TOOL
 
 STDIN = "-"
-MAX_TOOL = "perf max"
 TOOLS_WITH_CLIENT = ("producer-perf-test", "consumer-perf-test")
 # No count or time of a run is larger, and sums of such numbers still fit into the 64 bits of a JSON integer.
 MAX_MEASURED = 1 << 53

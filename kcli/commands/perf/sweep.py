@@ -133,7 +133,7 @@ def _report(
     complaints = list[str]()
     for combination, result in zip(combinations, results, strict=False):  # a stopped sweep has fewer results
         stats = result.run.total
-        checks = request.limits.check(stats.latencies, stats.records, stats.bytes, stats.elapsed_ms)
+        checks = request.limits.check("perf sweep", json_results.period(stats))
         complaints += [f"{combination}: {check.complaint}" for check in checks if not check.met]
         failures += [f"{combination}: {failure}" for failure in room.failures(result.sent, len(combinations))]
         rows.append(

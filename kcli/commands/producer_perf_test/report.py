@@ -8,6 +8,7 @@ from kcli.commands.producer_perf_test.request import ProducerPerfRequest
 from kcli.perf import json_results, render, render_summary, reporting
 from kcli.perf.kafka_metrics import producer_metrics
 from kcli.perf.limits import with_checks
+from kcli.perf.model import WorkerLost
 from kcli.perf.producer_run import ProducerResult
 from kcli.perf.workers import RunResult
 from kcli.presentation import Presentation
@@ -33,9 +34,9 @@ def make_report(
         metrics = run.client_metrics or producer_metrics(
             run.measurements, configs, run.total.elapsed_ms, run.started_ms
         )
-    text = _view(run, request) if presentation.is_terminal_view else _kafka_text(run)
     failures = _failures(result, request, plan)
     data = _data(result, _options_data(request, plan), configs, has_failed=bool(failures))
+    text = _view(data, request) if presentation.is_terminal_view else _kafka_text(run)
     report = Report(
         text + render.metrics(metrics),
         data | json_results.metrics(metrics),
@@ -43,22 +44,20 @@ def make_report(
         exit_code=reporting.signal_exit_code(run.stopped),
         advice="\n".join(_notices(result, request, plan, presentation)),
     )
-    stats = reporting.checked_stats(run, has_warmup=request.has_warmup)
-    latencies = stats.from_due if stats.from_due.records else stats.latencies
-    return with_checks(report, request.limits.check(latencies, stats.records, stats.bytes, stats.elapsed_ms))
+    period = reporting.checked_period(data, has_warmup=request.has_warmup)
+    return with_checks(report, request.limits.check(data["tool"], period))
 
 
-def _view(run: RunResult, request: ProducerPerfRequest) -> str:
+def _view(data: Mapping[str, Any], request: ProducerPerfRequest) -> str:
     facts = {"Topic": ", ".join(request.topics)}
     if request.producers > 1:
         facts["Producers"] = str(request.producers)
-    return render_summary.summary(facts, "Produced", run.total, run.steady, "send to ack")
+    return render_summary.summary(data["tool"], facts, "Produced", data)
 
 
 def _kafka_text(run: RunResult) -> str:
     return "".join(
-        render.total(stats.latencies, stats.bytes, stats.elapsed_ms, steady=stats is run.steady) + "\n"
-        for stats in filter(None, (run.total, run.steady))
+        render.total(stats, steady=stats is run.steady) + "\n" for stats in filter(None, (run.total, run.steady))
     )
 
 
@@ -66,7 +65,7 @@ def _failures(result: ProducerResult, request: ProducerPerfRequest, plan: Produc
     run = result.run
     failures = [*plan.room.failures(result.sent // request.producers, request.producers)]
     failures += reporting.failures(run.stopped)
-    if result.failed or run.stopped:
+    if (result.failed or run.stopped) and not isinstance(run.stopped, WorkerLost):
         planned = request.records if request.limits.duration is None else result.sent
         failures += render.missing_records(planned, run.total.records, result.unconfirmed)
     if result.missing_from_log:

@@ -21,12 +21,11 @@ from kcli.commands.perf.max_rate.plan.search import Search
 from kcli.commands.perf.max_rate.probes import cpu_count
 from kcli.commands.perf.max_rate.steps import StepRunner
 from kcli.commands.perf.max_rate.topic import PARTITIONS_PER_BROKER, SearchTopic
-from kcli.commands.perf.stored_results import MAX_TOOL
 from kcli.errors import ConfigurationError, Failure, UsageError
 from kcli.perf import disk_check, json_results, limit_options, payloads, plot, record_options, target_topics
+from kcli.perf.latency_kinds import MAX_TOOL
 from kcli.perf.limit_options import DURATION, LATENCY, RATE, RATE_HELP
 from kcli.perf.limits import MISSED, Limits, Rate, format_amount, with_checks
-from kcli.perf.model import Latencies
 from kcli.perf.payloads import RECORD_BYTES, Payloads
 from kcli.perf.producer_run import CLIENT_ID
 from kcli.perf.progress import ProgressBar
@@ -328,5 +327,6 @@ def _report(
     exit_code = stopped.exit_code if isinstance(stopped, Stopped) else 0 if failed or search.confirmed else MISSED
     report = Report(render.search_text(data, terminal_columns()), data, tuple(failures), failed, exit_code)
     rate = search.confirmed.plan.rate if search.confirmed else 0
+    one_second = json_results.rates(rate, rate * request.record_size, 1000) if rate else {}
     limits = Limits(None, None, request.min_rate)
-    return with_checks(report, limits.check(Latencies(), rate, rate * request.record_size, 1000 if rate else 0))
+    return with_checks(report, limits.check(MAX_TOOL, one_second))

@@ -22,7 +22,7 @@ from kcli.errors import Failure
 from kcli.perf.log_offsets import fetcher_at_end
 from kcli.perf.model import Latencies
 from kcli.perf.payloads import Payloads
-from kcli.perf.producer_run import CHUNK_BYTES, MAX_CHUNK
+from kcli.perf.producer_run import CHUNK_BYTES, MAX_CHUNK, prepare_producer
 from kcli_protocol.records.batch import APPEND_TIME
 
 LOOK_MS = 50.0
@@ -82,6 +82,7 @@ class _StepProducer:
             timestamp_ms=lambda: self._timestamp_ms,
         )
         self._producer = self._transactions.producer
+        self._configs = configs
         # Half of the buffer stays free, so that sending never blocks.
         self._room_bytes = workload.producer.buffer_memory // 2
         chunk_bytes = min(CHUNK_BYTES, self._room_bytes)
@@ -92,6 +93,9 @@ class _StepProducer:
         self._partition_by_leader = {
             leader.node: partition for partition, leader in leaders.items() if leader.node >= 0
         }
+        # A socket that ends at a tunnel or proxy shows nothing of the way behind it.
+        is_direct = all(map(workload.connection.route.is_direct, network.topology.nodes.values()))
+        self._probed_leaders = [*self._partition_by_leader] if is_direct else []
         self._timeline = Timeline(plan)
         self._connections = ConnectionProbe()
         self._start_ms = 0.0
@@ -136,7 +140,8 @@ class _StepProducer:
         return self._network.now_ms() - self._start_ms
 
     def _warm_up_connections(self) -> None:
-        """Send a record to each leader, so that connecting and authenticating are not measured."""
+        """Connect and send a record to each leader, so that neither that nor a first transaction is measured."""
+        prepare_producer(self._network, self._producer, self._configs, [self._topic])
         self._transactions.before_send(self._network.now_ms())
         for partition in self._partition_by_leader.values():
             value = self._payloads.values(0, 1)[0]
@@ -174,9 +179,7 @@ class _StepProducer:
             if timeline.overdue_ms(elapsed_ms) > self._plan.patience_ms:
                 return
             if elapsed_ms >= next_probe_ms:
-                self._connections.look(
-                    filter(None, map(self._network.connection_to, self._partition_by_leader)), elapsed_ms
-                )
+                self._connections.look(filter(None, map(self._network.connection_to, self._probed_leaders)), elapsed_ms)
                 next_probe_ms = elapsed_ms + LOOK_MS
             count = min(timeline.pace.due(elapsed_ms), timeline.planned, sent + self._chunk) - sent
             may_send = sent < timeline.planned and producer.held_bytes <= self._room_bytes

@@ -15,6 +15,7 @@ import pytest
 from kcli.commands.producer_perf_test import repeat_property_options
 from kcli.perf import hdr_histogram
 from tests.support.fake_brokers.log_broker import DROP, LOSE, MOVE
+from tests.support.running import in_process
 from tests.support.running.consoles import SCHEMAS, SECONDS, Kcli
 from tests.support.waiting import until
 
@@ -139,6 +140,22 @@ def test_a_signal_ends_several_producers_with_their_results(kcli: Kcli, number: 
     assert LINE.match(out.decode())[1] == str(sent)  # type: ignore[index]
     assert err.decode().splitlines()[:-1] == [f"{100_000 - sent} of 100000 records were not sent."]
     assert process.returncode == code
+
+
+def test_a_killed_producer_leaves_an_incomplete_result(kcli: Kcli, tmp_path: Path) -> None:
+    whole = perf(kcli, "--num-records 1 --json")[0]
+    line = "producer-perf-test --topic t --num-records 100000 --throughput 500 --producers 2 --json"
+    with kcli.running(line) as process:
+        until(lambda: len(kcli.cluster.values()) > 10, SECONDS, "some records")
+        child = Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()[0]
+        os.kill(int(child), signal.SIGKILL)
+        out, err = process.communicate(timeout=SECONDS)
+    assert (err, process.returncode) == (
+        b"A process of the benchmark ended unexpectedly; the result lacks its records\n",
+        1,
+    )
+    merged = in_process.kcli(["perf", "merge"], whole.encode() + out, tmp_path)
+    assert json.loads(merged.stdout)["complete"] is False
 
 
 def test_topics_keys_headers_and_sizes_can_be_set(kcli: Kcli) -> None:

@@ -4,7 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from kcli.perf.limits import BYTES_PER_S, Limits, Rate, with_checks
+from kcli.perf.json_results import latency_data, rates
+from kcli.perf.limits import BYTES_PER_S, CheckedLimit, Limits, Rate, with_checks
 from kcli.perf.model import Latencies
 from kcli.report import Report
 from tests.support.fake_admin.world import run
@@ -13,8 +14,12 @@ from tests.support.fake_admin.world import run
 LATENCIES = Latencies([(10_000, 99), (80_000, 1)])
 
 
+def check(limits: Limits, latencies: Latencies) -> list[CheckedLimit]:
+    return limits.check("producer-perf-test", rates(100, 100_000, 2000.0) | {"latency_ms": latency_data(latencies)})
+
+
 def complaints(limits: Limits, latencies: Latencies = LATENCIES) -> tuple[tuple[str, ...], int]:
-    report = with_checks(Report("", {}), limits.check(latencies, 100, 100_000, 2000.0))
+    report = with_checks(Report("", {}), check(limits, latencies))
     return report.failures, report.exit_code
 
 
@@ -25,7 +30,7 @@ def test_results_exactly_at_the_perf_limits_pass() -> None:
 def test_each_missed_perf_limit_is_reported_with_exit_code_2() -> None:
     assert complaints(Limits(None, 79.5, Rate(60_000, BYTES_PER_S))) == (
         (
-            "The 99th percentile was 80 ms, above --max-p99 79.5 ms.",
+            "The 99th percentile (send to ack) was 80 ms, above --max-p99 79.5 ms.",
             "The throughput was 50.0 kB/s, below --min-rate 60.0 kB/s.",
         ),
         2,
@@ -34,7 +39,7 @@ def test_each_missed_perf_limit_is_reported_with_exit_code_2() -> None:
 
 def test_unknown_latency_fails_the_max_p99_limit() -> None:
     assert complaints(Limits(None, 50, None), Latencies()) == (
-        ("The 99th percentile is unknown, so --max-p99 50 ms is not met.",),
+        ("The 99th percentile (send to ack) is unknown, so --max-p99 50 ms is not met.",),
         2,
     )
 
@@ -46,7 +51,7 @@ def test_missed_perf_limit_does_not_override_the_exit_code_of_a_failure_or_signa
     report: Report, exit_code: int
 ) -> None:
     """An exit code of 0 in a failed report becomes 1 later."""
-    assert with_checks(report, Limits(None, 1, None).check(LATENCIES, 1, 1, 1.0)).exit_code == exit_code
+    assert with_checks(report, check(Limits(None, 1, None), LATENCIES)).exit_code == exit_code
 
 
 def test_paced_records_get_latencies_from_their_scheduled_times() -> None:

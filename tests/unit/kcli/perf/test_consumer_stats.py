@@ -55,8 +55,9 @@ def test_idle_time_before_the_first_record_and_after_the_last_is_left_out():
     total = result.run.total
     assert (total.records, total.elapsed_ms, result.idle_ms) == (15, 400, 4300)
     assert [(window.start_ms, window.elapsed_ms, window.records) for window in total.windows] == [
-        (0, 300, 10),
-        (300, 100, 5),
+        (0, 150, 5),
+        (150, 150, 0),
+        (300, 100, 10),
     ]
 
 

@@ -53,15 +53,34 @@ def test_a_negative_latency_is_kept() -> None:
     assert (latencies.counts, latencies.max_ms, latencies.negative_count) == ({-3000: 1}, -3, 1)
 
 
-def test_reporting_windows_are_consecutive_and_sum_to_the_total() -> None:
+def run_with(start_ms: float, end_ms: float, *times_ms: float) -> RunStats:
+    """Return a run with intervals of a second, and a record at each of these times."""
+    stats = RunStats(start_ms, 1000)
+    for time_ms in times_ms:
+        stats.add(time_ms, 4.0, 1, 100)
+    stats.end_ms = end_ms
+    return stats
+
+
+def test_reports_are_consecutive() -> None:
     stats = RunStats(1000.0, 500.0)
-    stats.add(4.0, 10, 100)
-    assert stats.close_if_due(1499.0) is None
-    stats.add(6.0, 10, 100)
-    assert stats.close_if_due(1510.0) == StatsWindow(0.0, 510.0, 20, 200, 100.0, 6.0)
-    stats.add(1.0, 1, 5)
-    assert stats.close(1600.0) == StatsWindow(510.0, 90.0, 1, 5, 1.0, 1.0)
-    assert (stats.bytes, stats.latencies.records, len(stats.windows)) == (205, 21, 2)
+    stats.add(1499.0, 4.0, 10, 100)
+    assert stats.report_if_due(1499.0) is None
+    stats.add(1510.0, 6.0, 10, 100)
+    assert stats.report_if_due(1510.0) == StatsWindow(0.0, 510.0, 20, 200, 100.0, 6.0)
+    stats.add(2100.0, 1.0, 1, 5)
+    assert stats.report_if_due(2100.0) == StatsWindow(510.0, 590.0, 1, 5, 1.0, 1.0)
+
+
+def test_an_outage_has_intervals_without_records_and_a_short_rest_has_none_of_its_own() -> None:
+    windows = run_with(0, 4010, 100, 900, 3500, 4010).windows
+    assert [window[:3] for window in windows] == [(0, 1000, 2), (1000, 1000, 0), (2000, 1000, 0), (3000, 1010, 2)]
+
+
+def test_intervals_of_two_processes_are_added_by_their_times() -> None:
+    stalled, late = run_with(0, 4000, 100, 3500), run_with(1010, 3000, 1100, 2100, 2200)
+    stalled.join(late)
+    assert [window.records for window in stalled.windows] == [1, 1, 2, 1]
 
 
 def test_windows_of_two_processes_add_up() -> None:

@@ -8,7 +8,7 @@ import pytest
 from kcli.errors import ConfigurationError
 from kcli.perf import render as perf
 from kcli.perf.java_dates import format_date
-from kcli.perf.model import Latencies, StatsWindow
+from kcli.perf.model import Latencies, RunStats, StatsWindow
 
 TIME = datetime(2026, 1, 5, 15, 4, 9, 7_000, tzinfo=timezone(timedelta(hours=1), "CET"))
 
@@ -37,15 +37,20 @@ def test_producer_interval_line_has_kafkas_format() -> None:
 
 
 def test_producer_summary_line_has_kafkas_format() -> None:
-    latencies = Latencies({4_000: 50, 9_999: 45, 20_500: 5}.items())
-    assert perf.total(latencies, 100 << 20, 2000.0) == (
+    stats = RunStats(0, 5000)
+    for latency_ms, count in {4: 50, 9.9995: 45, 20.5: 5}.items():
+        stats.add(0, latency_ms, count, count << 20)
+    stats.end_ms = 2000
+    assert perf.total(stats) == (
         "100 records sent, 50.000000 records/sec (50.00 MB/sec), 7.52 ms avg latency, 20.50 ms max latency, "
         "9 ms 50th, 20 ms 95th, 20 ms 99th, 20 ms 99.9th."
     )
 
 
 def test_summary_line_without_records_shows_nan_average_latency() -> None:
-    assert perf.total(Latencies(), 0, 10.0, steady=True) == (
+    stats = RunStats(0, 5000)
+    stats.end_ms = 10
+    assert perf.total(stats, steady=True) == (
         "0 steady state records sent, 0.000000 records/sec (0.00 MB/sec), NaN ms avg latency, 0.00 ms max latency, "
         "0 ms 50th, 0 ms 95th, 0 ms 99th, 0 ms 99.9th."
     )

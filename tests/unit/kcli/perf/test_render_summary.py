@@ -1,5 +1,6 @@
 """The summary of a benchmark on a terminal."""
 
+from kcli.perf.json_results import period
 from kcli.perf.model import RunStats
 from kcli.perf.render_summary import summary
 from kcli.text.tables import on_terminal
@@ -7,14 +8,15 @@ from kcli.text.tables import on_terminal
 
 def stats(records, latency_ms, elapsed_ms):
     run = RunStats(0, 5000)
-    run.add(latency_ms, records, 1000 * records)
-    run.finish(elapsed_ms)
-    return run
+    run.add(0, latency_ms, records, 1000 * records)
+    run.end_ms = elapsed_ms
+    return period(run)
 
 
 def test_after_a_warmup_the_figures_are_those_of_the_steady_state():
+    result = stats(10_000, 90, 12_000) | {"steady": stats(9000, 2.5, 9000)}
     with on_terminal(80):
-        text = summary({"Topic": "first"}, "Produced", stats(10_000, 90, 12_000), stats(9000, 2.5, 9000), "send to ack")
+        text = summary("producer-perf-test", {"Topic": "first"}, "Produced", result)
     assert text.splitlines() == [
         "Topic:      first",
         "Produced:   10,000 records (10.0 MB) in 12 s",
@@ -27,4 +29,6 @@ def test_after_a_warmup_the_figures_are_those_of_the_steady_state():
 
 
 def test_a_run_without_records_has_no_throughput_or_latency():
-    assert summary({}, "Consumed", stats(0, 0, 300), None, "poll") == "Consumed:   0 records (0 bytes) in 300 ms\n"
+    assert (
+        summary("consumer-perf-test", {}, "Consumed", stats(0, 0, 300)) == "Consumed:   0 records (0 bytes) in 300 ms\n"
+    )

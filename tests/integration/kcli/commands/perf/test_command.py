@@ -47,7 +47,7 @@ def test_perf_compare_prints_a_table_and_valid_json(kcli: Kcli, results: tuple[s
 def test_perf_plot_prints_throughput_and_latency_charts(kcli: Kcli, results: tuple[str, str]) -> None:
     out, err, code = local(kcli, "plot", results[0])
     assert "MB/s over" in out
-    assert "\nLatency, ms\n" in out
+    assert "\nLatency (send to ack), ms\n" in out
     assert (err, code) == ("", 0)
 
 

@@ -70,6 +70,7 @@ def test_merged_series_adds_rates_on_a_common_time_axis() -> None:
     ]
     assert summary(joined).splitlines() == [
         "3 runs: 660.00 records/s in 5 s; 1,100 in the 1 s in which all were active.",
+        "The 99th percentile (schedule to ack) was 2.00 ms.",
         "Warning: The runs overlapped for only 20% of the time. Start them together, with the same --start-at and "
         "--duration.",
     ]
@@ -93,7 +94,7 @@ def test_perf_merge_derives_a_missing_start_time_from_the_end_time_of_the_run() 
     assert (joined["records"], joined["elapsed_ms"], joined["corrected_latency_ms"]) == (1050, 10_500, None)
     assert joined["merged"]["cautions"] == [
         "An earlier release wrote host1.json: the start is known only to the second.",
-        "The corrected latencies are left out, since not every run has a histogram of them.",
+        "The latency (schedule to ack) is left out, since not every run has a histogram of it.",
     ]
 
 
@@ -113,8 +114,8 @@ def test_merge_rejects_a_run_that_a_merged_result_already_contains() -> None:
 def test_steady_states_are_merged_from_the_first_start_to_the_last_end() -> None:
     def with_warmup(start_ms: int, latency_us: int) -> dict[str, Any]:
         steady = RunStats(0, 1000)
-        steady.add(latency_us / 1000, 300, 3000)
-        steady.finish(3000)
+        steady.add(0, latency_us / 1000, 300, 3000)
+        steady.end_ms = 3000
         return result(start_ms, 5, 100, 50_000) | {"steady": json_results.period(steady)}
 
     steady = merged(with_warmup(0, 1000), with_warmup(1000, 3000))["steady"]
@@ -144,7 +145,9 @@ def test_negative_end_to_end_latencies_survive_a_merge() -> None:
 
 
 @pytest.mark.parametrize("tool", ["producer-perf-test", "consumer-perf-test"])
-def test_results_of_all_releases_can_be_merged_from_standard_input_and_compared(tool: str, tmp_path: Path) -> None:
+def test_results_of_all_releases_can_be_merged_from_standard_input_compared_and_plotted(
+    tool: str, tmp_path: Path
+) -> None:
     lines = (RELEASED / f"{tool}.jsonl").read_bytes().splitlines()
     decoded = [line for line in lines if tool.startswith("producer") or b'"measured"' in line]
     merge = in_process.kcli(["perf", "merge"], b"".join(decoded), tmp_path)
@@ -154,11 +157,12 @@ def test_results_of_all_releases_can_be_merged_from_standard_input_and_compared(
     for line in lines:
         (tmp_path / "released.json").write_bytes(line)
         assert run(["perf", "compare", "released.json", "merged.json"], None, tmp_path)[1:] == ("", 0)
+        assert run(["perf", "plot", "released.json"], None, tmp_path)[1:] == ("", 0)
 
 
 def test_a_cut_off_result_among_concatenated_ones_is_rejected(tmp_path: Path) -> None:
     merge = in_process.kcli(["perf", "merge", "-"], (RELEASED / "producer-perf-test.jsonl").read_bytes()[:-9], tmp_path)
-    assert (merge.stderr.startswith(b"result 6 of standard input is not JSON"), merge.returncode) == (True, 1)
+    assert (merge.stderr.startswith(b"result 7 of standard input is not JSON"), merge.returncode) == (True, 1)
 
 
 def test_options_and_configs_that_differ_are_listed() -> None:

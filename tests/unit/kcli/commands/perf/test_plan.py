@@ -11,6 +11,7 @@ def run(rate: float = 100.0, *, rates: tuple[float, ...] = (), crc: float = 10.0
     """Return the result of a run; `rates` are the records/s of its intervals."""
     series = [{"records": records, "elapsed_ms": 1000.0} for records in rates or (rate,) * 5]
     return {
+        "tool": "producer-perf-test",
         "run": {"topics": ["t"]},
         "client": {"acks": "1"},
         "versions": {"kcli": "1"},
@@ -25,9 +26,9 @@ def run(rate: float = 100.0, *, rates: tuple[float, ...] = (), crc: float = 10.0
 def test_steady_run_that_is_twice_as_fast_is_reported_as_faster() -> None:
     comparison = compare_runs(run(100.0), run(200.0))
     assert comparison.rows[:3] == (
-        ComparedMeasure("records/s", 100.0, 200.0, 2.0, 0.0, "faster"),
-        ComparedMeasure("MB/s", 0.1, 0.2, 2.0, 0.0, "faster"),
-        ComparedMeasure("latency avg, ms", 2.0, 2.0, 1.0, None, ""),
+        ComparedMeasure("records/s", 100.0, 200.0, 2.0, 0.0, "faster", "records/s"),
+        ComparedMeasure("MB/s", 0.1, 0.2, 2.0, 0.0, "faster", "MB/s"),
+        ComparedMeasure("latency avg, ms", 2.0, 2.0, 1.0, None, "", "send to ack avg, ms"),
     )
     assert (comparison.differences, comparison.cautions) == ((), ())
 

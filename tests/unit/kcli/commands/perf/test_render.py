@@ -1,10 +1,18 @@
 """Tables and plots of runs."""
 
+import json
+from pathlib import Path
+
 from kcli.commands.perf import render
+from kcli.commands.perf.plan import ComparedMeasure
+from tests.support import ROOT
+from tests.support.fake_admin.world import run
+
+THROUGHPUT = ComparedMeasure("records/s", 40182.4, 131029.0, 3.2608, 0.566, "faster", "records/s")
 
 
 def test_comparison_shows_measures_differences_and_cautions() -> None:
-    rows = [("records/s", 40182.4, 131029.0, 3.2608, 0.566, "faster"), ("latency max, ms", None, 0.125, None, None, "")]
+    rows = [THROUGHPUT, ComparedMeasure("", None, 0.125, None, None, "", "latency max, ms")]
     assert render.comparison(rows, [("acks", "1", "all")], ["Mind the load."], ("a", "b")) == (
         "                      a        b    ratio     noise    second is\n"
         "records/s        40,182  131,029    3.26x  ± 56.6 %       faster\n"
@@ -18,19 +26,23 @@ def test_comparison_shows_measures_differences_and_cautions() -> None:
     )
 
 
-def test_plot_scales_its_height_to_the_maximum_value() -> None:
-    lines = render.plot([0.0, 5.0, 10.0], "title", "MB/s").splitlines()
-    assert lines[0] == "title"
-    assert lines[1] == "     10.00 |  █"
-    assert lines[7] == "      5.00 | ██"
-    assert lines[12] == "           | ██"
-    assert lines[13] == "      MB/s +---"
-
-
-def test_plot_fits_its_width_with_many_or_no_values() -> None:
-    assert max(map(len, render.plot([float(n % 7) for n in range(1000)], "", "x").splitlines())) == 12 + render.WIDTH
-    assert render.plot([], "nothing", "x").splitlines()[-1] == "         x +"
-    assert render.plot([0.0], "zero", "x").splitlines()[-1] == "         x +-"
+def test_plot_draws_an_outage_as_wide_as_it_was_long(tmp_path: Path) -> None:
+    """Up to 0.7, an interval lasted until the next record. In the first 4 s, a trickle is no outage."""
+    result = json.loads((ROOT / "tests/fixtures/perf/consumer-perf-test.jsonl").read_text().splitlines()[-1])
+    series = [
+        {"start_ms": 1000 * start_s, "elapsed_ms": 1000 * seconds, "records": size // 100, "bytes": size}
+        for start_s, seconds, size in [(0, 4, 100), (4, 1, 10 << 20), (5, 6, 0), (11, 1, 5 << 20)]
+    ]
+    (tmp_path / "run.json").write_text(json.dumps(result | {"elapsed_ms": 12_000, "series": series}))
+    lines = run(["perf", "plot", "run.json"], None, tmp_path)[0].splitlines()
+    assert [lines[index] for index in (0, 1, 7, 12, 13, 14)] == [
+        "run.json: MB/s over 12.00 s",
+        "     10.00 |                    █████",
+        "      5.00 |                    █████                              █████",
+        "           |▁▁▁▁▁▁▁▁▁▁▁▁▁▁▁▁▁▁▁▁█████                              █████",
+        "      MB/s +--------------+--------------+--------------+--------------+",
+        "           0            3 s            6 s            9 s           12 s",
+    ]
 
 
 def test_bar_lengths_are_proportional_to_their_values() -> None:
@@ -41,7 +53,7 @@ def test_bar_lengths_are_proportional_to_their_values() -> None:
 
 
 def test_a_comparison_fits_the_terminal() -> None:
-    rows = [("records/s", 40182.4, 131029.0, 3.2608, None, "too few intervals to say")]
+    rows = [THROUGHPUT._replace(noise=None, verdict="too few intervals to say")]
     assert render.comparison(rows, [], [], ("runs/before-the-change.json", "runs/after-the-change.json"), 80) == (
         "first: runs/before-the-change.json\n"
         "second: runs/after-the-change.json\n"
