@@ -8,7 +8,7 @@ records, and at the end the metadata logs are byte-identical.
 
 import asyncio
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from random import Random
 from typing import Any, ClassVar
@@ -17,6 +17,7 @@ from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
 from kcli_protocol.messages.delete_topics import DeleteTopicsRequest, DeleteTopicState
+from kcli_server.log.partition_log import PartitionLog
 from kcli_server.metadata.delta import Delta
 from kcli_server.metadata.image import Image
 from kcli_server.node import Node
@@ -32,7 +33,7 @@ LEAST_PEACE_S = 1.2  # the upper bound of the pause between two faults is at lea
 SMALL_LOGS = {
     "metadata.log.max.record.bytes.between.snapshots": "3000",
     "metadata.max.retention.bytes": "8000",
-    "metadata.log.segment.bytes": "8388608",
+    "metadata.log.segment.ms": "1000",
 }
 
 
@@ -265,8 +266,15 @@ class World:
         logs = {node.host: self.nodes[node.id].quorum.log for node in self.nodes.nodes}
         start = max(log.log_start_offset for log in logs.values())
         end = min(self.nodes[node.id].quorum.core.high_watermark for node in self.nodes.nodes)
-        contents = {host: bytes(log.read(start, 1 << 30, end, minimum_one=True).data) for host, log in logs.items()}
+        contents = {host: b"".join(_batches(log, start, end)) for host, log in logs.items()}
         return [] if len(set(contents.values())) == 1 else [f"the metadata logs differ in [{start}, {end})"]
+
+
+def _batches(log: PartitionLog, start: int, end: int) -> Iterator[bytes]:
+    while start < end:
+        batches = log.read(start, 1 << 30, end, minimum_one=True)
+        yield bytes(batches.data)
+        start = batches.next_offset
 
 
 class _Errors(logging.Handler):

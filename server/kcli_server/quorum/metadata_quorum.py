@@ -116,7 +116,7 @@ class MetadataQuorum:
         self._events: deque[events.Event] = deque()
         self._effects: deque[effects.Effect] = deque()  # of the last event, not executed yet
         self._stepping = self._closed = self._flushing = False
-        self._durable_segments = 0  # the number of segments whose file names are durable
+        self._durable_base: int | None = None  # of the newest segment whose file name is durable
         self._timer: asyncio.TimerHandle | None = None
         self._timer_due_ms: int | None = None  # when the timer is due
         self._writing: asyncio.Task[None] | None = None  # writes a snapshot
@@ -222,13 +222,13 @@ class MetadataQuorum:
         if self._closed:
             return
         end = self.log.leo
-        if len(self.log.segments) != self._durable_segments:
+        if self.log.segments.active.base != self._durable_base:
             try:
                 self.log.flush()
             except Rejected as e:
                 self._node.broken(e)
                 return
-            self._durable_segments = len(self.log.segments)
+            self._durable_base = self.log.segments.active.base
             self._on_flushed(end)
         else:
             paths = [self.log.segments.active.log_path]
@@ -475,6 +475,7 @@ class MetadataQuorum:
         if start is not None and start > self.log.log_start_offset:
             self.log.advance_log_start(start)
             self._step(events.LogStartMoved(start))
+        self.log.tick(now_ms, timestamp_ms, self.log.hw)  # deletes the segments below the start
 
     async def _write(self, id_: SnapshotId, pieces: Iterator[bytes]) -> None:
         """Write a snapshot in the background: with many topics it takes a second."""

@@ -99,12 +99,14 @@ class SnapshotGenerator:
     def expire(self, log_bytes: int, timestamp_ms: int) -> int | None:
         """Delete snapshots beyond the size or age retention.
 
-        Return the new log start offset, or None if none was deleted.
+        Return the offset before which the log's records have expired, or None if retention keeps them all.
         """
         ids = [id_ for id_ in self._snapshots.ids() if id_.end_offset > 0]
         total = log_bytes + sum(map(self._snapshots.size, ids))
         start = None
-        while len(ids) > KEPT_SNAPSHOTS and (self._too_big(total) or self._too_old(ids[0], timestamp_ms)):
+        while len(ids) >= KEPT_SNAPSHOTS and (self._too_big(total) or self._too_old(ids[0], timestamp_ms)):
+            if len(ids) == KEPT_SNAPSHOTS:
+                return ids[0].end_offset
             oldest = ids.pop(0)
             total -= self._snapshots.size(oldest)
             self._snapshots.remove(oldest)

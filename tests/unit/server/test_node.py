@@ -23,13 +23,16 @@ from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopi
 from kcli_server.listeners import CannotListen
 from kcli_server.log.meta_properties import UnusableDirectory
 from kcli_server.node import CannotStart
-from kcli_server.quorum.metadata_snapshots import SnapshotId
+from kcli_server.quorum.metadata_snapshots import SnapshotId, Snapshots
+from tests.sim.inodes import Temper
 from tests.sim.loop import simulate
 from tests.support.server_parts.one_node import OneNode
 from tests.support.servers.nodes import CLUSTER_ID
 
 TOPIC = 2
-LOG = "/data/__cluster_metadata-0/00000000000000000000.log"
+METADATA_DIRECTORY = "/data/__cluster_metadata-0"
+LOG = f"{METADATA_DIRECTORY}/00000000000000000000.log"
+FREQUENT_SNAPSHOTS = "metadata.log.segment.ms=500\nmetadata.log.max.record.bytes.between.snapshots=500\n"
 
 
 async def create(world: OneNode, *names: str, partitions: int = 2) -> list[int]:
@@ -330,3 +333,66 @@ async def test_max_connections_delays_clients_but_not_the_controller_listener() 
     await asyncio.sleep(1)
     assert served_ports == [9092, 9092, 9093, 9092], "the client that waited is served"
     await world.node.stop()
+
+
+async def create_until_snapshots_expire(world: OneNode) -> list[str]:
+    names = [f"topic-{number}" for number in range(8)]
+    for name in names:
+        assert await create(world, name) == [0]
+        await asyncio.sleep(1.55)
+    return names
+
+
+def metadata_segments(world: OneNode) -> list[int]:
+    return sorted(int(name[:-4]) for name in world.disk.list(METADATA_DIRECTORY) if name.endswith(".log"))
+
+
+async def test_metadata_segments_are_deleted_with_their_snapshots() -> None:
+    """KIP-630: only the segment that has the log's start offset remains of those before the oldest snapshot."""
+    world = OneNode(properties=f"{FREQUENT_SNAPSHOTS}metadata.max.retention.bytes=2048\n")
+    await world.start()
+    names = await create_until_snapshots_expire(world)
+    first, second, *_ = metadata_segments(world)
+    assert 0 < first <= world.node.quorum.log.log_start_offset < second
+    world.power_cut()
+    await world.start()
+    assert sorted(world.node.broker.image.topics) == names
+    await world.node.stop()
+
+
+async def test_metadata_log_beyond_its_retention_shrinks_at_the_next_start() -> None:
+    world = OneNode(properties=FREQUENT_SNAPSHOTS)
+    await world.start()
+    await create_until_snapshots_expire(world)
+    await world.node.stop()
+    snapshots = Snapshots(world.disk, METADATA_DIRECTORY)
+    for expired in snapshots.ids()[1:-2]:  # version 0.7 deleted these, and left the segments
+        snapshots.remove(expired)
+    world.properties += "metadata.max.retention.bytes=2048\nmetadata.log.max.record.bytes.between.snapshots=99999\n"
+    await world.start()
+    await asyncio.sleep(2)
+    first, second, *_ = metadata_segments(world)
+    assert 0 < first <= snapshots.ids()[1].end_offset < second
+    await world.node.stop()
+
+
+@pytest.mark.parametrize("temper", Temper)
+async def test_power_cut_at_any_step_of_the_deletion_of_metadata_loses_nothing(temper: Temper) -> None:
+    world = OneNode(properties=f"{FREQUENT_SNAPSHOTS}metadata.max.retention.bytes=2048\n")
+    await world.start()
+    crashed_disks = []
+
+    def crash_a_copy(operation: str, path: str) -> None:
+        if operation in ("rename", "remove", "sync_dir") and path.startswith(METADATA_DIRECTORY):
+            crashed_disks.append((world.disk.crashed(world.rng, temper), set(world.node.broker.image.topics)))
+
+    await create_until_snapshots_expire(world)
+    world.disk.before = crash_a_copy
+    await create(world, "last")
+    await asyncio.sleep(2)
+    world.power_cut()
+    assert len(crashed_disks) > 5
+    for world.disk, acknowledged in crashed_disks:
+        await world.start()
+        assert acknowledged <= world.node.broker.image.topics.keys()
+        world.power_cut()
