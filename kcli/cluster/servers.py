@@ -77,9 +77,8 @@ def launch_server(command: Sequence[str], log: str, directory: str, inherited: S
     log_start = os.path.getsize(log) if os.path.exists(log) else 0
     read_end, write_end = os.pipe()
     try:
-        process = processes.spawn(
-            [*command, "--ready", str(write_end)], log, directory, server_environment(), (write_end, *inherited)
-        )
+        options = ["--log", os.path.abspath(log), "--ready", str(write_end)]
+        process = processes.spawn([*command, *options], log, directory, server_environment(), (write_end, *inherited))
     except BaseException:
         os.close(read_end)
         raise

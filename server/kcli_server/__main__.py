@@ -1,5 +1,6 @@
-"""python -m kcli_server CONFIG [--override NAME=VALUE ...] [--local DIR] [--ready FD] [--wait-for FD]: run a node.
+"""python -m kcli_server CONFIG [--override NAME=VALUE ...] [OPTIONS]: run a node.
 
+--log is the file to which the parent process has redirected the node's output. The node rotates it.
 --local specifies the node's directory in a local cluster, through which `kcli cluster` controls it (`local_control`).
 --ready is a file descriptor that the parent process has opened. The node writes `ready` there when it serves clients,
 and `waits` before that if it needs other controllers to start. If it ends, it closes the descriptor without a message.
@@ -27,6 +28,7 @@ import sys
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from logging.handlers import RotatingFileHandler
 from typing import NamedTuple
 
 from kcli_protocol.config_providers import ValueSources
@@ -46,7 +48,11 @@ from kcli_server.node import CannotStart, Node
 from kcli_server.ports import Disk
 from kcli_server.system_ports import SystemClock, SystemRng
 
-USAGE = "usage: python -m kcli_server CONFIG [--override NAME=VALUE ...] [--local DIR] [--ready FD] [--wait-for FD]"
+USAGE = (
+    "usage: python -m kcli_server CONFIG [--override NAME=VALUE ...] "
+    "[--log FILE] [--local DIR] [--ready FD] [--wait-for FD]"
+)
+MAX_LOG_BYTES = 100 << 20
 STARTUP_GC_THRESHOLDS = 10_000, 10, 1_000  # collect rarely, as objects created at startup are long-lived
 THREAD_TURN_S = 0.000_5  # the longest that the event loop waits for a thread to release the interpreter lock
 OWN_FILES = MAX_OPEN_FILES + 100  # segments, and 100 for indexes, checkpoints, other nodes and listeners
@@ -73,8 +79,9 @@ def main(arguments: Sequence[str], disk: Disk | None = None) -> int:
             if not from_parent.read(1):
                 sys.stderr.write("The command that started this node was killed.\n")
                 return 1
+    handler = RotatingOutput(options.log, MAX_LOG_BYTES) if options.log else logging.StreamHandler(sys.stdout)
     logging.basicConfig(
-        stream=sys.stdout, level=logging.INFO, format="[%(asctime)s] %(levelname)s %(message)s (%(name)s)"
+        handlers=[handler], level=logging.INFO, format="[%(asctime)s] %(levelname)s %(message)s (%(name)s)"
     )
     for line in config.warnings:
         logger.warning("%s", line)
@@ -92,6 +99,18 @@ def main(arguments: Sequence[str], disk: Disk | None = None) -> int:
         sys.stderr.write(f"{reason}\n")
         return 1
     return 0
+
+
+class RotatingOutput(RotatingFileHandler):
+    """Logs to the file that is also standard output and error. A full file is renamed to PATH.1."""
+
+    def __init__(self, path: str, max_bytes: int) -> None:
+        super().__init__(path, maxBytes=max_bytes, backupCount=1, encoding="utf-8", errors="backslashreplace")
+
+    def doRollover(self) -> None:
+        super().doRollover()
+        for output in (sys.stdout, sys.stderr):
+            os.dup2(self.stream.fileno(), output.fileno())
 
 
 def allow_open_files() -> None:
@@ -129,6 +148,7 @@ def divide_open_files() -> tuple[int, int]:
 class _Options(NamedTuple):
     path: str
     overrides: Mapping[str, str]
+    log: str | None
     directory: str | None
     ready: int | None
     wait_for: int | None
@@ -139,6 +159,7 @@ def _parse_arguments(arguments: Sequence[str]) -> _Options:
     rest = list(arguments)
     path = None
     overrides = {}
+    log = None
     directory = None
     ready = None
     wait_for = None
@@ -147,6 +168,8 @@ def _parse_arguments(arguments: Sequence[str]) -> _Options:
         if word == "--override" and rest and "=" in rest[0]:
             name, _, value = rest.pop(0).partition("=")
             overrides[name] = value
+        elif word == "--log" and rest:
+            log = rest.pop(0)
         elif word == "--local" and rest:
             directory = rest.pop(0)
         elif word == "--ready" and rest and rest[0].isdigit():
@@ -159,7 +182,7 @@ def _parse_arguments(arguments: Sequence[str]) -> _Options:
             raise ConfigError(USAGE)
     if path is None:
         raise ConfigError(USAGE)
-    return _Options(path, overrides, directory, ready, wait_for)
+    return _Options(path, overrides, log, directory, ready, wait_for)
 
 
 def read_config(path: str, overrides: Mapping[str, str]) -> NodeConfig:

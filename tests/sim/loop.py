@@ -104,6 +104,10 @@ class SimLoop(asyncio.SelectorEventLoop):
     def time(self) -> float:
         return self._jump.now_s
 
+    def skip(self, seconds: float) -> None:
+        """Let time pass in which nothing runs, as on a suspended machine. All timers that are due then fire late."""
+        self._jump.to(self.time() + seconds)
+
     # Overrides of four asyncio methods, without what costs time and is not needed here: a heap of handles that are
     # compared in Python, slow-callback checks, a poll of sockets at each turn.
 

@@ -3,6 +3,7 @@
 import os
 import time
 from collections.abc import Callable, Sequence
+from typing import BinaryIO
 
 import click
 
@@ -87,13 +88,28 @@ def logs(node: int, follow: bool, path: str | None) -> None:
     (directory,) = chosen_nodes(existing_cluster(path), [node])
     if not os.path.exists(directory.log):
         raise Failure(f"Node {node} has no log yet.", f"Expected it at {directory.log}.")
-    with open(directory.log, "rb") as file:
-        while True:
-            while data := file.read(READ_BYTES):
-                click.echo(data, nl=False)  # noqa: TID251 - the bytes of a file
+    while True:
+        with open(directory.log, "rb") as file:
+            _print_rest(file)
             if not follow:
                 return
-            time.sleep(FOLLOW_INTERVAL_S)
+            while not _is_rotated(file):
+                time.sleep(FOLLOW_INTERVAL_S)
+                _print_rest(file)
+            _print_rest(file)
+
+
+def _print_rest(file: BinaryIO) -> None:
+    while data := file.read(READ_BYTES):
+        click.echo(data, nl=False)  # noqa: TID251 - the bytes of a file
+
+
+def _is_rotated(file: BinaryIO) -> bool:
+    """Return whether another file has taken the name of this one."""
+    try:
+        return not os.path.samestat(os.fstat(file.fileno()), os.stat(file.name))
+    except FileNotFoundError:  # the node has not created the next file yet
+        return False
 
 
 def _signal_nodes(

@@ -143,8 +143,10 @@ class _Loader:
                 self.disk.remove(f"{self.directory}/{file_names.stem(base)}{suffix}")
         snapshots_found = sorted(base for base, suffix in files if suffix == file_names.SNAPSHOT)
         # A snapshot from before the first segment lacks the producers of the batches in between.
-        self.snapshots = [offset for offset in snapshots_found if not bases or offset >= bases[0]]
-        for offset in snapshots_found[: len(snapshots_found) - len(self.snapshots)]:
+        latest = [offset for offset in snapshots_found[-1:] if not bases or offset >= bases[0]]
+        # Each clean stop leaves a snapshot inside a segment. As in Kafka, only the latest one is kept.
+        self.snapshots = sorted(bases_of_logs.intersection(snapshots_found).union(latest))
+        for offset in sorted(set(snapshots_found).difference(self.snapshots)):
             self.disk.remove(producer_snapshots.path_of(self.directory, offset))
         for number, base in enumerate(bases, 1):
             size = self.disk.size(f"{self.directory}/{file_names.stem(base)}{file_names.LOG}")

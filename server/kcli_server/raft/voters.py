@@ -141,7 +141,7 @@ class VoterHistory:
         self._static, self._static_version = static, kraft_version
         self._sets: list[tuple[int, VoterSet]] = []
         self._versions: list[tuple[int, int]] = []
-        self._elections: list[tuple[int, frozenset[NodeId]]] = []  # the voters of each election, by offset
+        self._elections: list[tuple[int, frozenset[NodeId]]] = []  # the elections whose voters changed, by offset
 
     @property
     def latest(self) -> VoterSet:
@@ -174,7 +174,9 @@ class VoterHistory:
             case control.KRaftVersion(kraft_version):
                 self._versions.append((offset, kraft_version))
             case control.LeaderChange():
-                self._elections.append((offset, frozenset(NodeId(voter.voter_id) for voter in record.voters)))
+                electorate = frozenset(NodeId(voter.voter_id) for voter in record.voters)
+                if not self._elections or self._elections[-1][1] != electorate:
+                    self._elections.append((offset, electorate))
 
     def may_be_voter(self, key: ReplicaKey, high_watermark: int) -> bool:
         """Return whether a replica is in the latest voter set, or in any set that may be the last committed set."""

@@ -119,3 +119,21 @@ def test_server_inherits_sys_path_in_order_without_the_test_directories(monkeypa
     monkeypatch.setattr(sys, "path", ["/project/tests", "more", ours[0], standard_library, "/site-packages", ours[1]])
     expected = [os.path.abspath("more"), ours[0], standard_library, "/site-packages", ours[1]]
     assert servers.server_environment()["PYTHONPATH"].split(os.pathsep) == expected
+
+
+def test_full_log_of_a_node_is_rotated_with_its_standard_streams(tmp_path: Path) -> None:
+    log = tmp_path / "server.log"
+    program = """
+import logging, sys
+from kcli_server.__main__ import RotatingOutput
+logging.basicConfig(handlers=[RotatingOutput("server.log", max_bytes=15)], format="%(message)s")
+for number in range(6):
+    logging.warning("line %d", number)
+sys.exit("the reason")
+"""
+    process = processes.spawn([sys.executable, "-c", program], str(log), str(tmp_path), servers.server_environment())
+    assert processes.wait_for_exit(process, 60)
+    assert {path.name: path.read_text() for path in tmp_path.iterdir()} == {
+        "server.log.1": "line 2\nline 3\n",
+        "server.log": "line 4\nline 5\nthe reason\n",
+    }

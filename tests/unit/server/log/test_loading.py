@@ -1,9 +1,10 @@
 """Loading the logs of all directories in steps."""
 
+from kcli_server.log import producer_snapshots
 from kcli_server.log.log_manager import LogManager
 from kcli_server.log.segment_check import TURN_BATCHES
 from tests.support.server_parts.log_dirs import CONFIGS, ONE, TOPIC, Node
-from tests.support.server_parts.logs import NOW, idempotent, records
+from tests.support.server_parts.logs import NOW, idempotent, new_disk, open_log, records, reopened
 
 
 def claimed(node: Node) -> LogManager:
@@ -65,3 +66,13 @@ def test_shutdown_before_the_logs_are_loaded_leaves_all_files_unchanged() -> Non
     before = dict(node.disk.files())
     claimed(node).close()
     assert node.disk.files() == before
+
+
+def test_clean_restarts_do_not_pile_up_producer_snapshots() -> None:
+    disk = new_disk()
+    log = open_log(disk)
+    for sequence in range(5):
+        log.append(idempotent(7, sequence), 0, NOW)
+        log = reopened(log, disk, clean=True)
+    assert producer_snapshots.offsets(disk, log.path) == [5]
+    assert [entry.last_sequence for entry in log.producers.snapshot_entries()] == [4]
