@@ -395,7 +395,9 @@ class ClassicMember:
     def _rejoin(self, now_ms: float) -> list[Effect]:
         """Give up all partitions, and join again."""
         self._forget_requests()
-        revocation = [StopReading(self.assigned)] if self.assigned else []
+        # Like Java's consumer, a member of the last generation also revokes an empty assignment.
+        was_member = self.phase in (Phase.STABLE, Phase.COMMITTING) and self.epoch.generation >= 0
+        revocation = [StopReading(self.assigned)] if self.assigned or was_member else []
         if self.assigned and STICKY in self._configs.assignors:
             self._previous = self.assigned, self._generation
         self.assigned = frozenset()

@@ -3,7 +3,7 @@
 The interface is that of classic_member.py, with the same rules for commits. The difference: a heartbeat contains the
 subscribed topics and the owned partitions, and its response the target assignment. The member commits and gives up
 partitions that are not in the target, reports that in the next heartbeat, and then gets new partitions. It keeps
-reading all other partitions.
+reading all other partitions. As in Java's consumer, each new target ends with a StartReading, even of no partition.
 """
 
 from collections.abc import Mapping, Sequence
@@ -17,6 +17,7 @@ from kcli.client.consumer.group.effects import (
     FetchOffsets,
     FindCoordinator,
     Notify,
+    StartReading,
     StopReading,
 )
 from kcli.client.consumer.group.group_configs import GroupConfig
@@ -36,6 +37,7 @@ class ConsumerProtocolMember(ClassicMember):
         super().__init__(config, topics)
         self.epoch, self.phase = MemberEpoch(member_id, JOIN), Phase.STABLE
         self._target: frozenset[TopicPartition] = frozenset()
+        self._is_target_new = False  # until the member has announced that it has reached the target
         self._epoch_is_stale = False  # a commit was rejected, since a heartbeat has changed the epoch, or is about to
 
     @property
@@ -72,11 +74,13 @@ class ConsumerProtocolMember(ClassicMember):
         if error:
             return self._on_error(now_ms, error, message)
         self._delayed_since_ms, self._delay_explained, self._epoch_is_stale = None, False, False
+        has_joined = self.epoch.generation == JOIN
         self.epoch, self._heartbeat_interval_ms = MemberEpoch(self.epoch.member_id, epoch), interval_ms
         if target is None:
             self._next_heartbeat_ms = min(self._next_heartbeat_ms, now_ms + self._configs.backoff_ms)
-        elif target != self._target and self.phase is Phase.STABLE:
+        elif (has_joined or target != self._target) and self.phase is Phase.STABLE:
             self._target, self._next_step_ms = target, now_ms
+            self._is_target_new = True
             self._commit_deadline_ms = now_ms + self._configs.session_ms
         return self.on_time(now_ms)
 
@@ -89,6 +93,7 @@ class ConsumerProtocolMember(ClassicMember):
         if not added or self.phase is not Phase.STABLE:
             return self.on_time(now_ms)
         self.assigned |= added
+        self._is_target_new = self.assigned != self._target
         self._next_heartbeat_ms = now_ms
         return [self._start_reading(added, offsets), *self.on_time(now_ms)]
 
@@ -128,9 +133,11 @@ class ConsumerProtocolMember(ClassicMember):
         if added := self._target - self.assigned:
             self._request_pending = True
             return [FetchOffsets(tuple(sorted(added)))]
+        announcement = [StartReading({})] if self._is_target_new else []
+        self._is_target_new = False
         self._next_step_ms = now_ms + self._configs.commit_ms
         self._request_pending = bool(self.uncommitted)
-        return [CommitOffsets(self.epoch, self.uncommitted)] if self.uncommitted else []
+        return [*announcement, *([CommitOffsets(self.epoch, self.uncommitted)] if self.uncommitted else [])]
 
     def _heartbeat(self) -> Effect:
         return ConsumerHeartbeat(self.epoch, self._topics, self.assigned)
@@ -159,5 +166,6 @@ class ConsumerProtocolMember(ClassicMember):
         notice = [Notify(f"The group {self._configs.group} has removed this member; joining again")]
         self._forget_requests()
         self.epoch, self._target = MemberEpoch(self.epoch.member_id, JOIN), frozenset()
+        self._is_target_new = False
         previous_partitions = self.assigned
         return [*notice, *self._give_up(now_ms, previous_partitions)] if previous_partitions else self.on_time(now_ms)

@@ -24,6 +24,7 @@ from kcli.client.consumer.group.group_requests import JoinResult, MemberEpoch
 from kcli.client.consumer.group.member_metadata import MemberSubscription, encode_assignment, encode_subscription
 from kcli.client.model import TopicPartition
 from kcli.errors import Failure
+from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 CONFIGS = GroupConfig("g", reset="earliest")
@@ -306,3 +307,13 @@ def test_long_unavailable_coordinator_is_reported_once_with_its_reason() -> None
         effects += member.on_coordinator(now, 15, -1, "because")
         now = member.next_ms
     assert effects == [ExplainDelay(15, "because")]
+
+
+def test_empty_assignment_is_announced_and_revoked_like_any_other() -> None:
+    member = joining()
+    member.on_joined(0, JoinResult(0, ME, False, ()))
+    assert member.on_synced(0, 0, encode_assignment(())) == [StartReading({})]
+    assert member.on_heartbeat(0, ErrorCode.REBALANCE_IN_PROGRESS) == [
+        StopReading(frozenset()),
+        JoinGroup("me", ("t",)),
+    ]

@@ -52,6 +52,16 @@ def test_partition_without_committed_offset_follows_auto_offset_reset() -> None:
     assert member.on_committed_offsets(0, 0, {T0: 5, T1: -1})[0] == StartReading({T0: 5, T1: EARLIEST})
 
 
+def test_empty_first_assignment_is_announced_once() -> None:
+    """Java's consumer calls onPartitionsAssigned for it, and Kafka's system tests wait for that."""
+    member = ConsumerProtocolMember(CONFIGS, ["t"], "me")
+    member.on_time(0)
+    member.on_coordinator(0, 0, NODE)
+    assert member.on_consumer_heartbeat(0, 0, None, 1, BEAT_MS, frozenset()) == [StartReading({})]
+    assert member.on_time(BEAT_MS) == [report(1)]
+    assert member.on_consumer_heartbeat(BEAT_MS, 0, None, 1, BEAT_MS, frozenset()) == []
+
+
 def test_heartbeats_follow_the_interval_from_the_coordinator() -> None:
     member = joined()
     assert member.next_ms == BEAT_MS
@@ -66,7 +76,7 @@ def test_a_revoked_partition_is_committed_and_released_while_the_others_are_cons
         CommitOffsets(at(1), {T0: 12, T1: 13})
     ]
     effects = member.on_commit(BEAT_MS, {T0: 0, T1: 0}, {T0: 12, T1: 13})
-    assert effects == [StopReading(frozenset({T0})), report(1, T1)]
+    assert effects == [StopReading(frozenset({T0})), StartReading({}), report(1, T1)]
     assert member.on_consumer_heartbeat(BEAT_MS, 0, None, 2, BEAT_MS, frozenset({T1})) == []
     assert (member.assigned, member.uncommitted, member.epoch) == (frozenset({T1}), {}, at(2))
 
