@@ -227,8 +227,8 @@ def _wait_for_names(connection: Connection) -> None:
         bootstrap_names.wait_for_names(connection, timeout_ms)
 
 
-def check_configs(configs: Iterable[str], *, has_address: bool) -> None:
-    """Warn of unknown client configs.
+def check_configs(configs: Mapping[str, str], *, has_address: bool) -> None:
+    """Warn of client configs that are unknown, or that need a JVM.
 
     Raises ConfigurationError if one looks like a misspelled address or security config.
     """
@@ -248,6 +248,8 @@ def check_configs(configs: Iterable[str], *, has_address: bool) -> None:
         print_message(f"Ignoring unknown client config '{config.name}'{suggestion}")
     if unknown[MAX_SHOWN_CONFIGS:]:
         print_message(f"Ignoring {len(unknown) - MAX_SHOWN_CONFIGS} more unknown configs")
+    if reporters := known_configs.unloadable_reporters(configs):
+        print_message(f"Ignoring metric.reporters={','.join(reporters)}: kcli cannot load Java classes")
 
 
 def chosen_context() -> str | None:

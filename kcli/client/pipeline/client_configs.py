@@ -32,7 +32,6 @@ PARTITIONERS = (JAVA_PARTITIONER, "murmur2", "consistent_random", "consistent", 
 UNSUPPORTED = {
     "client.dns.lookup": (("use_all_dns_ips",), "canonical host names"),
     "interceptor.classes": ((), "interceptors"),
-    "metric.reporters": (("org.apache.kafka.common.metrics.JmxReporter",), "metric reporters"),
     "partitioner.availability.timeout.ms": (("0",), "a partitioner that avoids slow brokers"),
     "partitioner.class": ((ROUND_ROBIN,), "other partitioners"),
     "security.providers": ((), "Java's security providers"),

@@ -19,6 +19,8 @@ _NO_EFFECT = frozenset(
         "metrics.num.samples", "metrics.recording.level", "metrics.sample.window.ms",
         # No metrics are pushed to brokers (KIP-714), but a file may contain Kafka's default.
         "enable.metrics.push",
+        # A reporter changes no record. `unloadable_reporters` finds those that deserve a warning.
+        "metric.reporters",
         # The bootstrap servers are tried as soon as no known broker responds.
         "metadata.recovery.rebootstrap.trigger.ms",
         # Details of Java's TLS.
@@ -45,7 +47,7 @@ _COMMON = _NO_EFFECT | {
     "bootstrap.resolve.timeout.ms", "bootstrap.servers", "client.dns.lookup", "client.id", "client.rack",
     "config.providers", "connections.max.idle.ms", "interceptor.classes", "metadata.cluster.check.enable",
     "metadata.max.age.ms", "metadata.recovery.strategy",
-    "metric.reporters", "receive.buffer.bytes", "reconnect.backoff.max.ms", "reconnect.backoff.ms",
+    "receive.buffer.bytes", "reconnect.backoff.max.ms", "reconnect.backoff.ms",
     "request.timeout.ms", "retry.backoff.max.ms", "retry.backoff.ms", "sasl.client.callback.handler.class",
     "sasl.jaas.config", "sasl.mechanism", "security.protocol", "security.providers", "send.buffer.bytes",
     "socket.connection.setup.timeout.max.ms", "socket.connection.setup.timeout.ms", "ssl.cipher.suites",
@@ -122,6 +124,7 @@ _OTHER_NAMES = {
 }
 BOOTSTRAP = "bootstrap.servers"
 _CONNECTION_PREFIXES = ("bootstrap.", routes.PROXY, routes.CONNECT_TO, "sasl.", "security.", "ssl.")
+DEFAULT_REPORTER = "org.apache.kafka.common.metrics.JmxReporter"
 MAX_UNKNOWN_CONFIGS = 200
 
 
@@ -171,6 +174,12 @@ def _unknown_config(name: str, known: Collection[str]) -> UnknownConfig:
         suggestion,
         f"{normalized}.".startswith(_CONNECTION_PREFIXES) or (suggestion or "").startswith(_CONNECTION_PREFIXES),
     )
+
+
+def unloadable_reporters(texts: Mapping[str, str]) -> list[str]:
+    """Return the Java classes in metric.reporters, apart from Kafka's default."""
+    names = map(str.strip, texts.get("metric.reporters", "").split(","))
+    return [name for name in names if name and name != DEFAULT_REPORTER]
 
 
 def consumer_only_configs(texts: Mapping[str, str]) -> list[str]:

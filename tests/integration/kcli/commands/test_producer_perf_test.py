@@ -196,6 +196,12 @@ def test_unknown_client_configs_cause_a_warning(kcli: Kcli) -> None:
     assert (err, code) == ("Ignoring unknown client config 'foo'\n", 0)
 
 
+def test_metric_reporter_of_an_application_causes_a_warning(kcli: Kcli) -> None:
+    reporters = "org.apache.kafka.common.metrics.JmxReporter,com.example.Reporter"
+    _, err, code = perf(kcli, f"--num-records 5 --command-property metric.reporters={reporters}")
+    assert (err, code) == ("Ignoring metric.reporters=com.example.Reporter: kcli cannot load Java classes\n", 0)
+
+
 @pytest.mark.parametrize(
     ("options", "message"),
     [

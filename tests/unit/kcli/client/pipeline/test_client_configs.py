@@ -90,7 +90,6 @@ def test_configs_of_other_kafka_clients_are_not_reported_as_unknown() -> None:
     [
         ("client.dns.lookup", "use_all_dns_ips", "resolve_canonical_bootstrap_servers_only"),
         ("interceptor.classes", "", "x.Interceptor"),
-        ("metric.reporters", "org.apache.kafka.common.metrics.JmxReporter", "x.Reporter"),
     ],
 )
 def test_config_of_an_unsupported_feature_accepts_only_the_implemented_value(name: str, same: str, other: str) -> None:
