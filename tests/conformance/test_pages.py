@@ -32,6 +32,7 @@ MACHINES: dict[str, dict[str, list[str]]] = {
         "docs/guides/topics.md": [
             r"^Created topic fares\.\nCreated topic tips\.$",
             r"^rides +3 +1 +1000 ",
+            r"^Target: 1000 records",
             r"^Would delete topic tips ",
             r"^Topic: rides\t.*PartitionCount: 6\t.*retention\.ms=604800000",
         ],
