@@ -109,6 +109,7 @@ class RotatingOutput(RotatingFileHandler):
 
     def doRollover(self) -> None:
         super().doRollover()
+        assert self.stream is not None
         for output in (sys.stdout, sys.stderr):
             os.dup2(self.stream.fileno(), output.fileno())
 
