@@ -22,8 +22,8 @@ PATH = re.compile(
 )
 
 # Placeholders in capitals, and the files that the recipes of docs/internals/development.md create.
-EXAMPLES = re.compile(r"\b[A-Z]{4,}\b|brokers.count|topics.elect|describe_things|disks.js")
-RECIPE_COMMAND = "kcli topics elect orders"
+EXAMPLES = re.compile(r"\b[A-Z]{4,}\b|brokers.count|topics.leaders|describe_things|disks.js")
+RECIPE_COMMAND = "kcli topics leaders orders --broker 1"
 
 # Names that cannot appear in the code: those of other programs, and those built at run time.
 NOT_IN_THE_CODE = re.compile(

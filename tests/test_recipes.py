@@ -4,7 +4,6 @@ import re
 import shutil
 import subprocess
 import sys
-import textwrap
 from pathlib import Path
 
 import pytest
@@ -48,21 +47,31 @@ warning   rack-names: The rack of broker 1 is not in lowercase.
 exit 2
 """
 GOLDEN_TEXT_OF_ACTION = """broker 1 2
-topic orders 2:12:12
+topic orders 2:12:12 1:12:12
 ----
 ok
 
-kcli topics elect orders --dry-run
+terminal kcli topics leaders orders --broker 2
 ----
-Would elect the leader of orders-0.
-Nothing was changed.
+Broker 2 leads orders-0.
 
-terminal kcli topics elect orders
+kcli topics leaders orders --broker 1 --json
 ----
-Elected the leader of orders-0.
+{
+  "leaders": {
+    "orders-1": 1
+  }
+}
+
+kcli topics delete orders --broker 1
+----
+! Option "[broker]" can't be used with option "[delete]"
+! Try 'kcli topics delete --help'.
+exit 1
 """
-# The tests that apply a rule to every command and every doctor check.
+# The tests that apply a rule to every command, every action and every doctor check.
 TESTS_OF_ALL_COMMANDS = (
+    "tests/unit/kcli/command_line/test_actions.py",
     "tests/unit/kcli/command_line/test_help.py",
     "tests/unit/kcli/test_cli.py::test_the_readme_lists_every_command_once",
     "tests/unit/kcli/commands/doctor/test_command.py::test_doctor_checks_reference_lists_every_check_once",
@@ -94,13 +103,18 @@ def add_command_with_options(copy: Path) -> None:
 
 
 def add_action(copy: Path) -> None:
-    declaration, case, module = recipe("Add an action")
+    request, declaration, option, module, line = recipe("Add an action")
     package = copy / "kcli/commands/topics"
+    insert_before(package / "request.py", "class ListRequest", f"{request}\n\n")
+    insert_before(package / "__init__.py", "ACTIONS = {", "from kcli.commands.topics.request import LeadersRequest\n")
     insert_before(package / "__init__.py", '"delete": options.Action(', declaration)
-    insert_before(package / "__init__.py", "    kcli topics undo\n", "    kcli topics elect orders\n")
-    insert_before(package / "__init__.py", "        case _:", textwrap.indent(case, " " * 8))
-    (package / "elect.py").write_text(module)
-    (copy / "tests/golden/topics/elect.txt").write_text(GOLDEN_TEXT_OF_ACTION)
+    insert_before(package / "__init__.py", "@options.dry_run", option)
+    insert_before(package / "__init__.py", "    kcli topics undo\n", "    kcli topics leaders orders\n")
+    (package / "leaders.py").write_text(module)
+    (part,) = recipe("Add an action", language="json")
+    insert_before(copy / "schemas/output/topics.schema.json", '{ "$ref": "#/$defs/history" }', f"{part},")
+    insert_before(copy / "tests/campaigns/degraded_cluster/lines.py", 'Line("topics --list"', line)
+    (copy / "tests/golden/topics/leaders.txt").write_text(GOLDEN_TEXT_OF_ACTION)
 
 
 def add_doctor_check(copy: Path) -> None:
@@ -126,6 +140,6 @@ def test_command_action_and_doctor_check_added_as_the_developer_guide_shows_pass
 
     run_pytest(tmp_path, "tests/test_reference.py", "--rewrite")
     golden_test = "tests/golden/test_commands.py::test_command_output_matches_its_golden_file[{}]"
-    golden_tests = map(golden_test.format, ("brokers_count/all", "topics/elect", "topics/usage"))
+    golden_tests = map(golden_test.format, ("brokers_count/all", "topics/leaders", "topics/usage"))
     run_pytest(tmp_path, *golden_tests, *TESTS_OF_ALL_COMMANDS)
     assert "`--rack RACK`" in (tmp_path / "docs/reference/commands/brokers-count.md").read_text()

@@ -29,11 +29,12 @@ def test_the_reference_is_current(rewrite: bool) -> None:
 
 
 def help_texts(path: str, capsys: pytest.CaptureFixture[str]) -> Iterator[tuple[str, str]]:
-    """Yield the path and help text of a command, and recursively of each subcommand that its help lists."""
+    """Yield the path and help text of a command, and recursively of each action and subcommand that its help lists."""
     assert run([*path.split(), "--help-all"]) == 0
     text = capsys.readouterr().out
     yield path, text
-    for name in re.findall(r"^  (\S+)", section(text, "Commands"), re.MULTILINE):
+    actions = re.findall(r"^  ([\w-]+), --", section(text, "Actions"), re.MULTILINE)
+    for name in [*(actions if actions[1:] else ()), *re.findall(r"^  (\S+)", section(text, "Commands"), re.MULTILINE)]:
         if name not in NESTED_COMMANDS.get(path, ()):
             yield from help_texts(f"{path} {name}", capsys)
 
@@ -46,12 +47,16 @@ def test_reference_has_every_command_and_option_in_the_help(capsys: pytest.Captu
     _, *parts = re.split(r"^##? kcli (.*)$", "".join(written_pages().values()), flags=re.MULTILINE)
     described = dict(zip(parts[::2], parts[1::2], strict=True))
     helps = {path: text for name in COMMANDS for path, text in help_texts(name, capsys)}
-    assert {"reassign-partitions drain", "dead-letters replay", "acls check", "topics undo"} <= set(helps)
+    assert {"reassign-partitions drain", "dead-letters replay", "acls check", "reassign-partitions execute"} <= set(
+        helps
+    )
     assert set(described) == set(helps)
     for path, text in helps.items():
         options = set(re.findall(r"^  (?:-\w, )?(--?[\w.-]*\w)", text, re.MULTILINE))
         assert "--help" in options, path
-        assert options <= set(re.findall(r"(?:`|, )(--?[\w.-]*\w)", described[path])), path
+        sections = [part for name, part in described.items() if f"{name} ".startswith(f"{path} ")]
+        text = "".join(sections) if section(text, "Actions") else described[path]
+        assert options <= set(re.findall(r"(?:`|, )(--?[\w.-]*\w)", text)), path
 
 
 def test_each_option_is_one_table_row_without_click_notation() -> None:

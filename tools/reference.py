@@ -8,15 +8,25 @@ import click
 
 from kcli.cli import ALIASES, COMMANDS, SECTIONS, cli
 from kcli.command_line.conventions import NESTED_COMMANDS
-from kcli.command_line.help_page import HelpPage, Kind, OptionHelp, help_page, subcommands, summary
+from kcli.command_line.help_page import (
+    HelpPage,
+    Kind,
+    OptionHelp,
+    action_page,
+    actions,
+    help_page,
+    subcommands,
+    summary,
+)
 
 GENERATED = "<!-- Generated from the help by `pytest tests/test_reference.py --rewrite`. -->"
 INDEX, COMMON_OPTIONS = "README.md", "common-options.md"
 INDEX_HEAD = f"""# Command reference
 
 Commands have the names of Kafka's scripts, without `kafka-` and `.sh`, and the same options. Each page shows the output
-of `kcli COMMAND --help-all` for a command and its subcommands. See also the [common options]({COMMON_OPTIONS}),
-[exit codes](../exit-codes.md) and [environment variables](../environment-variables.md)."""
+of `kcli COMMAND --help-all` for a command, its actions and its subcommands. See also the
+[common options]({COMMON_OPTIONS}), [exit codes](../exit-codes.md) and
+[environment variables](../environment-variables.md)."""
 COMMON_OPTIONS_HEAD = """# Common options
 
 Each command's page lists which of these options it supports."""
@@ -40,11 +50,22 @@ def command_contexts() -> Iterator[tuple[str, click.Context]]:
 
 def reference() -> dict[str, str]:
     """The text of each page by the name of its file."""
-    helps = {name: help_page(context) for name, context in command_contexts()}
+    helps = {name: page for name, context in command_contexts() for name, page in _help_pages(name, context)}
     pages = {INDEX: list(_index()), COMMON_OPTIONS: list(_common_options(helps.values()))}
     for name, page in helps.items():
         pages.setdefault(f"{name.split()[0]}.md", []).extend(_command(name, page))
     return {name: "\n\n".join([*blocks, GENERATED]) + "\n" for name, blocks in pages.items()}
+
+
+def _help_pages(name: str, context: click.Context) -> Iterator[tuple[str, HelpPage]]:
+    """Yield the help of a command. If it has several actions, their helps follow, and have their options."""
+    page = help_page(context)
+    by_action = {action: action_page(context, action) for action in actions(context) if actions(context)[1:]}
+    described = {
+        option.name for own in by_action.values() for option in own.options_of(Kind.MAIN) + own.options_of(Kind.RARE)
+    }
+    yield name, page._replace(options=[option for option in page.options if option.name not in described])
+    yield from ((f"{name} {action}", own) for action, own in by_action.items())
 
 
 def _index() -> Iterator[str]:
@@ -80,8 +101,11 @@ def _command(name: str, page: HelpPage) -> Iterator[str]:
         width = max((len(command) for command, comment in page.examples if comment), default=0)
         lines = [f"{command:{width}}  # {comment}" if comment else command for command, comment in page.examples]
         yield "\n".join(["```shell", *lines, "```"])
-    if actions := page.options_of(Kind.ACTION):
-        yield _option_table("action", actions)
+    if (flags := page.options_of(Kind.ACTION))[1:]:
+        links = [f"[`{flag.name}`]({_link(name, flag.name)}), `{flag.syntax}`" for flag in flags]
+        yield _table("action", [(link, _escaped(flag.description)) for link, flag in zip(links, flags, strict=True)])
+    elif flags:
+        yield _option_table("action", flags)
     if page.subcommands:
         rows = [
             (f"[`{inner_name}`]({_link(name, inner_name)})", _escaped(summary(inner)))

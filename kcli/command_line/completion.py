@@ -164,9 +164,11 @@ def _main_option(ctx: click.Context, options: Sequence[str]) -> click.Option | N
 
 def _unused_options(line: Line) -> list[tuple[str, str | None]]:
     by_spelling = help_page.options_by_spelling(line.ctx)
+    action = next((name for name in line.options if name in help_page.actions(line.ctx)), None)
+    page = help_page.action_page(line.ctx, action) if action else help_page.help_page(line.ctx)
     return [
         (spelling, option.description)
-        for option in help_page.help_page(line.ctx).options
+        for option in page.options
         for spelling in option.spellings
         if spelling not in by_spelling or _may_repeat(line, by_spelling[spelling])
     ]

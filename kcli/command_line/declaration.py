@@ -2,7 +2,7 @@
 
     @click.command(
         cls=options.Tool,
-        actions={"list": Action("List the topics."), "delete": Action("Delete topics.", {"dry-run", "yes"})},
+        actions={"delete": Action("Delete topics.", "delete.delete", DeleteRequest, schema="delete", changes=True)},
         positional=Positional("--topic"),
         spellings=Spellings(guessed={"--force": "--yes"}),
         kafka=KafkaTool(purpose="Create, delete, describe, or change a topic."),
@@ -12,14 +12,20 @@ A command declares that it changes a cluster by having --dry-run. The parser the
 """
 
 from collections.abc import Callable, Collection, Mapping, Sequence
+from functools import cached_property
 from typing import Any, NamedTuple
 
 import click
 
 from kcli import KAFKA_VERSION
 from kcli.command_line.given_options import GivenOptions
+from kcli.command_line.option_types import long_name
 from kcli.errors import Failure, UsageError
 from kcli.presentation import Presentation
+
+# The two orders in which Kafka's tools report an option that an action does not take.
+OPTION_AND_ACTION = 'Option "[{option}]" can\'t be used with option "[{action}]"'
+ACTION_AND_OPTION = 'Option "[{action}]" can\'t be used with option "[{option}]"'
 
 
 class Positional(NamedTuple):
@@ -49,17 +55,36 @@ class Positional(NamedTuple):
 
 
 class Action(NamedTuple):
-    """A flag that says what the command does, and that may be typed as a plain word.
+    """One job of a command: a flag that selects it, and that may be typed as a plain word.
 
-    options     its options, without dashes. An option that no action lists applies to all of them
-    positional  its plain words, if they differ from those of the command
-    metavar     for an action that takes a value. It is never a plain word, and the body gets the value, too
+    run          "module.function" in the command's package, which is imported only to run it. The function takes an
+                 Admin, the request and a Presentation, and returns a Report
+    request      its options: a NamedTuple with a field for each. The parser rejects them in other actions.
+                 An option that no action has, such as --output, applies to all
+    schema       the `$anchor` of its JSON output in schemas/output/COMMAND.schema.json
+    changes      it changes the cluster: it takes --dry-run and --yes, and the safety campaigns require a scenario
+    options      further options that it takes, whose values are not in its request
+    ignored      the options of other actions that a release has accepted with it, and that have no effect
+    option_help  its own description of an option that other actions use in another way
+    positional   its plain words, if they differ from those of the command
+    metavar      for an action that takes a value. It is never a plain word
     """
 
     help: str
+    run: str
+    request: type[NamedTuple]
+    schema: str
+    changes: bool = False
     options: Collection[str] = ()
+    ignored: Collection[str] = ()
+    option_help: Mapping[str, str] = {}
     positional: Positional | None = None
     metavar: str | None = None
+
+    @property
+    def parts(self) -> dict[str, type[NamedTuple]]:
+        """The fields of the request that are NamedTuples of options themselves."""
+        return {name: part for name, part in self.request.__annotations__.items() if hasattr(part, "_fields")}
 
 
 class Spellings(NamedTuple):
@@ -87,22 +112,24 @@ class Spellings(NamedTuple):
 class KafkaTool(NamedTuple):
     """The peculiarities of the Kafka tool that a command mirrors.
 
-    purpose        what it prints if it is called without arguments
-    envelope       the prefix of its failures, which it prints on standard output
-    action_list    how it lists its actions if a line has none, or several
-    checks_action  its usage rules check the number of actions, in their own words and order
-    ignores_pairs  plain words like name=value are ignored with a warning: Kafka's system tests append such words
-    version        what --version prints
-    wait_ms        how long it waits for its first broker, as measured with Kafka 4.4.0
-    wait_config    the client config that overrides `wait_ms`
-    wait_option    the parameter that overrides both
-    reword_usage   changes the message of a command line that is rejected
-    reword         changes the message of a command that has failed
+    purpose         what it prints if it is called without arguments
+    envelope        the prefix of its failures, which it prints on standard output
+    action_list     how it lists its actions if a line has none, or several
+    foreign_option  how it rejects an {option} that the {action} does not take
+    checks_action   its usage rules check the number of actions, in their own words and order
+    ignores_pairs   plain words like name=value are ignored with a warning: Kafka's system tests append such words
+    version         what --version prints
+    wait_ms         how long it waits for its first broker, as measured with Kafka 4.4.0
+    wait_config     the client config that overrides `wait_ms`
+    wait_option     the parameter that overrides both
+    reword_usage    changes the message of a command line that is rejected
+    reword          changes the message of a command that has failed
     """
 
     purpose: str | None = None
     envelope: str | None = None
     action_list: str | None = None
+    foreign_option: str = OPTION_AND_ACTION
     checks_action: bool = False
     ignores_pairs: bool = False
     version: str = KAFKA_VERSION
@@ -122,9 +149,10 @@ class KafkaTool(NamedTuple):
 class DeclaredCommand(click.Command):
     """A click command with kcli's declarations. `tool` has the classes that commands use.
 
-    actions        exactly one must be given; the body gets its name as `action`
+    actions        exactly one must be given; see `gathering.dispatched`
     subcommands    kcli's additions to a Kafka tool: `reassign rollback`. The first word of the line selects one
-    check          checks the usage rules before values are converted; raises UsageError
+    check          checks the usage rules before values are converted, and before the options of other actions are
+                   rejected; raises UsageError
     examples       example command lines for the help
     abbreviations  options may be abbreviated, as in the tools that use argparse4j
     connects       whether --bootstrap-server specifies the command's cluster: then --context and others are added
@@ -188,8 +216,30 @@ class DeclaredCommand(click.Command):
 
     def takes_option(self, action: str, name: str) -> bool:
         """Return whether an option, given without dashes, applies to an action."""
-        owners = [owner for owner, declared in self.actions.items() if name == owner or name in declared.options]
-        return not owners or action in owners
+        if name in self._options_by_action[action]:
+            return True
+        return not any(
+            name in self._options_by_action[other] or name in self.actions[other].ignored for other in self.actions
+        )
+
+    def foreign_options(self, given: GivenOptions) -> dict[str, str]:
+        """Return the options of a line that none of its actions accepts, each with the message that rejects it."""
+        actions = [*filter(given.has, self.actions)]
+        return {
+            name: self.kafka.foreign_option.format(option=name, action=", ".join(actions))
+            for name in (given.names() if self.actions else ())
+            if not any(self.takes_option(action, name) or name in self.actions[action].ignored for action in actions)
+        }
+
+    @cached_property
+    def _options_by_action(self) -> dict[str, set[str]]:
+        by_field = {param.name: long_name(param) for param in self.params if isinstance(param, click.Option)}
+        by_action = {}
+        for name, action in self.actions.items():
+            fields = [field for class_ in (action.request, *action.parts.values()) for field in class_._fields]
+            by_action[name] = {name, *action.options, *(by_field[field] for field in fields if field in by_field)}
+            by_action[name] |= {"dry-run", "yes"} if action.changes else set()
+        return by_action
 
 
 def declared(ctx: click.Context) -> DeclaredCommand:

@@ -12,10 +12,14 @@ The class is a NamedTuple because `dataclasses` would slow down the start of eve
 """
 
 import functools
+import importlib
 from collections.abc import Callable
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple, Protocol, TypeVar
 
+from kcli.client.admin import Admin
 from kcli.command_line import conventions, invocation
+from kcli.command_line.declaration import DeclaredCommand, declared
+from kcli.report import Report
 
 Result = TypeVar("Result")
 # The attribute of a decorated function that holds its classes. A test uses it to compare all fields with their options.
@@ -47,6 +51,39 @@ def gathered(**classes: type[NamedTuple]) -> Callable[[Callable[..., Result]], C
         return with_instances
 
     return decorate
+
+
+class ChosenAction(Protocol):
+    """Runs the action of the command line. `derived` has the fields of its request that the command computes."""
+
+    def __call__(self, admin: Admin, /, **derived: object) -> Report: ...
+
+
+def dispatched(body: Callable[..., Report]) -> Callable[..., Report]:
+    """Decorate a command with actions. Its body gets `admin` and `action`, and does what all its actions share."""
+
+    @functools.wraps(body)
+    def with_action(admin: Admin, **values: Any) -> Report:
+        command = declared(invocation.running_context())
+        # If the usage rules allow a line without an action, it runs the first.
+        name = values["action"] or next(iter(command.actions))
+
+        def run(admin: Admin, /, **derived: object) -> Report:
+            action = command.actions[name]
+            parts = {field: class_ for field, class_ in action.parts.items() if field not in derived}
+            request = gathered(**parts, request=action.request)(lambda request, **_: request)(**values, **derived)
+            return action_function(command, name)(admin, request, invocation.current().given.presentation)
+
+        return body(admin=admin, action=run)
+
+    return with_action
+
+
+def action_function(command: DeclaredCommand, action: str) -> Callable[..., Report]:
+    """Import only this action's module, so that listing starts without the journal and the prompts."""
+    module, _, name = command.actions[action].run.partition(".")
+    function: Callable[..., Report] = getattr(importlib.import_module(f"{command.callback.__module__}.{module}"), name)
+    return function
 
 
 def presented(body: Callable[..., Result]) -> Callable[..., Result]:

@@ -23,7 +23,9 @@ class GivenOptions:
         self.is_own_syntax = False
         # Whether an option has a spelling that Kafka's tool lacks, such as -t. That never changes what a line does.
         self.has_short_spelling = False
-        # The parser sets this before it checks the usage rules.
+        # The parser sets these before it checks the usage rules: the options that the action does not take, each with
+        # the message that rejects it, and how the result is presented.
+        self.foreign: dict[str, str] = {}
         self.presentation = Presentation()
 
     def add(self, name: str, value: str) -> None:
@@ -79,6 +81,15 @@ class GivenOptions:
         for conflicting in others:
             if self.has(name) and self.has(conflicting):
                 raise UsageError(f'Option "[{name}]" can\'t be used with option "[{conflicting}]"')
+
+    def reject_foreign(self, *order: str) -> None:
+        """Raise UsageError for an option that the action does not take. With an `order`, only for the first of those.
+
+        The parser calls this after the usage rules. They call it themselves where Kafka's tool checks earlier.
+        """
+        for name in order or self.foreign:
+            if name in self.foreign:
+                raise UsageError(self.foreign[name])
 
     def exclude(self, names: Sequence[str]) -> None:
         """Raise UsageError if two of the mutually exclusive options `names` were given."""

@@ -50,6 +50,11 @@ class OptionHelp(NamedTuple):
     kind: Kind
 
     @property
+    def name(self) -> str:
+        """The long spelling without its dashes."""
+        return next((name for name in self.spellings if name.startswith("--")), self.spellings[0]).lstrip("-")
+
+    @property
     def syntax(self) -> str:
         return f"{', '.join(self.spellings)} {self.placeholder}".rstrip()
 
@@ -76,12 +81,14 @@ def help_page(ctx: click.Context) -> HelpPage:
     Its main options are those that it requires or that its examples use.
     """
     examples = _examples(ctx)
+    options = [_with_its_actions(ctx, option) for option in _options(ctx, main_option(ctx))]
+    choice = "ACTION" if actions(ctx)[1:] else "|".join(declared(ctx).action_values)
     return HelpPage(
-        usage=_usage(ctx, "ACTION" if actions(ctx)[1:] else None, main_option(ctx)),
+        usage=_usage(ctx, choice, main_option(ctx)),
         paragraphs=[" ".join(text.split()) for text in inspect.cleandoc(ctx.command.help or "").split("\n\n")],
         examples=examples,
         subcommands=subcommands(ctx),
-        options=_with_main_options(_options(ctx, main_option(ctx)), examples, FEW_OPTIONS),
+        options=_with_main_options(options, examples, FEW_OPTIONS),
     )
 
 
@@ -90,11 +97,11 @@ def action_page(ctx: click.Context, action: str) -> HelpPage:
     by_spelling = options_by_spelling(ctx)
     main = main_option(ctx, action)
     examples = [example for example in _examples(ctx) if {action, f"--{action}"} & {*example.command.split()}]
+    own_help = declared(ctx).actions[action].option_help
     options = [
-        option
+        option._replace(description=own_help.get(option.name, option.description))
         for option in _options(ctx, main)
-        if option.kind is not Kind.ACTION
-        and all(declared(ctx).takes_option(action, name[2:]) for name in option.spellings)
+        if option.kind is not Kind.ACTION and declared(ctx).takes_option(action, option.name)
     ]
     return HelpPage(
         usage=_usage(ctx, action, main),
@@ -103,6 +110,14 @@ def action_page(ctx: click.Context, action: str) -> HelpPage:
         subcommands={},
         options=_with_main_options(options, examples, FEW_OPTIONS_OF_ACTION),
     )
+
+
+def _with_its_actions(ctx: click.Context, option: OptionHelp) -> OptionHelp:
+    """Add to an option's description which actions take it, unless all or none do."""
+    owners = [action for action in actions(ctx) if declared(ctx).takes_option(action, option.name)]
+    if option.kind is Kind.ACTION or len(owners) in (0, len(actions(ctx))):
+        return option
+    return option._replace(description=f"{option.description} For {', '.join(owners)}.")
 
 
 def _with_main_options(options: Iterable[OptionHelp], examples: Iterable[Example], few: int) -> list[OptionHelp]:

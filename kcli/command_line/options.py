@@ -6,10 +6,12 @@ A command declares its options with click, and `Tool` parses them as Kafka does 
     @click.option("--topic", metavar="REGEX", help="...")
     @options.connection     # the body gets an open Admin as `admin`
     @options.output         # the body returns a Report; this prints it
-    def command(admin: Admin, action: str, topic: str | None) -> Report: ...
+    @options.dispatched     # the options go to the function of the action, as its request
+    def command(admin: Admin, action: options.ChosenAction) -> Report:
+        return action(admin)
 
-A body with many options gets them as one NamedTuple (`gathered`), and one with a terminal view gets a Presentation
-(`presented`). All names that a declaration needs can be imported from here.
+A command without actions gets its options as arguments, or as one NamedTuple (`gathered`). For a terminal view it gets
+a Presentation (`presented`). All names that a declaration needs can be imported from here.
 """
 
 import functools
@@ -32,8 +34,8 @@ from kcli.command_line.connecting import (
     open_admin,
     together,
 )
-from kcli.command_line.declaration import Action, KafkaTool, Positional, Spellings
-from kcli.command_line.gathering import as_typed, gathered, presented
+from kcli.command_line.declaration import ACTION_AND_OPTION, Action, KafkaTool, Positional, Spellings
+from kcli.command_line.gathering import ChosenAction, as_typed, dispatched, gathered, presented
 from kcli.command_line.given_options import GivenOptions
 from kcli.command_line.option_types import INT, LONG, OptionalValue, long_name
 from kcli.command_line.tool import Tool, ToolGroup
@@ -46,11 +48,13 @@ if TYPE_CHECKING:
     from kcli.text.typed_timestamp import TypedTimestamp
 
 __all__ = [
+    "ACTION_AND_OPTION",
     "BOOTSTRAP_HELP",
     "INT",
     "LONG",
     "Action",
     "Body",
+    "ChosenAction",
     "Decorator",
     "GivenOptions",
     "KafkaTool",
@@ -67,6 +71,7 @@ __all__ = [
     "connect_to",
     "connection",
     "deprecation_notice",
+    "dispatched",
     "dry_run",
     "gathered",
     "group_names",

@@ -68,8 +68,11 @@ class Tool(DeclaredCommand):
             raise UsageError(
                 f"Command must include exactly one action: {choices}", hints.for_second_action(self, given)
             )
+        given.foreign = self.foreign_options(given)
         if self.check:
             self.check(given)
+        if any(map(given.has, self.actions)):
+            given.reject_foreign()
 
     def invoke(self, ctx: click.Context) -> Any:
         given = invocation.of(ctx).given

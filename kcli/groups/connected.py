@@ -19,12 +19,12 @@ own_connection = options.connection(timeout_ms=TIMEOUT_MS)
 
 
 def group_connection(body: Callable[..., Result]) -> Body:
-    """Decorate a group command such as consumer-groups so that it receives `admin` and `presentation`."""
+    """Decorate a group command such as consumer-groups so that it receives `admin`, and fails in Kafka's words."""
 
     @functools.wraps(body)
     def with_exception_class(presentation: Presentation, **arguments: object) -> Result:
         with java_exceptions(presentation):
-            return body(presentation=presentation, **arguments)
+            return body(**arguments)
 
     return own_connection(options.presented(with_exception_class))
 

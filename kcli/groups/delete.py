@@ -10,7 +10,7 @@ from kcli.command_line import dry_runs, unknown
 from kcli.command_line.confirmation import Prompt
 from kcli.errors import BrokerError, exception_class
 from kcli.groups import lookup
-from kcli.groups.options import GroupsRequest
+from kcli.groups.options import DeleteRequest
 from kcli.groups.render import groups as render
 from kcli.groups.render.groups import DeletionError
 from kcli.presentation import Presentation
@@ -27,7 +27,7 @@ class GroupRemoval(ABC):
 
     kind: lookup.GroupKind | None = None
 
-    def __init__(self, admin: Admin, request: GroupsRequest) -> None:
+    def __init__(self, admin: Admin, request: DeleteRequest) -> None:
         self.admin = admin
         self.request = request
         self.noun = f"{self.kind.name} group" if self.kind else "group"

@@ -1,4 +1,4 @@
-"""The options and usage rules that consumer-groups, share-groups and streams-groups share."""
+"""The options, requests and usage rules that consumer-groups, share-groups and streams-groups share."""
 
 from collections.abc import Collection
 from typing import NamedTuple
@@ -13,52 +13,79 @@ from kcli.groups.plan.resets import ScenarioOptions
 # --describe shows one of these.
 VIEWS = ("members", "offsets", "state")
 STREAMS_VIEWS = (*VIEWS, "topology")
-_GROUPS = {"group", "all-groups"}
-_TOPICS = {"topic", "input-topic", "all-input-topics"}
-_CHANGE = {"dry-run", "yes"}
-OPTIONS_BY_ACTION = {
-    "describe": {*_GROUPS, *STREAMS_VIEWS, "verbose"},
-    "list": {"state", "type"},
-    "delete": {*_GROUPS, *_CHANGE, "delete-all-internal-topics"},
-    "reset-offsets": {
-        *_GROUPS, *_TOPICS, *_CHANGE, "all-topics", "execute", "export", "to-offset", "to-datetime", "by-duration",
-        "to-earliest", "to-latest", "to-current", "shift-by", "from-file", "delete-internal-topic",
-        "delete-all-internal-topics",
-    },
-    "delete-offsets": {"group", *_TOPICS, *_CHANGE},
-}  # fmt: skip
+# Kafka's tools accept these with most actions, although only a reset uses them.
+RESET_OPTIONS = (
+    "execute", "export", "to-offset", "to-datetime", "by-duration", "to-earliest", "to-latest", "to-current",
+    "shift-by", "from-file",
+)  # fmt: skip
 
 
-class GroupsRequest(NamedTuple):
-    """The options of consumer-groups, share-groups and streams-groups.
+class ListRequest(NamedTuple):
+    """`state` and `type_` are filters. An empty one only adds its column, and None omits the column."""
 
-    topic  the values of --topic or --input-topic
-    state  the states to list; empty if --state was given without a value, and None without this option
-    """
+    state: str | None
+    type_: str | None = None
+
+
+class DescribeRequest(NamedTuple):
+    """`state` is empty if the state is to be shown, and otherwise None."""
+
+    group: tuple[str, ...]
+    all_groups: bool
+    offsets: bool
+    members: bool
+    state: str | None
+    verbose: bool
+    topology: bool = False
+
+
+class DeleteRequest(NamedTuple):
+    group: tuple[str, ...]
+    all_groups: bool = False
+    delete_all_internal_topics: bool = False
+    dry_run: bool = False
+    yes: bool = False
+
+
+class ResetRequest(NamedTuple):
+    """`topic` has the values of --topic or --input-topic."""
 
     group: tuple[str, ...]
     all_groups: bool = False
     topic: tuple[str, ...] = ()
     all_topics: bool = False
-    members: bool = False
-    state: str | None = None
-    verbose: bool = False
+    scenario: ScenarioOptions = ScenarioOptions()
     execute: bool = False
     export: bool = False
     requires_visible_offsets: bool = False
-    scenario: ScenarioOptions = ScenarioOptions()
-    dry_run: bool = False
-    yes: bool = False
     delete_internal_topic: tuple[str, ...] = ()
     delete_all_internal_topics: bool = False
+    dry_run: bool = False
+    yes: bool = False
 
 
-gathered = options.gathered(scenario=ScenarioOptions, request=GroupsRequest)
+class DeleteOffsetsRequest(NamedTuple):
+    group: tuple[str, ...]
+    topic: tuple[str, ...]
+    dry_run: bool
+
+
+class DeleteInputOffsetsRequest(NamedTuple):
+    group: tuple[str, ...]
+    topic: tuple[str, ...]
+    all_topics: bool
+    dry_run: bool
+
+
+class ValidateRequest(NamedTuple):
+    validate_regex: str
+
+
 group = click.option(
     "--group", metavar="GROUP", multiple=True, shell_complete=options.group_names, help="The group ID; repeatable."
 )
-verbose = click.option("--verbose", is_flag=True, help="With --describe: show more columns.")
-export = click.option("--export", is_flag=True, help="With --reset-offsets: print the plan as CSV, for --from-file.")
+verbose = click.option("--verbose", is_flag=True, help="Show more columns.")
+export = click.option("--export", is_flag=True, help="Print the plan as CSV, for --from-file.")
 
 _to_offset = click.option("--to-offset", type=options.LONG, metavar="N", help="Reset to this offset.")
 _to_current = click.option(
@@ -98,13 +125,12 @@ def topics(name: str, help_text: str) -> Decorator:
     )
 
 
-def views(members: str = "Describe the group's members.", states: str = "") -> Decorator:
-    """Return the options that select what --describe shows. `members` and `states` go into their help texts."""
+def views(members: str = "Describe the group's members.") -> Decorator:
+    """Return the options that select what --describe shows. `members` is the help of --members."""
     return together(
         click.option(
             "--offsets",
             is_flag=True,
-            expose_value=False,
             help="Describe the group's offsets and lag. This is the default.",
         ),
         click.option("--members", is_flag=True, help=members),
@@ -113,7 +139,7 @@ def views(members: str = "Describe the group's members.", states: str = "") -> D
             cls=options.OptionalValue,
             bare="",
             metavar="[STATE,...]",
-            help=f"Describe the group's state. With --list: show states, or filter by these states{states}.",
+            help="Show the state of each group. In a list, a value selects the groups with these states.",
         ),
     )
 
@@ -133,19 +159,13 @@ def check_views(given: GivenOptions) -> None:
 
     Kafka's tools check this first.
     """
-    reject_options([name for name in (*STREAMS_VIEWS, "verbose", "type") if _is_misplaced(given, name)])
+    reject_options(given, (*STREAMS_VIEWS, "verbose", "type"))
 
 
-def _is_misplaced(given: GivenOptions, name: str) -> bool:
-    return given.has(name) and not any(
-        given.has(action) for action, names in OPTIONS_BY_ACTION.items() if name in names
-    )
-
-
-def reject_options(names: Collection[str]) -> None:
-    """Raise UsageError for misplaced options, if there are any."""
-    if names:
-        raise UsageError(f"Option(s) [{', '.join(names)}] are unavailable given other options on the command line")
+def reject_options(given: GivenOptions, names: Collection[str]) -> None:
+    """Raise UsageError if the action does not take some of these options, in the words that Kafka has for them."""
+    if foreign := ", ".join(name for name in names if name in given.foreign):
+        raise UsageError(f"Option(s) [{foreign}] are unavailable given other options on the command line")
 
 
 def check_groups(given: GivenOptions, action: str, choices: str) -> None:

@@ -18,7 +18,7 @@ from kcli.client.model.streams import StreamsGroup
 from kcli.command_line import unknown
 from kcli.errors import BrokerError
 from kcli.groups import lookup
-from kcli.groups.options import GroupsRequest
+from kcli.groups.options import DescribeRequest
 from kcli.groups.render import overview as render
 from kcli.groups.render.overview import GroupOverview, PartitionRow
 from kcli.presentation import Presentation
@@ -32,12 +32,12 @@ STATE = "state"
 GroupOffsets = Mapping[TopicPartition, CommittedOffset | ShareStart | BrokerError | None]
 
 
-def is_shown(request: GroupsRequest, presentation: Presentation) -> bool:
+def is_shown(request: DescribeRequest, presentation: Presentation) -> bool:
     """Return whether kcli's overview replaces Kafka's tables. Only Kafka's tables have the --verbose columns."""
     return presentation.is_terminal_view and not request.verbose
 
 
-def describe_as_requested(admin: Admin, request: GroupsRequest, kind: lookup.GroupKind | None = None) -> Report:
+def describe_as_requested(admin: Admin, request: DescribeRequest, kind: lookup.GroupKind | None = None) -> Report:
     """Return the overview for --describe of the tool for this `kind` of group (None: consumer groups)."""
     failed: lookup.Failed = {}
     names = lookup.choose_groups(admin, request.group, failed, kind, all_groups=request.all_groups)

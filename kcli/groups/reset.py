@@ -12,7 +12,7 @@ from kcli.command_line import confirmation, unknown
 from kcli.command_line.confirmation import Prompt
 from kcli.groups import lookup, reset_scope
 from kcli.groups.commit_offsets import OffsetChange, Resets, commit_resets, plan_commit
-from kcli.groups.options import GroupsRequest
+from kcli.groups.options import ResetRequest
 from kcli.groups.plan import offset_files
 from kcli.groups.plan import resets as plan
 from kcli.groups.render import resets as render
@@ -33,7 +33,7 @@ class GroupReset(ABC):
 
     kind: lookup.GroupKind | None = None
 
-    def __init__(self, admin: Admin, request: GroupsRequest, presentation: Presentation) -> None:
+    def __init__(self, admin: Admin, request: ResetRequest, presentation: Presentation) -> None:
         self.admin = admin
         self.request = request
         self.presentation = presentation

@@ -9,7 +9,7 @@ from kcli.client.model import TopicPartition
 from kcli.command_line import unknown
 from kcli.errors import Failure, few_of
 from kcli.groups import lookup
-from kcli.groups.options import GroupsRequest
+from kcli.groups.options import ResetRequest
 from kcli.groups.plan import groups as plan
 from kcli.text.spelling import did_you_mean
 
@@ -17,7 +17,7 @@ from kcli.text.spelling import did_you_mean
 class PinnedTopics:
     """Records the topic ids at the start of an offset reset, so that a topic recreated in the meantime is detected."""
 
-    def __init__(self, admin: Admin, request: GroupsRequest) -> None:
+    def __init__(self, admin: Admin, request: ResetRequest) -> None:
         self._admin = admin
         self._is_needed = request.execute
         self.ids: dict[str, str] = {}

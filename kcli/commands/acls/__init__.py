@@ -10,19 +10,33 @@ from kcli.client.admin import Admin
 from kcli.command_line import options
 from kcli.command_line.options import GivenOptions
 from kcli.commands.acls import change, check_access, plan
-from kcli.commands.acls.listing import list_acls
-from kcli.commands.acls.request import AclsRequest
 from kcli.errors import UsageError
 from kcli.report import Report
 
-_BINDING = {
-    "operation", "allow-principal", "deny-principal", "allow-host", "deny-host", "producer", "idempotent", "consumer",
-    "dry-run", "yes",
-}  # fmt: skip
 ACTIONS = {
-    "list": options.Action("List ACLs: all, or those of the given resources.", {"principal"}),
-    "add": options.Action("Add ACLs.", _BINDING),
-    "remove": options.Action("Remove ACLs; without a principal, all ACLs of the resources.", {"force", *_BINDING}),
+    "list": options.Action(
+        "List ACLs: all, or those of the given resources.",
+        "listing.list_acls",
+        plan.ListRequest,
+        schema="list",
+        ignored=("operation", "force", "dry-run", "yes"),
+    ),
+    "add": options.Action(
+        "Add ACLs.",
+        "change.add_acls",
+        plan.AddRequest,
+        schema="add",
+        changes=True,
+        ignored=("force",),
+        option_help={"operation": "Read, Write, ... Default: All."},
+    ),
+    "remove": options.Action(
+        "Remove ACLs; without a principal, all ACLs of the resources.",
+        "change.remove_acls",
+        plan.RemoveRequest,
+        schema="remove",
+        changes=True,
+    ),
 }
 EXAMPLES = """
     kcli acls list --topic orders --resource-pattern-type match
@@ -42,10 +56,10 @@ def check_options(given: GivenOptions) -> None:
         raise UsageError("Only one of --bootstrap-server or --bootstrap-controller must be specified")
     if sum(map(given.has, ACTIONS)) != 1:
         raise UsageError("Command must include exactly one action: --list, --add, --remove. ")
-    given.forbid("list", "producer", "consumer", "allow-host", "allow-principal", "deny-host", "deny-principal")
+    given.reject_foreign("producer", "consumer", "allow-host", "allow-principal", "deny-host", "deny-principal")
     given.forbid("producer", "operation", "deny-principal", "deny-host")
     given.forbid("consumer", "operation", "deny-principal", "deny-host")
-    if given.has("principal") and not given.has("list"):
+    if "principal" in given.foreign:
         raise UsageError("The --principal option is only available if --list is set")
     if given.has("producer") and not given.has("topic"):
         raise UsageError("With --producer you must specify a --topic")
@@ -66,7 +80,12 @@ def check_options(given: GivenOptions) -> None:
     examples=EXAMPLES,
     spellings=options.Spellings(lists_by_default=True),
     actions=ACTIONS,
-    kafka=options.KafkaTool(purpose="This tool helps to manage acls on kafka.", envelope=ENVELOPE, checks_action=True),
+    kafka=options.KafkaTool(
+        purpose="This tool helps to manage acls on kafka.",
+        envelope=ENVELOPE,
+        foreign_option=options.ACTION_AND_OPTION,
+        checks_action=True,
+    ),
 )
 @click.option(
     "--topic", metavar="TOPIC", multiple=True, shell_complete=options.topic_names, help="A topic; '*' for all."
@@ -88,7 +107,7 @@ def check_options(given: GivenOptions) -> None:
     metavar="NAME",
     multiple=True,
     default=["All"],
-    help="Read, Write, ... Default: All, which is an operation of its own: --remove removes only ACLs for All.",
+    help="Read, Write, ... Default: All, which is an operation of its own, and matches only the ACLs for All.",
 )
 @click.option("--allow-principal", metavar="TYPE:NAME", multiple=True, help="The principal to allow, e.g. User:ann.")
 @click.option("--deny-principal", metavar="TYPE:NAME", multiple=True, help="The principal to deny.")
@@ -100,7 +119,7 @@ def check_options(given: GivenOptions) -> None:
     bare="",
     metavar="TYPE:NAME",
     multiple=True,
-    help="With --list: only ACLs for these principals.",
+    help="Only ACLs for these principals.",
 )
 @click.option(
     "--producer", is_flag=True, help="All permissions that a producer needs for its topics and transactional ids."
@@ -112,14 +131,7 @@ def check_options(given: GivenOptions) -> None:
 @options.dry_run
 @options.connection(controllers=True)
 @options.output
-@options.gathered(resources=plan.ResourceOptions, access=plan.EntryOptions, request=AclsRequest)
-def command(admin: Admin, controllers: bool, request: AclsRequest) -> Report:
+@options.dispatched
+def command(admin: Admin, action: options.ChosenAction) -> Report:
     """List, add or remove ACLs, which grant or deny permissions on topics, groups and the cluster."""
-    if request.action == "list":
-        return list_acls(admin, request)
-    if request.action == "add":
-        plan.check_add(request.resources)
-        entries = plan.requested(request.resources, request.access)
-        return change.add(admin, plan.additions(entries), dry_run=request.dry_run)
-    entries = plan.requested(request.resources, request.access)
-    return change.remove(admin, entries, force=request.force or request.yes, dry_run=request.dry_run)
+    return action(admin)

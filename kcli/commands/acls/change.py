@@ -15,9 +15,15 @@ from kcli.command_line.confirmation import Prompt
 from kcli.commands.acls import plan, render
 from kcli.commands.acls.resources import JOURNAL, AclFilters, Acls
 from kcli.errors import BrokerError
+from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
+
+
+def add_acls(admin: Admin, request: plan.AddRequest, presentation: Presentation) -> Report:
+    plan.check_add(request.resources)
+    return add(admin, plan.additions(plan.requested(request.resources, request.access)), dry_run=request.dry_run)
 
 
 def add(admin: Admin, requested: Sequence[Acl], *, dry_run: bool) -> Report:
@@ -59,6 +65,11 @@ def _without_acls(admin: Admin, new: Sequence[Acl]) -> list[ResourcePattern]:
         return []
     patterns = dict.fromkeys(acl.pattern for acl in new)
     return [pattern for pattern in patterns if not admin.describe_acls(pattern._replace(match="MATCH"))]
+
+
+def remove_acls(admin: Admin, request: plan.RemoveRequest, presentation: Presentation) -> Report:
+    entries = plan.requested(request.resources, request.access)
+    return remove(admin, entries, force=request.force or request.yes, dry_run=request.dry_run)
 
 
 def remove(admin: Admin, requested: plan.Entries, *, force: bool, dry_run: bool) -> Report:

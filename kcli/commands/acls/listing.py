@@ -3,11 +3,11 @@
 from kcli.access.plan.principals import parse_principal
 from kcli.client.admin import Admin
 from kcli.commands.acls import plan, render
-from kcli.commands.acls.request import AclsRequest
+from kcli.presentation import Presentation
 from kcli.report import Report
 
 
-def list_acls(admin: Admin, request: AclsRequest) -> Report:
+def list_acls(admin: Admin, request: plan.ListRequest, presentation: Presentation) -> Report:
     patterns = plan.patterns(request.resources)
     principals = dict.fromkeys(parse_principal(text) for text in request.principal if text)
     # Confluent Cloud reports a service account by its number, unless the filter has its name.

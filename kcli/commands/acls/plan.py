@@ -31,7 +31,7 @@ Entries = dict[ResourcePattern, tuple[AclEntry, ...]]
 
 
 class ResourceOptions(NamedTuple):
-    """The options that select ACL resources. `kcli acls check` lacks the fields that have a default."""
+    """The options that select ACL resources. `kcli acls check` lacks the field that has a default."""
 
     topic: tuple[str, ...]
     group: tuple[str, ...]
@@ -39,7 +39,6 @@ class ResourceOptions(NamedTuple):
     delegation_token: tuple[str, ...]
     user_principal: tuple[str, ...]
     cluster: bool
-    idempotent: bool = False
     resource_pattern_type: str = "LITERAL"
 
 
@@ -53,6 +52,26 @@ class EntryOptions(NamedTuple):
     deny_host: tuple[str, ...]
     producer: bool
     consumer: bool
+    idempotent: bool
+
+
+class ListRequest(NamedTuple):
+    resources: ResourceOptions
+    principal: tuple[str, ...]
+
+
+class AddRequest(NamedTuple):
+    resources: ResourceOptions
+    access: EntryOptions
+    dry_run: bool
+
+
+class RemoveRequest(NamedTuple):
+    resources: ResourceOptions
+    access: EntryOptions
+    force: bool
+    dry_run: bool
+    yes: bool
 
 
 def match(text: str) -> str:
@@ -76,7 +95,7 @@ def patterns(resources: ResourceOptions) -> tuple[ResourcePattern, ...]:
     patterns = [
         ResourcePattern(kind, name.strip(), pattern_type) for kind, names in names_by_kind.items() for name in names
     ]
-    if pattern_type == "LITERAL" and (resources.cluster or resources.idempotent):
+    if pattern_type == "LITERAL" and resources.cluster:
         patterns.append(ResourcePattern("CLUSTER", CLUSTER, pattern_type))
     return tuple(dict.fromkeys(patterns))
 
@@ -86,11 +105,11 @@ def requested(resources: ResourceOptions, access: EntryOptions) -> Entries:
 
     Raises UsageError, Failure.
     """
-    named_patterns = patterns(resources)
+    named_patterns = patterns(resources._replace(cluster=resources.cluster or access.idempotent))
     entries_of: Entries = {}
     if access.producer:
         operations = dict(PRODUCER_OPERATIONS)
-        if resources.idempotent:
+        if access.idempotent:
             operations["CLUSTER"] = ("IDEMPOTENT_WRITE",)
         _add_entries(entries_of, named_patterns, access, operations)
     if access.consumer:

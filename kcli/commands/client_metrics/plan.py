@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterable, Mapping
+from typing import NamedTuple
 
 from kcli.client.model import ConfigChange
 from kcli.client.model.telemetry import ClientMetric, ClientTelemetry
@@ -10,13 +11,37 @@ from kcli.errors import ConfigurationError
 CONFIGS = ("interval.ms", "match", "metrics")
 
 
-def check(name: str | None, *, alter: bool, delete: bool, generated: bool, interval: str | None) -> None:
-    """Validate the --name, --generate-name and --interval options of client-metrics. Raises ConfigurationError."""
-    if alter and (name is None) != generated:
+class AlterRequest(NamedTuple):
+    name: str | None
+    generate_name: bool
+    interval: str | None
+    match: str | None
+    metrics: str | None
+    dry_run: bool
+
+
+class DeleteRequest(NamedTuple):
+    name: str | None
+    dry_run: bool
+
+
+class DescribeRequest(NamedTuple):
+    name: str | None
+
+
+class ListRequest(NamedTuple):
+    """Listing has no options."""
+
+
+class ReceivedRequest(NamedTuple):
+    metrics: str | None
+
+
+def check_alter(request: AlterRequest) -> None:
+    """Validate --name, --generate-name and --interval. Raises ConfigurationError."""
+    if (request.name is None) != request.generate_name:
         raise ConfigurationError("One of --name or --generate-name must be specified with --alter.")
-    if delete and name is None:
-        raise ConfigurationError("A client metrics resource name must be specified with --delete.")
-    if interval and not re.fullmatch(r"[+-]?[0-9]{1,10}", interval):
+    if request.interval and not re.fullmatch(r"[+-]?[0-9]{1,10}", request.interval):
         raise ConfigurationError("Invalid interval value. Enter an integer, or leave empty to reset.")
 
 

@@ -5,10 +5,11 @@ from kcli.client.model.results import require_all
 from kcli.client.model.telemetry import ClientMetric, ClientTelemetry
 from kcli.commands.client_metrics import otlp_metrics, plan, render
 from kcli.errors import ConfigurationError, Failure
+from kcli.presentation import Presentation
 from kcli.report import Report
 
 
-def received_metrics(admin: Admin, prefixes: str | None) -> Report:
+def received_metrics(admin: Admin, request: plan.ReceivedRequest, presentation: Presentation) -> Report:
     responses = require_all(admin.read_telemetry([broker.id for broker in admin.describe_cluster().brokers])).values()
     if all(pushes is None for pushes in responses):
         raise ConfigurationError(
@@ -21,7 +22,7 @@ def received_metrics(admin: Admin, prefixes: str | None) -> Report:
     unreadable: list[tuple[ClientTelemetry, Failure]] = []
     for push in latest:
         try:
-            readable.append((push, plan.with_prefixes(otlp_metrics.metrics(push), prefixes)))
+            readable.append((push, plan.with_prefixes(otlp_metrics.metrics(push), request.metrics)))
         except Failure as failure:  # the metrics of the other clients are still shown
             unreadable.append((push, failure))
     data = {

@@ -7,44 +7,36 @@ from collections.abc import Mapping
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigEntry, ConfigResource
 from kcli.commands.client_metrics import plan, render
-from kcli.commands.client_metrics.pushed_metrics import received_metrics
-from kcli.errors import BrokerError
+from kcli.errors import BrokerError, ConfigurationError
+from kcli.presentation import Presentation
 from kcli.report import Report
 
 KIND = "client-metrics"
 SOURCE = "DYNAMIC_CLIENT_METRICS_CONFIG"
 
 
-def manage_subscriptions(
-    admin: Admin,
-    action: str,
-    name: str | None,
-    interval: str | None,
-    *,
-    generate_name: bool,
-    match: str | None,
-    metrics: str | None,
-    dry_run: bool,
-) -> Report:
-    if action == "received":
-        return received_metrics(admin, metrics)
-    delete = action == "delete"
-    plan.check(name, alter=action == "alter", delete=delete, generated=generate_name, interval=interval)
-    if action == "list":
-        names = admin.list_config_resources(KIND)
-        return Report(render.listing(names), {"subscriptions": [{"name": subscription} for subscription in names]})
-    if action == "describe":
-        return _describe(admin, name)
-    changed: Mapping[str, str | None]
-    if delete:
-        exists = name in admin.list_config_resources(KIND)
-        configs = _configs(admin, name or "") if exists else ()
-        changed = {config.name: None for config in configs if config.source == SOURCE}
-    else:
-        if generate_name:
-            name = base64.urlsafe_b64encode(uuid.uuid4().bytes).rstrip(b"=").decode()
-        changed = plan.configs(interval, match, metrics)
-    resource = ConfigResource(KIND, name or "")
+def list_names(admin: Admin, request: plan.ListRequest, presentation: Presentation) -> Report:
+    names = admin.list_config_resources(KIND)
+    return Report(render.listing(names), {"subscriptions": [{"name": subscription} for subscription in names]})
+
+
+def alter(admin: Admin, request: plan.AlterRequest, presentation: Presentation) -> Report:
+    plan.check_alter(request)
+    name = base64.urlsafe_b64encode(uuid.uuid4().bytes).rstrip(b"=").decode() if request.name is None else request.name
+    changed = plan.configs(request.interval, request.match, request.metrics)
+    return _change(admin, name, changed, delete=False, dry_run=request.dry_run)
+
+
+def delete(admin: Admin, request: plan.DeleteRequest, presentation: Presentation) -> Report:
+    if request.name is None:
+        raise ConfigurationError("A client metrics resource name must be specified with --delete.")
+    configs = _configs(admin, request.name) if request.name in admin.list_config_resources(KIND) else ()
+    changed = {config.name: None for config in configs if config.source == SOURCE}
+    return _change(admin, request.name, changed, delete=True, dry_run=request.dry_run)
+
+
+def _change(admin: Admin, name: str, changed: Mapping[str, str | None], *, delete: bool, dry_run: bool) -> Report:
+    resource = ConfigResource(KIND, name)
     # A lagging broker may not report all configs of a subscription.
     values = {**dict.fromkeys(plan.CONFIGS), **changed} if delete else changed
     rejected = admin.incremental_alter_configs({resource: plan.changes(values)}, validate_only=dry_run)[resource]
@@ -62,7 +54,8 @@ def _configs(admin: Admin, name: str) -> tuple[ConfigEntry, ...]:
     return result
 
 
-def _describe(admin: Admin, name: str | None) -> Report:
+def describe(admin: Admin, request: plan.DescribeRequest, presentation: Presentation) -> Report:
+    name = request.name
     names = admin.list_config_resources(KIND)
     if name is not None and name not in names:
         return Report(render.not_found(name), {"subscriptions": []}, failed=True)

@@ -8,25 +8,32 @@ import socket
 
 import click
 
-from kcli import server_files
 from kcli.client.admin import Admin
 from kcli.client.connection import properties
 from kcli.command_line import options
 from kcli.command_line.options import GivenOptions
-from kcli.commands.configs import alter, describe, plan
-from kcli.commands.configs.entities import ConfigEntities
+from kcli.commands.configs import plan
+from kcli.commands.configs.entities import AlterRequest, ConfigEntities, DescribeRequest
 from kcli.commands.configs.subcommands import SUBCOMMANDS
 from kcli.errors import ConfigurationError, Failure, UnreadableFile, UsageError
-from kcli.presentation import Presentation
 from kcli.report import Report
-from kcli.text.quantities import explain_config_units
 
 ACTIONS = {
-    "describe": options.Action("Show the configs of an entity.", {"all", "only"}),
+    "describe": options.Action(
+        "Show the configs of an entity.",
+        "describe.describe",
+        DescribeRequest,
+        schema="describe",
+        ignored=("add-config-file", "dry-run", "yes"),
+    ),
     "alter": options.Action(
         "Change the configs of an entity.",
-        {"add-config", "add-config-file", "delete-config", "dry-run", "yes"},
-        options.Positional("--topic", pair_option="--add-config"),
+        "alter.alter_entities",
+        AlterRequest,
+        schema="alter",
+        changes=True,
+        ignored=("all",),
+        positional=options.Positional("--topic", pair_option="--add-config"),
     ),
 }
 EXAMPLES = """
@@ -70,9 +77,7 @@ def _entity_names(ctx: click.Context, param: click.Parameter, incomplete: str) -
 
 def check_options(parsed: GivenOptions) -> None:
     """Check Kafka's usage rules in Kafka's order, except that --bootstrap-server has a default here."""
-    if parsed.has("describe"):
-        parsed.forbid("describe", "alter", "add-config", "delete-config")
-    parsed.forbid("only", "alter")
+    parsed.reject_foreign()
     entities = plan.parse_entities(parsed.typed)
     if parsed.has("bootstrap-server") and parsed.has("bootstrap-controller"):
         raise ConfigurationError("Only one of --bootstrap-server or --bootstrap-controller can be specified")
@@ -100,6 +105,7 @@ def check_options(parsed: GivenOptions) -> None:
         purpose="This tool helps to manipulate and describe entity config for a topic, client, user, broker, ip, "
         "client-metrics or group",
         action_list="--describe, --alter",
+        foreign_option=options.ACTION_AND_OPTION,
         reword=_repeat_line,
     ),
 )
@@ -115,7 +121,7 @@ def check_options(parsed: GivenOptions) -> None:
     metavar="NAME",
     multiple=True,
     shell_complete=_entity_names,
-    help="The entity name. By default, --describe shows all entities.",
+    help="The entity name. Without one, all entities are described.",
 )
 @click.option("--entity-default", is_flag=True, help="The default configs for the entity type.")
 @click.option("--topic", metavar="TOPIC", multiple=True, shell_complete=options.topic_names, help="A topic.")
@@ -130,13 +136,13 @@ def check_options(parsed: GivenOptions) -> None:
 @click.option("--client-defaults", is_flag=True, help="The default client quotas.")
 @click.option("--ip", metavar="ADDRESS", help="An IP address's connection rate quota.")
 @click.option("--ip-defaults", is_flag=True, help="The default connection rate quota for IP addresses.")
-@click.option("--all", "every", is_flag=True, help="With --describe: include default values.")
+@click.option("--all", "every", is_flag=True, help="Include default values.")
 @click.option(
     "--only",
     metavar="NAME",
     multiple=True,
     shell_complete=options.config_names("entity"),
-    help="With --describe: show only this config, even if it is not overridden; repeatable.",
+    help="Show only this config, even if it is not overridden; repeatable.",
 )
 @click.option(
     "--add-config",
@@ -156,40 +162,14 @@ def check_options(parsed: GivenOptions) -> None:
 @options.yes
 @options.connection(controllers=True)
 @options.output
+@options.dispatched
 @options.as_typed
-@options.presented
-def command(
-    presentation: Presentation,
-    given: GivenOptions,
-    admin: Admin,
-    controllers: bool,
-    action: str,
-    every: bool,
-    only: tuple[str, ...],
-    add_config: str | None,
-    add_config_file: str | None,
-    delete_config: tuple[str, ...],
-    dry_run: bool,
-    yes: bool,
-    **_entity_options: object,
-) -> Report:
+def command(admin: Admin, action: options.ChosenAction, given: GivenOptions) -> Report:
     """Describe or alter the configs, quotas and credentials of topics, brokers, groups, users and clients."""
     # The order of the entity options matters.
     entities = plan.parse_entities(given.typed)
     _check_addresses(entities)
-    if action == "describe":
-        if given.has("topic"):
-            entities, only = describe.split_config_name(admin, entities, only)
-        return describe.describe(admin, entities, presentation, every=every, only=only, controllers=controllers)
-    new = server_files.without_units(alter.new_values(add_config, add_config_file))
-    plan.check_names(new)
-    deleted = plan.parse_names(",".join(delete_config))
-    try:
-        alter_entities = alter.alter_topics if given.values("topic")[1:] else alter.alter
-        return alter_entities(admin, entities, new, deleted, dry_run=dry_run, yes=yes)
-    except Failure as failure:
-        failure.advice = failure.advice or explain_config_units(new)
-        raise
+    return action(admin, entities=entities)
 
 
 def _check_addresses(entities: ConfigEntities) -> None:

@@ -4,6 +4,7 @@ import sys
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 
+from kcli import server_files
 from kcli.access.scram_credentials import new_credential
 from kcli.brokers import releases
 from kcli.changes.execution import Change, NoPrompt, execute_change, raise_first_error
@@ -17,7 +18,7 @@ from kcli.client.model.quotas import NewScram
 from kcli.command_line import confirmation, dry_runs, prompts, suggestions
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.configs import plan, render
-from kcli.commands.configs.entities import ConfigEntities
+from kcli.commands.configs.entities import AlterRequest, ConfigEntities
 from kcli.commands.configs.losses import LossPreview
 from kcli.commands.configs.resources import (
     ALTER,
@@ -30,14 +31,28 @@ from kcli.commands.configs.resources import (
     entities_of,
 )
 from kcli.errors import BrokerError, Failure
+from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
+from kcli.text.quantities import explain_config_units
 from kcli.text.spelling import did_you_mean
 from kcli_protocol.errors import ErrorCode
 
 ConfigChange = Change[str, ConfigValue]
 QUESTION = "Apply this change?"
 UNDO_QUESTION = "Restore these values?"
+
+
+def alter_entities(admin: Admin, request: AlterRequest, presentation: Presentation) -> Report:
+    new = server_files.without_units(new_values(request.add_config, request.add_config_file))
+    plan.check_names(new)
+    deleted = plan.parse_names(",".join(request.delete_config))
+    try:
+        change = alter_topics if request.topic[1:] else alter
+        return change(admin, request.entities, new, deleted, dry_run=request.dry_run, yes=request.yes)
+    except Failure as failure:
+        failure.advice = failure.advice or explain_config_units(new)
+        raise
 
 
 def new_values(add_config: str | None, file: str | None) -> dict[str, str]:

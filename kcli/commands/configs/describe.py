@@ -8,7 +8,7 @@ from kcli.client.model import ConfigEntry, ConfigResource
 from kcli.client.model.quotas import USER
 from kcli.command_line import unknown
 from kcli.commands.configs import plan, render, views
-from kcli.commands.configs.entities import QUOTA_TYPES, ConfigEntities
+from kcli.commands.configs.entities import QUOTA_TYPES, ConfigEntities, DescribeRequest
 from kcli.errors import BrokerError, ConfigurationError, UsageError, exception_class, few_of
 from kcli.presentation import Presentation
 from kcli.printing import print_message
@@ -19,21 +19,17 @@ KINDS = {kind: option for kind, option in plan.TYPES.items() if kind not in QUOT
 SUGGESTED = ("topics", "groups", "client-metrics")  # entities whose names may be mistyped
 
 
-def describe(
-    admin: Admin,
-    entities: ConfigEntities,
-    presentation: Presentation,
-    *,
-    every: bool,
-    only: Sequence[str],
-    controllers: bool,
-) -> Report:
-    """Describe quotas or configs. `controllers` says whether the command is connected to controllers."""
+def describe(admin: Admin, request: DescribeRequest, presentation: Presentation) -> Report:
+    entities, only = request.entities, request.only
+    if request.topic:
+        entities, only = split_config_name(admin, entities, only)
     if entities.has_quotas:
         if only:
             raise UsageError("--only does not apply to quotas", "Omit --only.")
         return _describe_quotas(admin, entities, presentation)
-    return _describe_configs(admin, entities, presentation, every=every, only=only, controllers=controllers)
+    return _describe_configs(
+        admin, entities, presentation, every=request.every, only=only, controllers=request.controllers
+    )
 
 
 def split_config_name(

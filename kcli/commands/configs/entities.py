@@ -42,3 +42,23 @@ class ConfigDifference(NamedTuple):
     name: str
     left: str | None
     right: str | None
+
+
+class DescribeRequest(NamedTuple):
+    """`controllers` says whether the command is connected to controllers."""
+
+    entities: ConfigEntities
+    topic: tuple[str, ...]
+    every: bool
+    only: tuple[str, ...]
+    controllers: bool
+
+
+class AlterRequest(NamedTuple):
+    entities: ConfigEntities
+    topic: tuple[str, ...]
+    add_config: str | None
+    add_config_file: str | None
+    delete_config: tuple[str, ...]
+    dry_run: bool
+    yes: bool

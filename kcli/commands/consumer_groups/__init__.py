@@ -7,17 +7,14 @@ undone; offsets can be copied to another group; errors in CSV files are reported
 import click
 
 from kcli.client.admin import Admin
-from kcli.command_line import dry_runs, options
+from kcli.command_line import options
 from kcli.command_line.options import GivenOptions
-from kcli.commands.consumer_groups import delete, list_and_describe, reset
 from kcli.commands.consumer_groups.subcommands import SUBCOMMANDS
 from kcli.errors import Failure, UsageError
 from kcli.groups import options as shared
 from kcli.groups.connected import group_connection
-from kcli.groups.options import GroupsRequest
 from kcli.groups.plan import groups as groups_plan
 from kcli.groups.plan.resets import SCENARIOS
-from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
 
@@ -32,20 +29,54 @@ EXAMPLES = """
     kcli consumer-groups copy billing billing-2
     kcli consumer-groups undo
 """
+_ANYWHERE = (*shared.RESET_OPTIONS, "all-topics", "dry-run", "yes")
 ACTIONS = {
-    "list": options.Action("List the groups.", shared.OPTIONS_BY_ACTION["list"]),
-    "describe": options.Action(
-        "Describe the offsets and lag of groups, or their --members or --state.", shared.OPTIONS_BY_ACTION["describe"]
+    "list": options.Action(
+        "List the groups.",
+        "list_and_describe.list_",
+        shared.ListRequest,
+        schema="list",
+        ignored=(*_ANYWHERE, "all-groups"),
     ),
-    "delete": options.Action("Delete groups that have no members.", shared.OPTIONS_BY_ACTION["delete"]),
+    "describe": options.Action(
+        "Describe the offsets and lag of groups, or their --members or --state.",
+        "list_and_describe.describe",
+        shared.DescribeRequest,
+        schema="describe",
+        ignored=_ANYWHERE,
+        option_help={"state": "Describe the group's state."},
+    ),
+    "delete": options.Action(
+        "Delete groups that have no members.",
+        "delete.delete_groups",
+        shared.DeleteRequest,
+        schema="delete",
+        changes=True,
+        ignored=("all-topics", "execute"),
+    ),
     "reset-offsets": options.Action(
         "Reset the offsets of inactive groups; a dry run unless you add --execute.",
-        shared.OPTIONS_BY_ACTION["reset-offsets"],
+        "reset.reset_offsets",
+        shared.ResetRequest,
+        schema="reset-offsets",
+        changes=True,
     ),
     "delete-offsets": options.Action(
-        "Delete a group's committed offsets for the specified topics.", shared.OPTIONS_BY_ACTION["delete-offsets"]
+        "Delete a group's committed offsets for the specified topics.",
+        "delete.delete_offsets",
+        shared.DeleteOffsetsRequest,
+        schema="delete-offsets",
+        changes=True,
+        ignored=("all-topics", "execute"),
     ),
-    "validate-regex": options.Action("Check whether brokers accept a regular expression (RE2).", metavar="REGEX"),
+    "validate-regex": options.Action(
+        "Check whether brokers accept a regular expression (RE2).",
+        "list_and_describe.validate",
+        shared.ValidateRequest,
+        schema="validate-regex",
+        ignored=(*_ANYWHERE, "all-groups", "group", "topic"),
+        metavar="REGEX",
+    ),
 }
 NO_EXECUTE = (
     "WARN: No action will be performed as the --execute option is missing. In version 5.0, this command will require "
@@ -79,11 +110,9 @@ def check_options(given_options: GivenOptions) -> None:
         raise Failure("Found multiple arguments for option group, but you asked for only one")
     if given_options.has("reset-offsets"):
         _check_reset(given_options)
-    given_options.forbid("group", "all-groups", "list")
-    given_options.forbid("topic", "list", "describe")
-    # Kafka's tool accepts these with every action.
-    if given_options.has("delete") or given_options.has("delete-offsets"):
-        shared.reject_options([name for name in ("export", *SCENARIOS) if given_options.has(name)])
+    given_options.forbid("group", "all-groups")
+    given_options.reject_foreign("group", "topic")
+    shared.reject_options(given_options, ("export", *SCENARIOS))
     groups_plan.parse_scopes(given_options.values("topic"))
 
 
@@ -113,9 +142,9 @@ def _check_reset(given_options: GivenOptions) -> None:
     ),
 )
 @shared.group
-@click.option("--all-groups", is_flag=True, help="All consumer groups (describe, delete, reset-offsets).")
-@shared.topics("topic", "A topic, or some of its partitions; repeatable (reset-offsets, delete-offsets).")
-@click.option("--all-topics", is_flag=True, help="All topics with committed offsets (reset-offsets).")
+@click.option("--all-groups", is_flag=True, help="All consumer groups.")
+@shared.topics("topic", "A topic, or some of its partitions; repeatable.")
+@click.option("--all-topics", is_flag=True, help="All topics with committed offsets.")
 @shared.views()
 @click.option(
     "--type",
@@ -123,40 +152,17 @@ def _check_reset(given_options: GivenOptions) -> None:
     cls=options.OptionalValue,
     bare="",
     metavar="[TYPE,...]",
-    help="With --list: show types, or filter by these types: classic, consumer.",
+    help="Show types, or filter by these types: classic, consumer.",
 )
 @shared.verbose
 @options.dry_run
-@click.option(
-    "--execute", is_flag=True, help="With --reset-offsets: commit the new offsets. The old ones are saved for undo."
-)
+@click.option("--execute", is_flag=True, help="Commit the new offsets. The old ones are saved for undo.")
 @shared.export
 @shared.scenarios
 @options.yes
 @options.output
 @group_connection
-@shared.gathered
-def command(
-    admin: Admin,
-    action: str,
-    request: GroupsRequest,
-    presentation: Presentation,
-    validate_regex: str | None,
-    type_: str | None,
-) -> Report:
+@options.dispatched
+def command(admin: Admin, action: options.ChosenAction) -> Report:
     """List, describe, reset, copy, delete consumer groups."""
-    if validate_regex is not None:
-        return list_and_describe.validate(validate_regex)
-    match action:
-        case "list":
-            return list_and_describe.list_(admin, request.state, type_, presentation)
-        case "describe":
-            return list_and_describe.describe(admin, request, presentation)
-        case "delete":
-            return delete.ConsumerGroupRemoval(admin, request).run(presentation)
-        case "reset-offsets":
-            if not request.execute:
-                dry_runs.mark_as_dry_run()
-            return reset.ConsumerGroupReset(admin, request, presentation).run()
-        case _:
-            return delete.delete_offsets(admin, request)
+    return action(admin)

@@ -11,7 +11,8 @@ from kcli.errors import BrokerError
 from kcli.groups import delete_committed, lookup
 from kcli.groups.changes import GroupDeletion
 from kcli.groups.delete import GroupRemoval
-from kcli.groups.options import GroupsRequest
+from kcli.groups.options import DeleteOffsetsRequest, DeleteRequest
+from kcli.presentation import Presentation
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 
@@ -39,7 +40,11 @@ class ConsumerGroupRemoval(GroupRemoval):
         return {"failed": failed}
 
 
-def delete_offsets(admin: Admin, request: GroupsRequest) -> Report:
+def delete_groups(admin: Admin, request: DeleteRequest, presentation: Presentation) -> Report:
+    return ConsumerGroupRemoval(admin, request).run(presentation)
+
+
+def delete_offsets(admin: Admin, request: DeleteOffsetsRequest, presentation: Presentation) -> Report:
     (name,) = request.group
     partitions, missing = delete_committed.partitions_of_topics(admin, request.topic)
     return delete_committed.delete_offsets(admin, name, partitions, missing, dry_run=request.dry_run)

@@ -5,7 +5,7 @@ from kcli.client.model.groups import EMPTY, Group
 from kcli.command_line import unknown
 from kcli.errors import Failure
 from kcli.groups import lookup, overview
-from kcli.groups.options import GroupsRequest
+from kcli.groups.options import DescribeRequest, ListRequest, ValidateRequest
 from kcli.groups.plan import groups as plan
 from kcli.groups.render import consumer_groups as render
 from kcli.groups.render import overview as overview_text
@@ -18,8 +18,8 @@ from kcli_protocol.special_timestamps import LATEST
 UNKNOWN = "Unknown"
 
 
-def list_(admin: Admin, state: str | None, type_: str | None, presentation: Presentation) -> Report:
-    """List the groups that match `state` and `type_`. An empty filter only adds its column; None omits the column."""
+def list_(admin: Admin, request: ListRequest, presentation: Presentation) -> Report:
+    state, type_ = request
     states = plan.parse_states(state) if state else None
     types = plan.parse_types(type_) if type_ else None
     failed: lookup.Failed = {}
@@ -38,7 +38,7 @@ def list_(admin: Admin, state: str | None, type_: str | None, presentation: Pres
     return Report(text, data, unknown.error_lines(failed))
 
 
-def describe(admin: Admin, request: GroupsRequest, presentation: Presentation) -> Report:
+def describe(admin: Admin, request: DescribeRequest, presentation: Presentation) -> Report:
     if overview.is_shown(request, presentation):
         return overview.describe_as_requested(admin, request)
     failed: lookup.Failed = {}
@@ -86,10 +86,11 @@ def _print_state_note(group: Group) -> None:
         raise Failure(f"Expected a valid consumer group state, but found '{group.state}'.")
 
 
-def validate(expression: str) -> Report:
+def validate(admin: Admin, request: ValidateRequest, presentation: Presentation) -> Report:
     """Check a regular expression. The exit code is 1 if brokers would reject it; Kafka exits with 0."""
     from kcli_protocol import re2_patterns  # takes 20 ms to import, and is needed only here
 
+    expression = request.validate_regex
     problem = re2_patterns.regex_error(expression)
     verdict = "valid." if problem is None else f"invalid: {problem}."
     data = {"action": "validate-regex", "regex": expression, "valid": problem is None, "trouble": problem}

@@ -4,23 +4,30 @@ from collections.abc import Mapping, Sequence
 
 from kcli.client.admin import Admin
 from kcli.client.model.groups import EMPTY
-from kcli.command_line import confirmation
+from kcli.command_line import confirmation, dry_runs
 from kcli.errors import BrokerError
 from kcli.groups import lookup, reset_scope
 from kcli.groups.commit_offsets import Resets
-from kcli.groups.options import GroupsRequest
+from kcli.groups.options import ResetRequest
 from kcli.groups.plan import resets as plan
 from kcli.groups.render import resets as render
 from kcli.groups.reset import GroupReset
 from kcli.groups.reset_scenario import Offsets, Partitions
 from kcli.presentation import Presentation
 from kcli.printing import print_message
+from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import EARLIEST
 
 
+def reset_offsets(admin: Admin, request: ResetRequest, presentation: Presentation) -> Report:
+    if not request.execute:
+        dry_runs.mark_as_dry_run()
+    return ConsumerGroupReset(admin, request, presentation).run()
+
+
 class ConsumerGroupReset(GroupReset):
-    def __init__(self, admin: Admin, request: GroupsRequest, presentation: Presentation) -> None:
+    def __init__(self, admin: Admin, request: ResetRequest, presentation: Presentation) -> None:
         super().__init__(admin, request, presentation)
         # The state of each group that has members.
         self._active: dict[str, str] = {}

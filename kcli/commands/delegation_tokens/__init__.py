@@ -11,18 +11,27 @@ import click
 from kcli.client.admin import Admin
 from kcli.command_line import options
 from kcli.command_line.options import GivenOptions
-from kcli.commands.delegation_tokens.tokens import TokensRequest, manage_tokens
+from kcli.commands.delegation_tokens import tokens
 from kcli.report import Report
 
 ACTIONS = {
-    "create": options.Action(
-        "Create a token.", {"max-life-time-period", "renewer-principal", "owner-principal", "dry-run", "yes"}
-    ),
-    "renew": options.Action("Renew a token.", {"hmac", "token-id", "renew-time-period", "dry-run", "yes"}),
+    "create": options.Action("Create a token.", "tokens.create", tokens.CreateRequest, schema="create", changes=True),
+    "renew": options.Action("Renew a token.", "tokens.renew", tokens.RenewRequest, schema="expiry", changes=True),
     "expire": options.Action(
-        "Expire a token, now or later.", {"hmac", "token-id", "expiry-time-period", "dry-run", "yes"}
+        "Expire a token, now or later.",
+        "tokens.expire",
+        tokens.ExpireRequest,
+        schema="expiry",
+        changes=True,
+        ignored=("renewer-principal",),
     ),
-    "describe": options.Action("Describe tokens.", {"owner-principal"}),
+    "describe": options.Action(
+        "Describe tokens.",
+        "tokens.describe",
+        tokens.DescribeRequest,
+        schema="describe",
+        ignored=("renewer-principal", "dry-run", "yes"),
+    ),
 }
 EXAMPLES = """
     kcli delegation-tokens --command-config ann.properties --create --max-life-time-period -1
@@ -47,11 +56,8 @@ def check_options(given_options: GivenOptions) -> None:
     ):
         if given_options.has(action):
             given_options.need(*required)
-    given_options.forbid("token-id", "hmac", "create", "describe")
-    given_options.forbid("create", "hmac", "renew-time-period", "expiry-time-period")
-    given_options.forbid("renew", "renewer-principal", "max-life-time-period", "expiry-time-period", "owner-principal")
-    given_options.forbid("expire", "max-life-time-period", "renew-time-period", "owner-principal")
-    given_options.forbid("describe", "renew-time-period", "max-life-time-period", "hmac", "expiry-time-period")
+    given_options.forbid("token-id", "hmac")
+    given_options.reject_foreign("renewer-principal", "max-life-time-period", "hmac", "renew-time-period")
 
 
 def _principals(name: str, text: str) -> Callable[[options.Body], options.Body]:
@@ -65,37 +71,40 @@ def _principals(name: str, text: str) -> Callable[[options.Body], options.Body]:
     actions=ACTIONS,
     check=check_options,
     examples=EXAMPLES,
-    kafka=options.KafkaTool(purpose="This tool helps to create, renew, expire, or describe delegation tokens."),
+    kafka=options.KafkaTool(
+        purpose="This tool helps to create, renew, expire, or describe delegation tokens.",
+        foreign_option=options.ACTION_AND_OPTION,
+    ),
 )
 @click.option(
     "--max-life-time-period",
     type=options.LONG,
     metavar="MS",
-    help="With --create: the maximum lifetime; -1: the brokers' limit.",
+    help="The maximum lifetime; -1: the brokers' limit.",
 )
-@_principals("--renewer-principal", "With --create: a principal that may renew the token")
+@_principals("--renewer-principal", "A principal that may renew the token")
 @_principals("--owner-principal", "The owner")
-@click.option("--hmac", metavar="TEXT", help="With --renew, --expire: the token's HMAC.")
+@click.option("--hmac", metavar="TEXT", help="The token's HMAC.")
 @click.option("--token-id", metavar="ID", help="Instead of --hmac: the id of a token that this user may describe.")
 @click.option(
     "--renew-time-period",
     type=options.LONG,
     metavar="MS",
-    help="With --renew: the time until expiry; -1: the brokers' default.",
+    help="The time until expiry; -1: the brokers' default.",
 )
 @click.option(
     "--expiry-time-period",
     type=options.LONG,
     metavar="MS",
-    help="With --expire: the time until expiry; -1: immediately.",
+    help="The time until expiry; -1: immediately.",
 )
 @options.dry_run
 @options.connection
 @options.output
-@options.gathered(request=TokensRequest)
-def command(admin: Admin, action: str, request: TokensRequest) -> Report:
+@options.dispatched
+def command(admin: Admin, action: options.ChosenAction) -> Report:
     """Create, renew, expire or describe delegation tokens, which are temporary credentials.
 
     Brokers issue them only to authenticated clients.
     """
-    return manage_tokens(admin, action, request)
+    return action(admin)

@@ -10,44 +10,60 @@ from kcli.client.admin import Admin
 from kcli.client.model.tokens import DelegationToken
 from kcli.commands.delegation_tokens import render
 from kcli.errors import Failure
+from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
 
 NOTHING_CHANGED = "Nothing was changed.\n"
 
 
-class TokensRequest(NamedTuple):
-    """The options of `kcli delegation-tokens`. The periods are in milliseconds."""
-
-    max_life_time_period: int | None
+class CreateRequest(NamedTuple):
+    max_life_time_period: int
     renewer_principal: tuple[str, ...]
     owner_principal: tuple[str, ...]
-    hmac: str | None
-    token_id: str | None
-    renew_time_period: int | None
-    expiry_time_period: int | None
     dry_run: bool
 
 
-def manage_tokens(admin: Admin, action: str, request: TokensRequest) -> Report:
+class RenewRequest(NamedTuple):
+    hmac: str | None
+    token_id: str | None
+    renew_time_period: int
+    dry_run: bool
+
+
+class ExpireRequest(NamedTuple):
+    hmac: str | None
+    token_id: str | None
+    expiry_time_period: int
+    dry_run: bool
+
+
+class DescribeRequest(NamedTuple):
+    owner_principal: tuple[str, ...]
+
+
+def describe(admin: Admin, request: DescribeRequest, presentation: Presentation) -> Report:
     owners = [parse_principal(text) for text in request.owner_principal if text]
-    if action == "create":
-        renewers = [parse_principal(text) for text in request.renewer_principal if text]
-        assert request.max_life_time_period is not None
-        return _create(admin, owners, renewers, request.max_life_time_period, dry_run=request.dry_run)
-    if action == "describe":
-        owner_text = f"owners: {render.names(owners)}" if owners else "current user."
-        print_message(f"Calling describe token operation for {owner_text}", on_stdout=True)
-        tokens = admin.describe_delegation_tokens(owners or None)
-        return Report(render.described(tokens, _format_time), {"tokens": list(map(render.data, tokens))})
-    period = request.renew_time_period if action == "renew" else request.expiry_time_period
-    assert period is not None
-    return _change_expiry(admin, action, request.hmac, request.token_id, period, dry_run=request.dry_run)
+    owner_text = f"owners: {render.names(owners)}" if owners else "current user."
+    print_message(f"Calling describe token operation for {owner_text}", on_stdout=True)
+    tokens = admin.describe_delegation_tokens(owners or None)
+    return Report(render.described(tokens, _format_time), {"tokens": list(map(render.data, tokens))})
 
 
-def _create(admin: Admin, owners: list[str], renewers: list[str], lifetime_ms: int, *, dry_run: bool) -> Report:
+def renew(admin: Admin, request: RenewRequest, presentation: Presentation) -> Report:
+    return _change_expiry(admin, "renew", request, request.renew_time_period)
+
+
+def expire(admin: Admin, request: ExpireRequest, presentation: Presentation) -> Report:
+    return _change_expiry(admin, "expire", request, request.expiry_time_period)
+
+
+def create(admin: Admin, request: CreateRequest, presentation: Presentation) -> Report:
+    owners = [parse_principal(text) for text in request.owner_principal if text]
+    renewers = [parse_principal(text) for text in request.renewer_principal if text]
+    lifetime_ms = request.max_life_time_period
     parameters = f"renewers :{render.names(renewers)} , max-life-time-period :{lifetime_ms}"
-    if dry_run:
+    if request.dry_run:
         return Report(
             f"This would create a token with {parameters}\n{NOTHING_CHANGED}", {"changed": False, "token": None}
         )
@@ -56,11 +72,11 @@ def _create(admin: Admin, owners: list[str], renewers: list[str], lifetime_ms: i
     return Report(render.created(token, _format_time), {"changed": True, "token": render.data(token)})
 
 
-def _change_expiry(
-    admin: Admin, action: str, hmac: str | None, token_id: str | None, period_ms: int, *, dry_run: bool
-) -> Report:
-    """Renew or expire the token with this HMAC, or else with this id."""
-    if dry_run:
+def _change_expiry(admin: Admin, action: str, request: RenewRequest | ExpireRequest, period_ms: int) -> Report:
+    """Renew or expire the token with the request's HMAC, or else with its id."""
+    hmac = request.hmac
+    token_id = request.token_id
+    if request.dry_run:
         token = _find_token(admin, hmac, token_id)
         expiry = _format_time(token.expires_ms)
         text = f"This would {action} the token {token.id} of {token.owner}, which expires at {expiry}.\n"

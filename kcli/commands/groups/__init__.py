@@ -9,9 +9,8 @@ from kcli.client.admin import Admin
 from kcli.command_line import options
 from kcli.command_line.lazy_subcommands import LazySubcommands
 from kcli.command_line.options import GivenOptions
-from kcli.commands.groups.listing import list_groups
+from kcli.commands.groups.listing import ListRequest
 from kcli.errors import UsageError
-from kcli.presentation import Presentation
 from kcli.report import Report
 
 EXAMPLES = """
@@ -44,7 +43,7 @@ def check_options(given_options: GivenOptions) -> None:
     check=check_options,
     examples=EXAMPLES,
     spellings=SPELLINGS,
-    actions={"list": options.Action("List the groups.")},
+    actions={"list": options.Action("List the groups.", "listing.list_groups", ListRequest, schema="list")},
     kafka=options.KafkaTool(
         purpose="This tool helps to list groups of all types.",
         envelope="Error while executing groups command : ",
@@ -63,19 +62,7 @@ def check_options(given_options: GivenOptions) -> None:
 @click.option("--streams", is_flag=True, help="Only streams groups.")
 @options.connection
 @options.output
-@options.presented
-def command(
-    presentation: Presentation,
-    admin: Admin,
-    action: str,
-    group_type: str | None,
-    state: str | None,
-    protocol: str | None,
-    consumer: bool,
-    share: bool,
-    streams: bool,
-) -> Report:
+@options.dispatched
+def command(admin: Admin, action: options.ChosenAction) -> Report:
     """List, describe, reset, delete groups of any type."""
-    return list_groups(
-        presentation, admin, group_type, state, protocol=protocol, consumer=consumer, share=share, streams=streams
-    )
+    return action(admin)

@@ -39,4 +39,4 @@ def delete(admin: Admin, presentation: Presentation, group: tuple[str, ...], dry
     # Kafka has no such subcommand, so every line is a short form.
     presentation = presentation._replace(is_short_form=True)
     with tools.tool_for(admin, group, presentation) as tool:
-        return tool.removal(admin, shared.GroupsRequest(group, dry_run=dry_run)).run(presentation)
+        return tool.removal(admin, shared.DeleteRequest(group, dry_run=dry_run)).run(presentation)

@@ -1,5 +1,7 @@
 """kcli groups list: the groups of every type."""
 
+from typing import NamedTuple
+
 from kcli.client.admin import Admin
 from kcli.client.model.groups import FailedItem
 from kcli.command_line import unknown
@@ -11,17 +13,17 @@ from kcli.presentation import Presentation
 from kcli.report import Report
 
 
-def list_groups(
-    presentation: Presentation,
-    admin: Admin,
-    group_type: str | None,
-    state: str | None,
-    *,
-    protocol: str | None,
-    consumer: bool,
-    share: bool,
-    streams: bool,
-) -> Report:
+class ListRequest(NamedTuple):
+    group_type: str | None
+    state: str | None
+    protocol: str | None
+    consumer: bool
+    share: bool
+    streams: bool
+
+
+def list_groups(admin: Admin, request: ListRequest, presentation: Presentation) -> Report:
+    group_type, state, protocol, consumer, share, streams = request
     if group_type is not None and group_type.capitalize() not in plan.TYPES:
         raise ConfigurationError(
             "--group-type must be a valid group type.", f"Choose from {', '.join(map(str.lower, plan.TYPES))}."
@@ -38,7 +40,7 @@ def list_groups(
     groups = tuple(group for group in groups if requested_states is None or group.state in requested_states)
     # Kafka's table has no states.
     if presentation.is_terminal_view or state is not None:
-        text = overview.listing(groups, is_filtered=any((group_type, state, protocol, consumer, share, streams)))
+        text = overview.listing(groups, is_filtered=any(request))
     else:
         text = render.listing(groups)
     return Report(text, render.listing_data(groups, failed), unknown.error_lines(failed))

@@ -80,7 +80,7 @@ def reset(
     # Kafka has no such subcommand, so every line is a short form.
     presentation = presentation._replace(is_short_form=True)
     scenario = ScenarioOptions(to_offset=to_offset, shift_by=shift_by) if to is None else _scenario(to)
-    request = shared.GroupsRequest(
+    request = shared.ResetRequest(
         (group,),
         topic=topic,
         all_topics=not topic,

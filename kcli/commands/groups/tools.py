@@ -52,12 +52,18 @@ def _common_type(admin: Admin, groups: Sequence[str]) -> str | None:
 def _import_tool(group_type: str | None) -> GroupTool:
     if group_type == SHARE_TYPE:
         from kcli.commands import share_groups as share
+        from kcli.commands.share_groups.delete import ShareGroupRemoval
+        from kcli.commands.share_groups.reset import ShareGroupReset
 
-        return GroupTool(share.command.kafka, share.reset.ShareGroupReset, share.delete.ShareGroupRemoval)
+        return GroupTool(share.command.kafka, ShareGroupReset, ShareGroupRemoval)
     if group_type == STREAMS_TYPE:
         from kcli.commands import streams_groups as streams
+        from kcli.commands.streams_groups.delete import StreamsGroupRemoval
+        from kcli.commands.streams_groups.reset import StreamsGroupReset
 
-        return GroupTool(streams.command.kafka, streams.reset.StreamsGroupReset, streams.delete.StreamsGroupRemoval)
+        return GroupTool(streams.command.kafka, StreamsGroupReset, StreamsGroupRemoval)
     from kcli.commands import consumer_groups as consumer
+    from kcli.commands.consumer_groups.delete import ConsumerGroupRemoval
+    from kcli.commands.consumer_groups.reset import ConsumerGroupReset
 
-    return GroupTool(consumer.command.kafka, consumer.reset.ConsumerGroupReset, consumer.delete.ConsumerGroupRemoval)
+    return GroupTool(consumer.command.kafka, ConsumerGroupReset, ConsumerGroupRemoval)

@@ -8,8 +8,7 @@ import click
 from kcli.client.admin import Admin
 from kcli.command_line import options
 from kcli.command_line.options import GivenOptions
-from kcli.commands.log_dirs.disk_usage import report_disk_usage
-from kcli.presentation import Presentation
+from kcli.commands.log_dirs.disk_usage import UsageRequest
 from kcli.report import Report
 
 EXAMPLES = """
@@ -18,6 +17,14 @@ EXAMPLES = """
     kcli log-dirs --describe --broker-list 0,1 --topic-list orders,pays
     kcli log-dirs --output json
 """
+ACTIONS = {
+    "describe": options.Action(
+        "Describe every replica on one line of JSON, like Kafka's tool.",
+        "disk_usage.report_disk_usage",
+        UsageRequest,
+        schema="describe",
+    )
+}
 CLIENT_ID = {"client.id": "log-dirs-tool"}
 
 
@@ -31,7 +38,7 @@ def check_options(given: GivenOptions) -> None:
     cls=options.Tool,
     check=check_options,
     examples=EXAMPLES,
-    actions={"describe": options.Action("Describe every replica on one line of JSON, like Kafka's tool.")},
+    actions=ACTIONS,
     kafka=options.KafkaTool(checks_action=True),
 )
 @click.option(
@@ -43,12 +50,10 @@ def check_options(given: GivenOptions) -> None:
 @click.option("--broker-list", metavar="ID,...", help="With --describe: only these brokers. Default: all.")
 @options.connection(defaults=CLIENT_ID)
 @options.output
-@options.presented
-def command(
-    admin: Admin, presentation: Presentation, action: str | None, topic_list: str | None, broker_list: str | None
-) -> Report:
+@options.dispatched
+def command(admin: Admin, action: options.ChosenAction) -> Report:
     """Show the disk usage of the brokers' log directories.
 
     Without --describe, prints tables of topics and log directories, sorted by size. So does 'describe' on a terminal.
     """
-    return report_disk_usage(admin, presentation, action, topic_list, broker_list=broker_list)
+    return action(admin)

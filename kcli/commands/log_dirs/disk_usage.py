@@ -1,6 +1,7 @@
 """kcli log-dirs: query the log directories of the brokers."""
 
 from collections.abc import Collection, Mapping
+from typing import NamedTuple
 
 from kcli.client.admin import Admin
 from kcli.client.model.moves import LogDirectory
@@ -12,9 +13,16 @@ from kcli.printing import print_message
 from kcli.report import Report
 
 
-def report_disk_usage(
-    admin: Admin, presentation: Presentation, action: str | None, topic_list: str | None, *, broker_list: str | None
-) -> Report:
+class UsageRequest(NamedTuple):
+    """`action` is None for a line without --describe, which prints tables."""
+
+    action: str | None
+    topic_list: str | None
+    broker_list: str | None
+
+
+def report_disk_usage(admin: Admin, request: UsageRequest, presentation: Presentation) -> Report:
+    action, topic_list, broker_list = request
     describe = action is not None and not presentation.is_terminal_view
     registered = admin.describe_cluster(fenced=not describe and not broker_list).brokers
     brokers = plan.brokers(broker_list or "", [broker.id for broker in registered if not broker.fenced])

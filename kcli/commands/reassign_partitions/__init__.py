@@ -5,7 +5,7 @@ In addition to Kafka's tool: --generate needs no files; --verify can wait, and r
 """
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 
 import click
 
@@ -14,9 +14,14 @@ from kcli.command_line import options
 from kcli.command_line.declaration import Spellings
 from kcli.command_line.lazy_subcommands import LazySubcommands
 from kcli.command_line.options import GivenOptions
-from kcli.commands.reassign_partitions.request import ReassignRequest
+from kcli.commands.reassign_partitions.request import (
+    CancelRequest,
+    ExecuteRequest,
+    GenerateRequest,
+    ListRequest,
+    VerifyRequest,
+)
 from kcli.errors import UsageError
-from kcli.presentation import Presentation
 from kcli.reassignments.runs.log_dir_moves import LOG_DIRS_TIMEOUT_MS
 from kcli.reassignments.runs.output import with_kafka_errors
 from kcli.report import Report
@@ -40,7 +45,6 @@ MISSING_PLAN = {
 WAITING_ADVICE = "Wait with kcli reassign verify PLAN --wait, or do both with kcli reassign apply PLAN."
 BROKERS = "bootstrap-server"
 CONTROLLERS = "bootstrap-controller"
-CHANGE = {"dry-run", "yes"}
 
 
 def _explain_duration(words: Sequence[str]) -> str | None:
@@ -51,41 +55,44 @@ def _explain_duration(words: Sequence[str]) -> str | None:
 ACTIONS = {
     "generate": options.Action(
         "Propose a reassignment plan without executing it.",
-        {
-            "topic",
-            "topics-to-move-json-file",
-            "partition",
-            "replicas",
-            "broker-list",
-            "disable-rack-aware",
-            "seed",
-            "plan-file",
-        },
-        options.Positional("--topic", path_option="--topics-to-move-json-file"),
+        "generate.generate",
+        GenerateRequest,
+        schema="generate",
+        positional=options.Positional("--topic", path_option="--topics-to-move-json-file"),
     ),
     "execute": options.Action(
         "Start the reassignments in a plan.",
-        {
-            "reassignment-json-file",
-            "additional",
-            "throttle",
-            "replica-alter-log-dirs-throttle",
-            "timeout",
-            "disallow-replication-factor-change",
-            "force",
-            *CHANGE,
-        },
+        "execute.execute",
+        ExecuteRequest,
+        schema="execute",
+        changes=True,
+        option_help={"timeout": f"How long to wait for log directory moves to start. Default: {LOG_DIRS_TIMEOUT_MS}."},
     ),
     "verify": options.Action(
         "Show the status of a plan, and clear the throttles once it is complete.",
-        {"reassignment-json-file", "preserve-throttles", "strict", "wait", "watch", "timeout", *CHANGE},
-        options.Positional("--reassignment-json-file", name="PLAN", explain_surplus=_explain_duration),
+        "verify.verify",
+        VerifyRequest,
+        schema="verify",
+        changes=True,
+        option_help={"timeout": "The limit of --wait. Default: none."},
+        positional=options.Positional("--reassignment-json-file", name="PLAN", explain_surplus=_explain_duration),
     ),
     "cancel": options.Action(
         "Cancel a plan's reassignments that are still in progress.",
-        {CONTROLLERS, "reassignment-json-file", "preserve-throttles", "timeout", *CHANGE},
+        "cancel.cancel",
+        CancelRequest,
+        schema="cancel",
+        changes=True,
+        options=(CONTROLLERS,),
+        option_help={"timeout": f"How long to retry canceling log directory moves. Default: {LOG_DIRS_TIMEOUT_MS}."},
     ),
-    "list": options.Action("List the reassignments in progress.", {CONTROLLERS, "watch"}),
+    "list": options.Action(
+        "List the reassignments in progress.",
+        "listing.list_reassignments",
+        ListRequest,
+        schema="list",
+        options=(CONTROLLERS,),
+    ),
 }
 # The subcommands that kcli adds to Kafka's tool. Their modules are imported on demand, to save startup time.
 SUBCOMMAND_MODULES = {
@@ -150,10 +157,9 @@ def check_options(given: GivenOptions) -> None:
                 "--plan-file is only for 'generate'", f"Write the plan after the action: kcli reassign {action} PLAN"
             )
         given.need("reassignment-json-file", advice=MISSING_PLAN[action])
-    for name in given.names():
-        if not command.takes_option(action, name):
-            advice = WAITING_ADVICE if action == "execute" and name in ("wait", "watch") else None
-            raise UsageError(f'Option "[{name}]" can\'t be used with action "[{action}]"', advice)
+    if action == "execute" and (name := next(iter(given.foreign), None)) in ("wait", "watch"):
+        raise UsageError(given.foreign[name], WAITING_ADVICE)
+    given.reject_foreign()
     given.forbid("topic", "topics-to-move-json-file")
     given.forbid("replicas", "broker-list")
     if (given.has("partition") or given.has("replicas")) and not given.has("topics-to-move-json-file"):
@@ -175,6 +181,7 @@ def check_options(given: GivenOptions) -> None:
     kafka=options.KafkaTool(
         purpose="This tool helps to move topic partitions between replicas.",
         action_list="--generate, --execute, --verify, --cancel, --list",
+        foreign_option='Option "[{option}]" can\'t be used with action "[{action}]"',
     ),
 )
 @click.option(
@@ -185,19 +192,19 @@ def check_options(given: GivenOptions) -> None:
     multiple=True,
     metavar="TOPIC,...",
     shell_complete=options.topic_names,
-    help="With generate: the topics to move. Default: all non-internal topics.",
+    help="The topics to move. Default: all non-internal topics.",
 )
 @click.option(
     "--topics-to-move-json-file",
     metavar="FILE",
     help='With generate: the topics to move, as {"version": 1, "topics": [{"topic": "orders"}]}',
 )
-@click.option("--partition", multiple=True, metavar="N,...", help="With generate: only these partitions of each topic.")
-@click.option("--replicas", metavar="2,1,0", help="With generate: exactly these replicas, the preferred leader first.")
-@click.option("--broker-list", metavar="0,1,2", help="The target brokers for generate. Default: all live brokers.")
-@click.option("--disable-rack-aware", is_flag=True, help="With generate: ignore racks.")
-@click.option("--seed", type=options.LONG, metavar="N", help="With generate: the random seed, for a reproducible plan.")
-@click.option("--plan-file", metavar="FILE", help="With generate: also save the proposal, with the cluster id.")
+@click.option("--partition", multiple=True, metavar="N,...", help="Only these partitions of each topic.")
+@click.option("--replicas", metavar="2,1,0", help="Exactly these replicas, the preferred leader first.")
+@click.option("--broker-list", metavar="0,1,2", help="The target brokers. Default: all live brokers.")
+@click.option("--disable-rack-aware", is_flag=True, help="Ignore racks.")
+@click.option("--seed", type=options.LONG, metavar="N", help="The random seed, for a reproducible plan.")
+@click.option("--plan-file", metavar="FILE", help="Also save the proposal, with the cluster id.")
 @click.option(
     "--additional",
     is_flag=True,
@@ -209,16 +216,16 @@ def check_options(given: GivenOptions) -> None:
     metavar="BYTES/S",
     help="Throttle for moves between the log directories of a broker.",
 )
-@click.option("--preserve-throttles", is_flag=True, help="With verify or cancel: do not clear the throttles.")
+@click.option("--preserve-throttles", is_flag=True, help="Do not clear the throttles.")
 @click.option(
     "--disallow-replication-factor-change",
     is_flag=True,
     help="Reject reassignments that change the replication factor.",
 )
 @click.option("--force", is_flag=True, help="Proceed even if the plan is outdated or for another cluster.")
-@click.option("--strict", is_flag=True, help="With verify: exit with 0 if complete, 1 if failed, 2 if in progress.")
-@click.option("--wait", is_flag=True, help="With verify: wait for the end of the plan. Implies --strict.")
-@click.option("--watch", is_flag=True, help="With list or verify: show the progress until the reassignments end.")
+@click.option("--strict", is_flag=True, help="Exit with 0 if complete, 1 if failed, 2 if in progress.")
+@click.option("--wait", is_flag=True, help="Wait for the end of the plan. Implies --strict.")
+@click.option("--watch", is_flag=True, help="Show the progress until the reassignments end.")
 @click.option(
     "--timeout",
     metavar="MS",
@@ -232,30 +239,12 @@ def check_options(given: GivenOptions) -> None:
 @options.connection(controllers=True)
 @options.output
 @with_kafka_errors
-@options.presented
-@options.gathered(request=ReassignRequest)
-def command(admin: Admin, action: str, request: ReassignRequest, presentation: Presentation) -> Report:
+@options.dispatched
+def command(admin: Admin, action: options.ChosenAction) -> Report:
     """Reassign partition replicas: generate a plan, execute it, and verify it.
 
     `execute` starts a whole plan and exits; `apply` runs it in batches, and waits.
 
     `cancel` ends the reassignments of one plan; `stop` ends all, whoever started them.
     """
-    return _body_of(action)(admin, request, presentation)
-
-
-def _body_of(action: str) -> Callable[[Admin, ReassignRequest, Presentation], Report]:
-    """Import only this action's module: most actions start without the planner."""
-    match action:
-        case "generate":
-            from kcli.commands.reassign_partitions.generate import generate as body
-        case "execute":
-            from kcli.commands.reassign_partitions.execute import execute as body
-        case "verify":
-            from kcli.commands.reassign_partitions.verify import verify as body
-        case "cancel":
-            from kcli.commands.reassign_partitions.cancel import cancel as body
-        case _:
-            assert action == "list"
-            from kcli.commands.reassign_partitions.listing import list_reassignments as body
-    return body
+    return action(admin)

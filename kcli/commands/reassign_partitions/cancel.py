@@ -11,7 +11,7 @@ from kcli.command_line import dry_runs
 from kcli.commands.reassign_partitions import plan_throttles
 from kcli.commands.reassign_partitions.plan_files import read_plan
 from kcli.commands.reassign_partitions.plan_throttles import Clearing
-from kcli.commands.reassign_partitions.request import ReassignRequest
+from kcli.commands.reassign_partitions.request import CancelRequest, parse_timeout_ms
 from kcli.errors import BrokerError, Failure
 from kcli.presentation import Presentation
 from kcli.reassignments import queries, render
@@ -36,9 +36,9 @@ class Outcome(NamedTuple):
     failure: Failure | None = None
 
 
-def cancel(admin: Admin, request: ReassignRequest, presentation: Presentation) -> Report:
+def cancel(admin: Admin, request: CancelRequest, presentation: Presentation) -> Report:
     plan = read_plan(request.reassignment_json_file)
-    timeout_ms = request.parse_timeout_ms()
+    timeout_ms = parse_timeout_ms(request.timeout)
     if request.dry_run:
         changes = render.planned_cancellations(_read_moves(admin, plan), _read_log_dir_moves(admin, plan))
         return dry_runs.report(changes if request.preserve_throttles else [*changes, "clear the throttles of the plan"])
@@ -60,7 +60,7 @@ def _read_log_dir_moves(admin: Admin, plan: ReassignmentPlan) -> dict[ReplicaKey
 
 
 def _cancel(
-    admin: Admin, plan: ReassignmentPlan, moves: Sequence[Reassignment], request: ReassignRequest, timeout_ms: float
+    admin: Admin, plan: ReassignmentPlan, moves: Sequence[Reassignment], request: CancelRequest, timeout_ms: float
 ) -> Outcome:
     """Take the steps of Kafka's tool until one fails. The reassignments come first, so that no broker delays them."""
     outcome = _cancel_reassignments(admin, moves)
@@ -100,7 +100,7 @@ def _clear_throttles(
     return plan_throttles.clear(admin, planned)
 
 
-def _report(outcome: Outcome, request: ReassignRequest, presentation: Presentation) -> Report:
+def _report(outcome: Outcome, request: CancelRequest, presentation: Presentation) -> Report:
     text = wrapped_text(_summary(outcome)) if presentation.is_terminal_view else _kafka_text(outcome, request)
     data = {
         "action": "cancel",
@@ -115,7 +115,7 @@ def _report(outcome: Outcome, request: ReassignRequest, presentation: Presentati
     )
 
 
-def _kafka_text(outcome: Outcome, request: ReassignRequest) -> str:
+def _kafka_text(outcome: Outcome, request: CancelRequest) -> str:
     if outcome.rejected:
         return f"{render.not_cancelled(outcome.rejected)}\n"
     text = render.cancelled(outcome.cancelled)

@@ -15,7 +15,7 @@ from kcli.command_line import confirmation, dry_runs, prompts
 from kcli.command_line.suggestions import suggest_command
 from kcli.commands.reassign_partitions import preflight
 from kcli.commands.reassign_partitions.plan_files import read_plan
-from kcli.commands.reassign_partitions.request import ReassignRequest
+from kcli.commands.reassign_partitions.request import ExecuteRequest, parse_timeout_ms
 from kcli.errors import BrokerError, Failure, few_of
 from kcli.presentation import Presentation
 from kcli.printing import print_result
@@ -61,9 +61,9 @@ class Outcome(NamedTuple):
         return self.is_sent and bool(self.started or not all(map(is_rejection, errors)))
 
 
-def execute(admin: Admin, request: ReassignRequest, presentation: Presentation) -> Report:
+def execute(admin: Admin, request: ExecuteRequest, presentation: Presentation) -> Report:
     plan = read_plan(request.reassignment_json_file)
-    timeout_ms = request.parse_timeout_ms()
+    timeout_ms = parse_timeout_ms(request.timeout)
     limits = preflight.parse_limits(request)
     execution = _prepare(admin, plan, limits, request, presentation)
     preview = preflight.read_preview(admin, plan.targets, execution.cluster, execution.observed, execution.limits)
@@ -81,7 +81,7 @@ def execute(admin: Admin, request: ReassignRequest, presentation: Presentation) 
 
 
 def _prepare(
-    admin: Admin, plan: ReassignmentPlan, limits: PlanLimits, request: ReassignRequest, presentation: Presentation
+    admin: Admin, plan: ReassignmentPlan, limits: PlanLimits, request: ExecuteRequest, presentation: Presentation
 ) -> Execution:
     """Read the cluster, and check the plan against it in the order of Kafka's tool. Raises Failure."""
     if plan.targets or not plan.cluster_id:  # kcli writes an empty plan if nothing has to move
@@ -120,7 +120,7 @@ def _warn_of_other_moves(admin: Admin, execution: Execution) -> None:
         throttles.warn_of_write_rates(admin, throttle_configs.replication_routes(moves, (), {}), execution.limits.rate)
 
 
-def _confirm(preview: PlanPreview, request: ReassignRequest) -> bool:
+def _confirm(preview: PlanPreview, request: ExecuteRequest) -> bool:
     """Prompt for a typed plan with risks, and for a protected cluster. Return whether there was a prompt."""
     if preview.needs_confirmation and request.confirms_warnings and prompts.is_typed():
         confirmation.confirm_plan((), "Execute this plan?", yes=request.yes)
@@ -134,7 +134,7 @@ def _unchanged(confirmed: Execution, fresh: Execution) -> Execution:
     return fresh
 
 
-def _start(admin: Admin, execution: Execution, request: ReassignRequest, timeout_ms: float) -> Outcome:
+def _start(admin: Admin, execution: Execution, request: ExecuteRequest, timeout_ms: float) -> Outcome:
     """Journal the plan and send it. If nothing of a first attempt has started, withdraw its throttles and entry."""
     plan = execution.plan
     observed = execution.observed
@@ -151,7 +151,7 @@ def _start(admin: Admin, execution: Execution, request: ReassignRequest, timeout
     return outcome if earlier or outcome.may_have_started else _withdraw(admin, plan, claims, outcome)
 
 
-def _send(admin: Admin, execution: Execution, request: ReassignRequest, timeout_ms: float) -> Outcome:
+def _send(admin: Admin, execution: Execution, request: ExecuteRequest, timeout_ms: float) -> Outcome:
     outcome = Outcome()
     try:
         throttles.set_throttles(admin, execution.throttles, execution.observed.controller.alive)
@@ -193,7 +193,7 @@ def _dry_run_report(execution: Execution, presentation: Presentation) -> Report:
 
 
 def _report(
-    execution: Execution, preview: PlanPreview, outcome: Outcome, request: ReassignRequest, presentation: Presentation
+    execution: Execution, preview: PlanPreview, outcome: Outcome, request: ExecuteRequest, presentation: Presentation
 ) -> Report:
     if presentation.is_terminal_view:
         text = wrapped_text(_summary(execution, preview, outcome, request.reassignment_json_file))

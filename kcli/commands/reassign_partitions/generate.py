@@ -13,7 +13,7 @@ from kcli.command_line.suggestions import suggest_command
 from kcli.commands.reassign_partitions import preflight
 from kcli.commands.reassign_partitions.placement import assignment
 from kcli.commands.reassign_partitions.plan_files import read_document, write_plan
-from kcli.commands.reassign_partitions.request import ReassignRequest
+from kcli.commands.reassign_partitions.request import GenerateRequest
 from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.reassignments import queries, render
@@ -44,7 +44,7 @@ class Selection(NamedTuple):
     seed: int
 
 
-def generate(admin: Admin, request: ReassignRequest, presentation: Presentation) -> Report:
+def generate(admin: Admin, request: GenerateRequest, presentation: Presentation) -> Report:
     selection = _parse_selection(request)
     topics = _read_topics(admin, selection)
     cluster = admin.describe_cluster()
@@ -69,7 +69,7 @@ def generate(admin: Admin, request: ReassignRequest, presentation: Presentation)
     return Report(render.generated(current, targets), data)
 
 
-def _parse_selection(request: ReassignRequest) -> Selection:
+def _parse_selection(request: GenerateRequest) -> Selection:
     path = request.topics_to_move_json_file
     document = None if path is None else read_document(path, "topics-to-move", NOT_JSON)
     broker_list = request.broker_list if request.replicas is None else request.replicas
@@ -99,7 +99,7 @@ def _observe(admin: Admin, cluster: Cluster, topics: Collection[Topic], selectio
 
 
 def _propose(
-    request: ReassignRequest, selection: Selection, topics: Collection[Topic], cluster: Cluster, observed: Observation
+    request: GenerateRequest, selection: Selection, topics: Collection[Topic], cluster: Cluster, observed: Observation
 ) -> tuple[TargetReplicas, ...]:
     alive = observed.controller.alive
     if request.replicas is not None:
@@ -116,7 +116,7 @@ def _propose(
 
 
 def _next_steps(
-    request: ReassignRequest, selection: Selection, preview: PlanPreview, alive: Collection[int]
+    request: GenerateRequest, selection: Selection, preview: PlanPreview, alive: Collection[int]
 ) -> list[str]:
     if request.plan_file is None:
         seed = f"--seed {selection.seed} " if request.seed is None and request.replicas is None else ""

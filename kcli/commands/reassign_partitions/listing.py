@@ -7,7 +7,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import Reassignment
 from kcli.command_line.suggestions import suggest_command
 from kcli.commands.reassign_partitions.progress import POLL_S, MovesProgress
-from kcli.commands.reassign_partitions.request import ReassignRequest
+from kcli.commands.reassign_partitions.request import ListRequest
 from kcli.presentation import Presentation
 from kcli.printing import print_message, print_stream
 from kcli.reassignments import render
@@ -19,7 +19,7 @@ from kcli.text.tables import table_text
 from kcli.topics.plan.internal_topics import internal_last
 
 
-def list_reassignments(admin: Admin, request: ReassignRequest, presentation: Presentation) -> Report:
+def list_reassignments(admin: Admin, request: ListRequest, presentation: Presentation) -> Report:
     moves = admin.list_partition_reassignments()
     _show(moves, presentation)
     if moves and (request.watch or presentation.is_terminal) and not request.controllers:
@@ -36,7 +36,7 @@ def list_reassignments(admin: Admin, request: ReassignRequest, presentation: Pre
     return Report("", {"action": "list", "reassignments": [*map(render.reassignment_data, moves)]})
 
 
-def _watch(admin: Admin, moves: Sequence[Reassignment], request: ReassignRequest, presentation: Presentation) -> None:
+def _watch(admin: Admin, moves: Sequence[Reassignment], request: ListRequest, presentation: Presentation) -> None:
     """Show the progress until no reassignment is left. Kafka's text is repeated whenever the list changes."""
     progress = MovesProgress(admin)
     with ProgressBar(is_requested=True) as bar:

@@ -7,7 +7,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import Cluster, Reassignment, Topic
 from kcli.client.model.moves import TargetReplicas
 from kcli.command_line.protection import current_connection
-from kcli.commands.reassign_partitions.request import ReassignRequest
+from kcli.commands.reassign_partitions.request import ExecuteRequest, GenerateRequest
 from kcli.presentation import Presentation
 from kcli.printing import print_message, print_result
 from kcli.reassignments import queries
@@ -24,7 +24,7 @@ from kcli.reassignments.throttles.throttle_claims import claims_of_listed_moves,
 from kcli.text.tables import wrapped_text
 
 
-def parse_limits(request: ReassignRequest) -> PlanLimits:
+def parse_limits(request: ExecuteRequest) -> PlanLimits:
     """Return the throttles on the command line. Raises Failure."""
     return PlanLimits(
         rate=_parse_rate("throttle", request.throttle),
@@ -39,7 +39,9 @@ def _parse_rate(option: str, text: str | None) -> int | None:
     return None if rate < 0 else rate
 
 
-def with_default_throttle(limits: PlanLimits, request: ReassignRequest, observed: Observation) -> PlanLimits:
+def with_default_throttle(
+    limits: PlanLimits, request: GenerateRequest | ExecuteRequest, observed: Observation
+) -> PlanLimits:
     """Give a short form the throttle of its context. That never replaces the rate of reassignments in progress."""
     default = _default_throttle(request)
     if not (request.uses_context_throttle and isinstance(default, int)):
@@ -48,7 +50,7 @@ def with_default_throttle(limits: PlanLimits, request: ReassignRequest, observed
     return limits._replace(rate=default if rate_in_use is None else rate_in_use)
 
 
-def _default_throttle(request: ReassignRequest) -> int | str | None:
+def _default_throttle(request: GenerateRequest | ExecuteRequest) -> int | str | None:
     return policy.default_throttle(current_connection()) if request.throttle is None else None
 
 
@@ -86,7 +88,7 @@ def read_preview(
 def show_preview(
     title: str,
     preview: PlanPreview,
-    request: ReassignRequest,
+    request: GenerateRequest | ExecuteRequest,
     presentation: Presentation,
     listing_advice: str = render_runs.LISTING_ADVICE,
 ) -> None:

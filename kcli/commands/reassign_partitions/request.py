@@ -1,4 +1,8 @@
-"""The command line of `generate`, `execute`, `verify`, `cancel` and `list`."""
+"""The options of `generate`, `execute`, `verify`, `cancel` and `list`.
+
+Numbers are strings where Kafka's tool parses them only after connecting. `controllers` says whether the command is
+connected to controllers.
+"""
 
 from typing import NamedTuple
 
@@ -7,13 +11,7 @@ from kcli.errors import Failure
 from kcli.reassignments.runs.log_dir_moves import LOG_DIRS_TIMEOUT_MS
 
 
-class ReassignRequest(NamedTuple):
-    """The options. Numbers are strings where Kafka's tool parses them only after connecting.
-
-    controllers  whether the command is connected to controllers
-    """
-
-    reassignment_json_file: str
+class GenerateRequest(NamedTuple):
     topic: tuple[str, ...]
     topics_to_move_json_file: str | None
     partition: tuple[str, ...]
@@ -22,15 +20,27 @@ class ReassignRequest(NamedTuple):
     disable_rack_aware: bool
     seed: int | None
     plan_file: str | None
+    uses_context_throttle: bool
+    respects_cordons: bool
+    keeps_replica_counts: bool
+
+    # A proposal is previewed like an `execute` without these options.
+    @property
+    def throttle(self) -> None:
+        return None
+
+    @property
+    def dry_run(self) -> bool:
+        return False
+
+
+class ExecuteRequest(NamedTuple):
+    reassignment_json_file: str
     additional: bool
     throttle: str | None
     replica_alter_log_dirs_throttle: str | None
-    preserve_throttles: bool
     disallow_replication_factor_change: bool
     force: bool
-    strict: bool
-    wait: bool
-    watch: bool
     timeout: str | None
     dry_run: bool
     yes: bool
@@ -38,15 +48,38 @@ class ReassignRequest(NamedTuple):
     is_repeatable: bool
     confirms_warnings: bool
     respects_cordons: bool
-    keeps_replica_counts: bool
-    controllers: bool = False
+
+
+class VerifyRequest(NamedTuple):
+    reassignment_json_file: str
+    preserve_throttles: bool
+    strict: bool
+    wait: bool
+    watch: bool
+    timeout: str | None
+    dry_run: bool
+    yes: bool
 
     @property
     def waits(self) -> bool:
         return self.wait or self.watch
 
-    def parse_timeout_ms(self, default: float = LOG_DIRS_TIMEOUT_MS) -> float:
-        try:
-            return default if self.timeout is None else options.LONG(self.timeout)
-        except ValueError as error:
-            raise Failure(f"Cannot parse argument '{self.timeout}' of option timeout", "Specify an integer.") from error
+
+class CancelRequest(NamedTuple):
+    reassignment_json_file: str
+    preserve_throttles: bool
+    timeout: str | None
+    dry_run: bool
+    controllers: bool
+
+
+class ListRequest(NamedTuple):
+    watch: bool
+    controllers: bool
+
+
+def parse_timeout_ms(timeout: str | None, default: float = LOG_DIRS_TIMEOUT_MS) -> float:
+    try:
+        return default if timeout is None else options.LONG(timeout)
+    except ValueError as error:
+        raise Failure(f"Cannot parse argument '{timeout}' of option timeout", "Specify an integer.") from error

@@ -14,7 +14,7 @@ from kcli.commands.reassign_partitions import plan_throttles
 from kcli.commands.reassign_partitions.plan_files import read_plan
 from kcli.commands.reassign_partitions.plan_throttles import Clearing, PlanThrottles
 from kcli.commands.reassign_partitions.progress import POLL_S, MovesProgress
-from kcli.commands.reassign_partitions.request import ReassignRequest
+from kcli.commands.reassign_partitions.request import VerifyRequest, parse_timeout_ms
 from kcli.errors import FAILED, SUCCESS, few_of
 from kcli.polling import Polling
 from kcli.presentation import Presentation
@@ -68,9 +68,11 @@ class PlanStatus(NamedTuple):
         return bool(self.moves) or not all(status.settled for status in self.replicas)
 
 
-def verify(admin: Admin, request: ReassignRequest, presentation: Presentation) -> Report:
+def verify(admin: Admin, request: VerifyRequest, presentation: Presentation) -> Report:
     plan = read_plan(request.reassignment_json_file)
-    status = _wait(admin, plan, request.parse_timeout_ms(math.inf)) if request.waits else _read_status(admin, plan)
+    status = (
+        _wait(admin, plan, parse_timeout_ms(request.timeout, math.inf)) if request.waits else _read_status(admin, plan)
+    )
     _show_status(status, presentation)
     progress = _read_progress(admin, status) if status.state == "in progress" else None
     planned = None if status.needs_throttles or request.preserve_throttles else plan_throttles.read(admin, plan)
@@ -118,7 +120,7 @@ def _read_progress(admin: Admin, status: PlanStatus) -> CopyProgress:
     return queries.measure_copies(admin, moves, leaders_by_partition(topics))
 
 
-def _confirm_clearing(planned: PlanThrottles, request: ReassignRequest) -> bool:
+def _confirm_clearing(planned: PlanThrottles, request: VerifyRequest) -> bool:
     """Return whether to clear the throttles. A read-only or protected cluster that has none is left alone."""
     is_needless = planned.in_force == throttles.NOWHERE
     if is_needless and protection.current_mark() and not request.yes:
@@ -183,7 +185,7 @@ def _report(
     status: PlanStatus,
     progress: CopyProgress | None,
     clearing: Clearing | None,
-    request: ReassignRequest,
+    request: VerifyRequest,
     presentation: Presentation,
 ) -> Report:
     data = {
@@ -208,7 +210,7 @@ def _report(
     return report_or_raise(report, clearing.failure if clearing else None, presentation)
 
 
-def _next_steps(status: PlanStatus, progress: CopyProgress | None, request: ReassignRequest) -> Iterator[str]:
+def _next_steps(status: PlanStatus, progress: CopyProgress | None, request: VerifyRequest) -> Iterator[str]:
     plan_file = request.reassignment_json_file
     if progress and progress.total:
         yield f"The moving partitions have copied {format_size(progress.copied)} of {format_size(progress.total)}."

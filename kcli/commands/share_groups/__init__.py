@@ -10,14 +10,11 @@ import click
 from kcli.client.admin import Admin
 from kcli.command_line import options
 from kcli.command_line.options import GivenOptions
-from kcli.commands.share_groups import delete, describe, reset, subcommands
+from kcli.commands.share_groups import subcommands
 from kcli.errors import Failure, UsageError
 from kcli.groups import lookup
 from kcli.groups import options as shared
 from kcli.groups.connected import group_connection
-from kcli.groups.list_by_state import list_by_state
-from kcli.groups.options import GroupsRequest
-from kcli.presentation import Presentation
 from kcli.report import Report
 
 EXAMPLES = """
@@ -30,18 +27,47 @@ EXAMPLES = """
     kcli share-groups delete workers
     kcli share-groups undo
 """
+_ANYWHERE = (*shared.RESET_OPTIONS, "all-topics", "dry-run", "yes")
 ACTIONS = {
-    "list": options.Action("List the groups.", shared.OPTIONS_BY_ACTION["list"]),
-    "describe": options.Action(
-        "Describe the offsets and lag of groups, or their --members or --state.", shared.OPTIONS_BY_ACTION["describe"]
+    "list": options.Action(
+        "List the groups.",
+        "describe.list_groups",
+        shared.ListRequest,
+        schema="list",
+        ignored=(*_ANYWHERE, "all-groups"),
+        option_help={"state": "Show states, or filter by these states: empty, stable, dead."},
     ),
-    "delete": options.Action("Delete groups that have no members.", shared.OPTIONS_BY_ACTION["delete"]),
+    "describe": options.Action(
+        "Describe the offsets and lag of groups, or their --members or --state.",
+        "describe.describe",
+        shared.DescribeRequest,
+        schema="describe",
+        ignored=_ANYWHERE,
+        option_help={"state": "Describe the group's state."},
+    ),
+    "delete": options.Action(
+        "Delete groups that have no members.",
+        "delete.delete_groups",
+        shared.DeleteRequest,
+        schema="delete",
+        changes=True,
+        ignored=shared.RESET_OPTIONS,
+    ),
     "reset-offsets": options.Action(
         "Reset the start offsets of an inactive group; requires --dry-run or --execute.",
-        shared.OPTIONS_BY_ACTION["reset-offsets"],
+        "reset.reset_offsets",
+        shared.ResetRequest,
+        schema="reset-offsets",
+        changes=True,
     ),
     "delete-offsets": options.Action(
-        "Delete an inactive group's offsets for entire topics.", shared.OPTIONS_BY_ACTION["delete-offsets"]
+        "Delete an inactive group's offsets for entire topics.",
+        "delete.delete_offsets",
+        shared.DeleteOffsetsRequest,
+        schema="delete-offsets",
+        changes=True,
+        ignored=_ANYWHERE,
+        option_help={"topic": "A topic; repeatable."},
     ),
 }
 # In the order in which Kafka checks these options for conflicts.
@@ -115,34 +141,20 @@ def _require_one_of(given: GivenOptions, names: Sequence[str]) -> None:
     ),
 )
 @shared.group
-@click.option("--all-groups", is_flag=True, help="All share groups (describe, delete).")
-@shared.topics(
-    "topic", "A topic, or some of its partitions; repeatable (reset-offsets; delete-offsets takes whole topics)."
-)
-@click.option("--all-topics", is_flag=True, help="All topics that the group has consumed (reset-offsets).")
-@shared.views(states=": empty, stable, dead")
+@click.option("--all-groups", is_flag=True, help="All share groups.")
+@shared.topics("topic", "A topic, or some of its partitions; repeatable.")
+@click.option("--all-topics", is_flag=True, help="All topics that the group has consumed.")
+@shared.views()
 @shared.verbose
 @options.dry_run
-@click.option(
-    "--execute", is_flag=True, help="With --reset-offsets: set the new offsets. The old ones are saved for undo."
-)
+@click.option("--execute", is_flag=True, help="Set the new offsets. The old ones are saved for undo.")
 @shared.export
 @shared.scenarios_of_share_groups
 @options.yes
 @options.output
 @group_connection
-@shared.gathered
-def command(admin: Admin, action: str, request: GroupsRequest, presentation: Presentation) -> Report:
+@options.dispatched
+def command(admin: Admin, action: options.ChosenAction) -> Report:
     """List, describe, reset, delete share groups."""
     with lookup.explain_unsupported(lookup.SHARE):
-        match action:
-            case "list":
-                return list_by_state(admin, lookup.SHARE, request.state, presentation)
-            case "describe":
-                return describe.describe(admin, request, presentation)
-            case "delete":
-                return delete.ShareGroupRemoval(admin, request).run(presentation)
-            case "reset-offsets":
-                return reset.ShareGroupReset(admin, request, presentation).run()
-            case _:
-                return delete.delete_offsets(admin, request)
+        return action(admin)

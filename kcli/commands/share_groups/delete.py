@@ -12,7 +12,8 @@ from kcli.commands.share_groups.resources import ShareGroupDeletion, StartOffset
 from kcli.errors import BrokerError
 from kcli.groups import lookup
 from kcli.groups.delete import GroupRemoval
-from kcli.groups.options import GroupsRequest
+from kcli.groups.options import DeleteOffsetsRequest, DeleteRequest
+from kcli.presentation import Presentation
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 
@@ -28,7 +29,11 @@ class ShareGroupRemoval(GroupRemoval):
         return execute_change(change, prompt if self.request.all_groups else NoPrompt.NO_LOSS)
 
 
-def delete_offsets(admin: Admin, request: GroupsRequest) -> Report:
+def delete_groups(admin: Admin, request: DeleteRequest, presentation: Presentation) -> Report:
+    return ShareGroupRemoval(admin, request).run(presentation)
+
+
+def delete_offsets(admin: Admin, request: DeleteOffsetsRequest, presentation: Presentation) -> Report:
     (name,) = request.group
     topics = sorted(set(request.topic))
     if request.dry_run:

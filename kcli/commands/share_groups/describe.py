@@ -1,4 +1,4 @@
-"""kcli share-groups --describe."""
+"""kcli share-groups --list, --describe."""
 
 from collections.abc import Mapping, Sequence
 
@@ -9,7 +9,8 @@ from kcli.client.model.results import broker_errors, successes
 from kcli.command_line import unknown
 from kcli.commands.share_groups import render
 from kcli.groups import lookup, overview
-from kcli.groups.options import GroupsRequest
+from kcli.groups.list_by_state import list_by_state
+from kcli.groups.options import DescribeRequest, ListRequest
 from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
@@ -17,7 +18,11 @@ from kcli.report import Report
 Starts = Mapping[TopicPartition, ShareStart | None]
 
 
-def describe(admin: Admin, request: GroupsRequest, presentation: Presentation) -> Report:
+def list_groups(admin: Admin, request: ListRequest, presentation: Presentation) -> Report:
+    return list_by_state(admin, lookup.SHARE, request.state, presentation)
+
+
+def describe(admin: Admin, request: DescribeRequest, presentation: Presentation) -> Report:
     if overview.is_shown(request, presentation):
         return overview.describe_as_requested(admin, request, lookup.SHARE)
     failed: lookup.Failed = {}

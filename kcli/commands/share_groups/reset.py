@@ -14,19 +14,24 @@ from kcli.errors import BrokerError, ConfigurationError, Failure, few_of
 from kcli.groups import lookup, reset_scope
 from kcli.groups.changes import GroupPartition, by_group, flattened
 from kcli.groups.commit_offsets import Resets
-from kcli.groups.options import GroupsRequest
+from kcli.groups.options import ResetRequest
 from kcli.groups.plan import resets as plan
 from kcli.groups.render import resets as render_resets
 from kcli.groups.reset import GroupReset
 from kcli.groups.reset_scenario import Offsets, Partitions
 from kcli.presentation import Presentation
+from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
+
+
+def reset_offsets(admin: Admin, request: ResetRequest, presentation: Presentation) -> Report:
+    return ShareGroupReset(admin, request, presentation).run()
 
 
 class ShareGroupReset(GroupReset):
     kind = lookup.SHARE
 
-    def __init__(self, admin: Admin, request: GroupsRequest, presentation: Presentation) -> None:
+    def __init__(self, admin: Admin, request: ResetRequest, presentation: Presentation) -> None:
         super().__init__(admin, request, presentation)
         (self._name,) = self.names
         self._starts: describe.Starts = {}

@@ -9,14 +9,10 @@ import click
 from kcli.client.admin import Admin
 from kcli.command_line import options
 from kcli.command_line.options import GivenOptions
-from kcli.commands.streams_groups import delete, describe, reset
 from kcli.errors import UsageError
 from kcli.groups import lookup
 from kcli.groups import options as shared
 from kcli.groups.connected import group_connection
-from kcli.groups.list_by_state import list_by_state
-from kcli.groups.options import GroupsRequest
-from kcli.presentation import Presentation
 from kcli.report import Report
 
 EXAMPLES = """
@@ -27,19 +23,45 @@ EXAMPLES = """
     kcli streams-groups delete-offsets word-count --input-topic lines
     kcli streams-groups delete word-count
 """
+_ANYWHERE = (*shared.RESET_OPTIONS, "yes")
 ACTIONS = {
-    "list": options.Action("List the groups.", shared.OPTIONS_BY_ACTION["list"]),
+    "list": options.Action(
+        "List the groups.",
+        "describe.list_groups",
+        shared.ListRequest,
+        schema="list",
+        ignored=(*_ANYWHERE, "all-input-topics", "all-groups"),
+    ),
     "describe": options.Action(
         "Describe the offsets and lag of groups, or their --members, --state or --topology.",
-        shared.OPTIONS_BY_ACTION["describe"],
+        "describe.describe",
+        shared.DescribeRequest,
+        schema="describe",
+        ignored=(*_ANYWHERE, "all-input-topics"),
+        option_help={"state": "Describe the group's state."},
     ),
-    "delete": options.Action("Delete groups that have no members.", shared.OPTIONS_BY_ACTION["delete"]),
+    "delete": options.Action(
+        "Delete groups that have no members.",
+        "delete.delete_groups",
+        shared.DeleteRequest,
+        schema="delete",
+        changes=True,
+        ignored=(*_ANYWHERE, "delete-internal-topic"),
+    ),
     "reset-offsets": options.Action(
         "Reset the offsets of inactive groups; requires --dry-run or --execute.",
-        shared.OPTIONS_BY_ACTION["reset-offsets"],
+        "reset.reset_offsets",
+        shared.ResetRequest,
+        schema="reset-offsets",
+        changes=True,
     ),
     "delete-offsets": options.Action(
-        "Delete the committed offsets of a group for its input topics.", shared.OPTIONS_BY_ACTION["delete-offsets"]
+        "Delete the committed offsets of a group for its input topics.",
+        "delete.delete_offsets",
+        shared.DeleteInputOffsetsRequest,
+        schema="delete-offsets",
+        changes=True,
+        ignored=_ANYWHERE,
     ),
 }
 # In the order of Kafka's message.
@@ -72,9 +94,7 @@ def check_options(given: GivenOptions) -> None:
     if given.has("reset-offsets"):
         _check_reset(given)
     _check_internal(given)
-    # Beyond Kafka, a deletion has a dry run, too.
-    is_stray_dry_run = given.has("dry-run") and not (given.has("delete") or given.has("delete-offsets"))
-    if (is_stray_dry_run or given.has("execute")) and not given.has("reset-offsets"):
+    if "dry-run" in given.foreign or (given.has("execute") and not given.has("reset-offsets")):
         raise UsageError("Only Option [reset-offsets] accepts [execute] or [dry-run]")
     given.forbid("group", "all-groups", "list")
     given.forbid("input-topic", "list", "describe", "delete")
@@ -132,8 +152,8 @@ def _check_internal(given: GivenOptions) -> None:
     ),
 )
 @shared.group
-@click.option("--all-groups", is_flag=True, help="All streams groups (describe, delete, reset-offsets).")
-@shared.topics("input-topic", "An input topic, or some of its partitions; repeatable (reset-offsets, delete-offsets).")
+@click.option("--all-groups", is_flag=True, help="All streams groups.")
+@shared.topics("input-topic", "An input topic, or some of its partitions; repeatable.")
 @click.option(
     "--all-input-topics",
     "all_topics",
@@ -147,7 +167,7 @@ def _check_internal(given: GivenOptions) -> None:
 @click.option(
     "--execute",
     is_flag=True,
-    help="With --reset-offsets: commit the new offsets. kcli undo reverts this.",
+    help="Commit the new offsets. kcli undo reverts this.",
 )
 @shared.export
 @click.option(
@@ -162,24 +182,8 @@ def _check_internal(given: GivenOptions) -> None:
 @options.yes
 @options.output
 @group_connection
-@shared.gathered
-def command(
-    admin: Admin,
-    action: str,
-    request: GroupsRequest,
-    presentation: Presentation,
-    topology: bool,
-) -> Report:
+@options.dispatched
+def command(admin: Admin, action: options.ChosenAction) -> Report:
     """List, describe, reset, delete Kafka Streams groups."""
     with lookup.explain_unsupported(lookup.STREAMS):
-        match action:
-            case "list":
-                return list_by_state(admin, lookup.STREAMS, request.state, presentation)
-            case "describe":
-                return describe.describe(admin, request, presentation, topology=topology)
-            case "delete":
-                return delete.StreamsGroupRemoval(admin, request).run(presentation)
-            case "reset-offsets":
-                return reset.StreamsGroupReset(admin, request, presentation).run()
-            case _:
-                return delete.delete_offsets(admin, request)
+        return action(admin)

@@ -13,7 +13,8 @@ from kcli.errors import BrokerError
 from kcli.groups import delete_committed, lookup
 from kcli.groups.changes import GroupDeletion
 from kcli.groups.delete import GroupRemoval
-from kcli.groups.options import GroupsRequest
+from kcli.groups.options import DeleteInputOffsetsRequest, DeleteRequest
+from kcli.presentation import Presentation
 from kcli.report import Report
 from kcli.topics.changes import StreamsTopics
 
@@ -21,10 +22,12 @@ from kcli.topics.changes import StreamsTopics
 class StreamsGroupRemoval(GroupRemoval):
     kind = lookup.STREAMS
 
-    def __init__(self, admin: Admin, request: GroupsRequest) -> None:
+    def __init__(self, admin: Admin, request: DeleteRequest) -> None:
         super().__init__(admin, request)
         has_topics = request.delete_all_internal_topics and self.names
-        self._internal = InternalTopics(describe.describe_groups(admin, self.names, {}) if has_topics else {}, request)
+        self._internal = InternalTopics(
+            describe.describe_groups(admin, self.names, {}) if has_topics else {}, is_all=True
+        )
         self._notes = "".join(map(str, self._internal.notes))
 
     def choose_groups(self) -> Sequence[str]:
@@ -52,7 +55,11 @@ class StreamsGroupRemoval(GroupRemoval):
         return report._replace(text=text, failed=report.failed or has_topic_errors)
 
 
-def delete_offsets(admin: Admin, request: GroupsRequest) -> Report:
+def delete_groups(admin: Admin, request: DeleteRequest, presentation: Presentation) -> Report:
+    return StreamsGroupRemoval(admin, request).run(presentation)
+
+
+def delete_offsets(admin: Admin, request: DeleteInputOffsetsRequest, presentation: Presentation) -> Report:
     (name,) = request.group
     if not request.all_topics:
         return delete_committed.delete_offsets(

@@ -1,4 +1,4 @@
-"""kcli streams-groups --describe."""
+"""kcli streams-groups --list, --describe."""
 
 from collections.abc import Mapping, Sequence
 
@@ -8,19 +8,24 @@ from kcli.client.model.streams import StreamsGroup, StreamsProgress
 from kcli.command_line import unknown
 from kcli.commands.streams_groups import plan, render, topologies
 from kcli.groups import lookup, overview
-from kcli.groups.options import GroupsRequest
+from kcli.groups.list_by_state import list_by_state
+from kcli.groups.options import DescribeRequest, ListRequest
 from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 
-def describe(admin: Admin, request: GroupsRequest, presentation: Presentation, *, topology: bool) -> Report:
-    if overview.is_shown(request, presentation) and not topology:
+def list_groups(admin: Admin, request: ListRequest, presentation: Presentation) -> Report:
+    return list_by_state(admin, lookup.STREAMS, request.state, presentation)
+
+
+def describe(admin: Admin, request: DescribeRequest, presentation: Presentation) -> Report:
+    if overview.is_shown(request, presentation) and not request.topology:
         return overview.describe_as_requested(admin, request, lookup.STREAMS)
     failed: lookup.Failed = {}
     names = lookup.choose_groups(admin, request.group, failed, lookup.STREAMS, all_groups=request.all_groups)
-    if topology:
+    if request.topology:
         return _describe_topologies(admin, names, failed)
     text = []
     data = []

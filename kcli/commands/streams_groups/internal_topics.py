@@ -1,13 +1,12 @@
 """The internal topics that a reset or a deletion of streams groups also deletes."""
 
-from collections.abc import Container, Mapping
+from collections.abc import Container, Mapping, Sequence
 from typing import Any
 
 from kcli.changes.resources import Resources
 from kcli.client.model.streams import StreamsGroup
 from kcli.commands.streams_groups import plan, render
 from kcli.errors import BrokerError, Failure
-from kcli.groups.options import GroupsRequest
 from kcli.groups.render.resets import Note
 from kcli.topics.changes import StreamsTopics
 
@@ -19,9 +18,8 @@ class InternalTopics:
     errors  after the deletion, the rejected topics of each group
     """
 
-    def __init__(self, groups: Mapping[str, StreamsGroup], request: GroupsRequest) -> None:
-        is_all = request.delete_all_internal_topics
-        typed = () if is_all else request.delete_internal_topic
+    def __init__(self, groups: Mapping[str, StreamsGroup], typed: Sequence[str] = (), *, is_all: bool) -> None:
+        typed = () if is_all else typed
         self._by_group: dict[str, tuple[str, ...]] = {}
         self.notes: list[Note] = []
         self.errors: dict[str, dict[str, BrokerError]] = {}

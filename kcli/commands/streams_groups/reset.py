@@ -16,24 +16,31 @@ from kcli.commands.streams_groups.internal_topics import InternalTopics
 from kcli.errors import BrokerError, Failure
 from kcli.groups import lookup, reset_scope
 from kcli.groups.commit_offsets import Resets, commit_resets
-from kcli.groups.options import GroupsRequest
+from kcli.groups.options import ResetRequest
 from kcli.groups.render import resets as render
 from kcli.groups.reset import GroupReset
 from kcli.groups.reset_scenario import Offsets, Partitions
 from kcli.presentation import Presentation
+from kcli.report import Report
 from kcli.topics.changes import StreamsTopics
 from kcli.topics.render.offsets import java_exception
 from kcli_protocol.errors import ErrorCode
 
 
+def reset_offsets(admin: Admin, request: ResetRequest, presentation: Presentation) -> Report:
+    return StreamsGroupReset(admin, request, presentation).run()
+
+
 class StreamsGroupReset(GroupReset):
     kind = lookup.STREAMS
 
-    def __init__(self, admin: Admin, request: GroupsRequest, presentation: Presentation) -> None:
+    def __init__(self, admin: Admin, request: ResetRequest, presentation: Presentation) -> None:
         super().__init__(admin, request, presentation)
         groups = _describe_groups(admin, self.names)
         self._inactive = {name: group for name, group in groups.items() if group.state in (EMPTY, DEAD)}
-        self._internal = InternalTopics(self._inactive, request)
+        self._internal = InternalTopics(
+            self._inactive, request.delete_internal_topic, is_all=request.delete_all_internal_topics
+        )
         active = [group for name, group in groups.items() if name not in self._inactive]
         self.notes += [*(render.active_group_error(group.id, group.state) for group in active), *self._internal.notes]
         # Only Kafka's text reports on topics.

@@ -1,7 +1,5 @@
 """kcli topics: list, describe, create, alter, delete topics (bin/kafka-topics.sh)."""
 
-from collections.abc import Callable
-
 import click
 
 from kcli.client.admin import PAGE, Admin
@@ -9,7 +7,7 @@ from kcli.command_line import options
 from kcli.command_line.lazy_subcommands import LazySubcommands
 from kcli.command_line.options import GivenOptions
 from kcli.commands.topics import missing
-from kcli.commands.topics.request import TopicsRequest
+from kcli.commands.topics.request import AlterRequest, CreateRequest, DeleteRequest, DescribeRequest, ListRequest
 from kcli.commands.topics.spellings import SPELLINGS
 from kcli.errors import UsageError
 from kcli.presentation import Presentation
@@ -17,32 +15,45 @@ from kcli.printing import print_message
 from kcli.report import Report
 from kcli.topics.plan import selection as plan
 
-_CHANGE = {"dry-run", "yes"}
-_VIEW = {"exclude-internal", "internal", "sizes"}
+# Kafka's tool accepts these with every action.
+_IGNORED = ("delete-config", "partition-size-limit-per-response", "topic-id")
 ACTIONS = {
-    "list": options.Action("List the topics.", _VIEW),
+    "list": options.Action("List the topics.", "list_topics.list_topics", ListRequest, schema="list", ignored=_IGNORED),
     "describe": options.Action(
         "Show the partitions, leaders, replicas and configs of topics.",
-        {
-            "topic-id",
-            "if-exists",
-            "topics-with-overrides",
-            "partition-size-limit-per-response",
-            *plan.CONDITIONS,
-            *_VIEW,
-        },
+        "describe.describe",
+        DescribeRequest,
+        schema="describe",
+        ignored=_IGNORED,
     ),
     "create": options.Action(
         "Create topics.",
-        {"partitions", "replication-factor", "replica-assignment", "config", "if-not-exists", *_CHANGE},
-        options.Positional("--topic", pair_option="--config"),
+        "create.create",
+        CreateRequest,
+        schema="create",
+        changes=True,
+        ignored=_IGNORED,
+        option_help={"topic": "The name of the new topic."},
+        positional=options.Positional("--topic", pair_option="--config"),
     ),
     "alter": options.Action(
         "Increase the partition count of topics.",
-        {"partitions", "replica-assignment", "if-exists", "delete-config", *_CHANGE},
+        "alter.alter",
+        AlterRequest,
+        schema="alter",
+        changes=True,
+        ignored=_IGNORED,
+        option_help={"partitions": "The new number of partitions."},
     ),
-    "delete": options.Action("Delete topics.", {"if-exists", *_CHANGE}),
+    "delete": options.Action(
+        "Delete topics.", "delete.delete", DeleteRequest, schema="delete", changes=True, ignored=_IGNORED
+    ),
 }
+# The order in which Kafka's tool rejects the options of other actions.
+_KAFKA_ORDER = (
+    "config", "partitions", "replication-factor", "replica-assignment", *plan.CONDITIONS, "topics-with-overrides",
+    "if-exists", "if-not-exists", "exclude-internal",
+)  # fmt: skip
 EXAMPLES = """
     kcli topics list --sizes
     kcli topics describe orders --sizes
@@ -81,24 +92,15 @@ def check_options(parsed: GivenOptions) -> None:
                 'Missing required argument "[partitions]"', "To change the replicas:", command=_as_set_rf(parsed)
             )
         parsed.need("partitions")
-    _check_action(parsed, "config", "partitions", "replication-factor", "replica-assignment")
     if parsed.has("create"):
         parsed.forbid("replica-assignment", "partitions", "replication-factor")
         # In `topics create orders 3`, the number is hardly meant as a name.
         if number := next(filter(str.isdigit, parsed.values("topic")[1:]), None):
             raise UsageError(f"'{number}' is not a valid argument here", f"Did you mean --partitions {number}?")
-    for problem in plan.CONDITIONS:
-        _check_action(parsed, problem)
-        parsed.forbid(problem, "topics-with-overrides")
-    _check_action(parsed, "topics-with-overrides", "sizes", "internal")
+    parsed.reject_foreign(*_KAFKA_ORDER)
     parsed.forbid("internal", "exclude-internal")
-    _check_action(parsed, "if-exists", "if-not-exists", "exclude-internal", "dry-run", "yes")
-
-
-def _check_action(parsed: GivenOptions, *names: str) -> None:
-    """Raise UsageError if an option in `names` is combined with an action, such as --list, that does not accept it."""
-    for name in names:
-        parsed.forbid(name, *(action for action in ACTIONS if name not in ACTIONS[action].options))
+    for problem in plan.CONDITIONS:
+        parsed.forbid(problem, "topics-with-overrides")
 
 
 def _as_configs(parsed: GivenOptions) -> tuple[str, ...]:
@@ -133,9 +135,9 @@ def _as_set_rf(parsed: GivenOptions) -> tuple[str, ...]:
     metavar="REGEX",
     multiple=True,
     shell_complete=options.topic_names,
-    help="A topic name or regular expression; with --create, the name of the new topic.",
+    help="A topic name or regular expression.",
 )
-@click.option("--topic-id", metavar="UUID", help="Describe the topic with this id.")
+@click.option("--topic-id", metavar="UUID", help="The topic with this id.")
 @click.option(
     "--partitions",
     type=options.INT,
@@ -163,16 +165,14 @@ def _as_set_rf(parsed: GivenOptions) -> tuple[str, ...]:
 @click.option(
     "--delete-config", metavar="KEY", multiple=True, expose_value=False, help="Deprecated and ignored, as in Kafka."
 )
-@click.option(
-    "--if-exists", is_flag=True, help="With --describe, --alter or --delete: succeed if the topic does not exist."
-)
-@click.option("--if-not-exists", is_flag=True, help="With --create: succeed if the topic already exists.")
-@click.option("--exclude-internal", is_flag=True, help="With --list or --describe: exclude internal topics.")
+@click.option("--if-exists", is_flag=True, help="Succeed if the topic does not exist.")
+@click.option("--if-not-exists", is_flag=True, help="Succeed if the topic already exists.")
+@click.option("--exclude-internal", is_flag=True, help="Exclude internal topics.")
 @click.option("--internal", is_flag=True, help="On a terminal, show each internal topic instead of a one-line summary.")
 @click.option(
     "--sizes",
     is_flag=True,
-    help="Also show size, last produce time, and record counts (--list) or offsets (--describe).",
+    help="Also show the size, the number of records or the offsets, and the last produce time.",
 )
 @click.option("--topics-with-overrides", is_flag=True, help="Describe only topics with config overrides.")
 @click.option("--under-replicated-partitions", is_flag=True, help="Describe only partitions with out-of-sync replicas.")
@@ -184,35 +184,18 @@ def _as_set_rf(parsed: GivenOptions) -> tuple[str, ...]:
     type=options.INT,
     default=PAGE,
     metavar="N",
-    help=f"With --describe: the maximum number of partitions per response. Default: {PAGE}.",
+    help=f"The maximum number of partitions per response. Default: {PAGE}.",
 )
 @options.dry_run
 @options.yes
 @options.connection
 @options.output
-@options.gathered(request=TopicsRequest)
+@options.dispatched
 @options.presented
-def command(admin: Admin, action: str, request: TopicsRequest, presentation: Presentation) -> Report:
+def command(admin: Admin, action: options.ChosenAction, presentation: Presentation) -> Report:
     """List, describe, create, alter or delete topics."""
     admin.fail_over_quota()
     try:
-        return _body_of(action)(admin, request, presentation)
+        return action(admin)
     except missing.MissingTopic as failure:
         raise missing.explain(admin, failure, presentation) from None
-
-
-def _body_of(action: str) -> Callable[[Admin, TopicsRequest, Presentation], Report]:
-    """Import only this action's module: listing starts without the journal and the prompts."""
-    match action:
-        case "list":
-            from kcli.commands.topics.list_topics import list_topics as body
-        case "describe":
-            from kcli.commands.topics.describe import describe as body
-        case "create":
-            from kcli.commands.topics.create import create as body
-        case "alter":
-            from kcli.commands.topics.alter import alter as body
-        case _:
-            assert action == "delete"
-            from kcli.commands.topics.delete import delete as body
-    return body

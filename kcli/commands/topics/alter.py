@@ -11,7 +11,7 @@ from kcli.client.model import (
     Topic,
 )
 from kcli.commands.topics import change
-from kcli.commands.topics.request import TopicsRequest
+from kcli.commands.topics.request import AlterRequest
 from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
@@ -22,9 +22,8 @@ from kcli.topics.render import topics as render
 Assignments = Mapping[str, Sequence[Sequence[int]]]
 
 
-def alter(admin: Admin, request: TopicsRequest, presentation: Presentation) -> Report:
+def alter(admin: Admin, request: AlterRequest, presentation: Presentation) -> Report:
     partitions = request.partitions
-    assert partitions is not None
     replicas = plan.parse_assignment(request.replica_assignment) if request.replica_assignment else ()
     chosen = change.choose_topics(admin, request)
     assignments = _assignments(chosen.topics, replicas) if replicas else None

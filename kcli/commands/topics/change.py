@@ -11,7 +11,7 @@ from kcli.client.model import (
 from kcli.command_line import prompts
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.topics.missing import MissingTopic
-from kcli.commands.topics.request import TopicsRequest
+from kcli.commands.topics.request import AlterRequest, DeleteRequest
 from kcli.errors import BrokerError, Failure
 from kcli.printing import print_message
 from kcli.text.java import set_order
@@ -38,7 +38,7 @@ class ChosenTopics(NamedTuple):
         return [internal_topics.warning(topic.name) for topic in internal]
 
 
-def choose_topics(admin: Admin, request: TopicsRequest) -> ChosenTopics:
+def choose_topics(admin: Admin, request: AlterRequest | DeleteRequest) -> ChosenTopics:
     """Return the topics to change, and warn about matching topics that are skipped.
 
     Without --if-exists, raises Failure if any typed word selects no topic.

@@ -8,7 +8,7 @@ from kcli.client.model import (
     CreatedTopic,
     NewTopic,
 )
-from kcli.commands.topics.request import TopicsRequest
+from kcli.commands.topics.request import CreateRequest
 from kcli.errors import BrokerError, Failure
 from kcli.presentation import Presentation
 from kcli.printing import print_message
@@ -25,7 +25,7 @@ COLLISION = (
 Results = Mapping[str, CreatedTopic | BrokerError]
 
 
-def create(admin: Admin, request: TopicsRequest, presentation: Presentation) -> Report:
+def create(admin: Admin, request: CreateRequest, presentation: Presentation) -> Report:
     topics = _new_topics(request)
     if presentation.has_kafka_notices and any("." in name or "_" in name for name in request.topic):
         print_message(COLLISION, on_stdout=True)
@@ -34,7 +34,7 @@ def create(admin: Admin, request: TopicsRequest, presentation: Presentation) -> 
     return _report(results, topics[0].configs, request, presentation)
 
 
-def _new_topics(request: TopicsRequest) -> list[NewTopic]:
+def _new_topics(request: CreateRequest) -> list[NewTopic]:
     assignment = plan.parse_assignment(request.replica_assignment) if request.replica_assignment else ()
     configs = _check_configs(plan.parse_configs(plan.split_config_lists(request.config)))
     if "" in request.topic:
@@ -54,7 +54,7 @@ def _check_configs(configs: Mapping[str, str]) -> Mapping[str, str]:
     return configs
 
 
-def _check_counts(request: TopicsRequest) -> None:
+def _check_counts(request: CreateRequest) -> None:
     if request.replication_factor is not None and not 1 <= request.replication_factor <= plan.MAX_REPLICATION_FACTOR:
         raise Failure(f"The replication factor must be between 1 and {plan.MAX_REPLICATION_FACTOR} inclusive")
     if request.partitions is not None and request.partitions < 1:
@@ -71,7 +71,7 @@ def _create(admin: Admin, topics: Sequence[NewTopic]) -> Results:
     return {topic.name: errors[topic.name] or creation.created[topic.name] for topic in topics}
 
 
-def _report(results: Results, configs: Mapping[str, str], request: TopicsRequest, presentation: Presentation) -> Report:
+def _report(results: Results, configs: Mapping[str, str], request: CreateRequest, presentation: Presentation) -> Report:
     """Report each topic. The error of a single topic is raised, as in Kafka's tool."""
     text = ""
     created = []

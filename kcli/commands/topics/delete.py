@@ -11,14 +11,14 @@ from kcli.client.model import (
     Topic,
 )
 from kcli.commands.topics import change
-from kcli.commands.topics.request import TopicsRequest
+from kcli.commands.topics.request import DeleteRequest, expression
 from kcli.presentation import Presentation
 from kcli.report import Report
 from kcli.topics.changes import TopicDeletion
 from kcli.topics.render import topics as render
 
 
-def delete(admin: Admin, request: TopicsRequest, presentation: Presentation) -> Report:
+def delete(admin: Admin, request: DeleteRequest, presentation: Presentation) -> Report:
     chosen = change.choose_topics(admin, request)
     is_shown = sys.stderr.isatty() if chosen.dry_run else change.is_attended(chosen) and not chosen.yes
     preview = preview_deletion(admin, chosen.names) if is_shown else DeletionPreview()
@@ -32,8 +32,8 @@ def delete(admin: Admin, request: TopicsRequest, presentation: Presentation) -> 
     return Report(_text(chosen.topics, request, presentation), {"deleted": chosen.names, "dryRun": request.dry_run})
 
 
-def _text(topics: Sequence[Topic], request: TopicsRequest, presentation: Presentation) -> str:
+def _text(topics: Sequence[Topic], request: DeleteRequest, presentation: Presentation) -> str:
     if presentation.is_terminal_view and not topics:
-        return f"No topic matches '{request.expression}'.\n"
+        return f"No topic matches '{expression(request.topic)}'.\n"
     is_reported = request.dry_run or presentation.is_terminal_view  # Kafka's tool prints nothing
     return render.deleted(topics, dry_run=request.dry_run) if is_reported else ""

@@ -18,7 +18,7 @@ from kcli.client.model import (
 from kcli.clock import wall_clock_ms
 from kcli.commands.topics.missing import MissingTopic
 from kcli.commands.topics.reassignments import query_reassignments
-from kcli.commands.topics.request import TopicsRequest
+from kcli.commands.topics.request import DescribeRequest, expression
 from kcli.errors import BrokerError, Failure
 from kcli.presentation import Presentation
 from kcli.printing import print_message
@@ -50,7 +50,7 @@ class Description(NamedTuple):
     size_errors: Sequence[str] = ()
 
 
-def describe(admin: Admin, request: TopicsRequest, presentation: Presentation) -> Report:
+def describe(admin: Admin, request: DescribeRequest, presentation: Presentation) -> Report:
     if request.if_exists and request.topic and request.topic_id is not None:
         print_message(ID_WINS, on_stdout=True)
     description = _read(admin, request)
@@ -59,7 +59,7 @@ def describe(admin: Admin, request: TopicsRequest, presentation: Presentation) -
     return _terminal_view(description, request) if presentation.is_terminal_view else _kafka_text(description, request)
 
 
-def _read(admin: Admin, request: TopicsRequest) -> Description:
+def _read(admin: Admin, request: DescribeRequest) -> Description:
     metadata = _topics_to_describe(admin, request)
     configs, config_errors = _topic_configs(admin, metadata)
     if config_errors and request.selects_by_configs():
@@ -74,7 +74,7 @@ def _read(admin: Admin, request: TopicsRequest) -> Description:
 
 
 def _select(
-    topics: Sequence[TopicDescription], request: TopicsRequest, alive: frozenset[int], silent: Collection[int]
+    topics: Sequence[TopicDescription], request: DescribeRequest, alive: frozenset[int], silent: Collection[int]
 ) -> "list[Selected]":
     if conditions := request.conditions():
         unhealthy = ((topic, plan.unhealthy_partitions(topic, conditions, alive, silent)) for topic in topics)
@@ -82,9 +82,9 @@ def _select(
     return [(topic, topic.topic.partitions) for topic in topics if topic.configs or not request.topics_with_overrides]
 
 
-def _topics_to_describe(admin: Admin, request: TopicsRequest) -> tuple[Topic, ...]:
+def _topics_to_describe(admin: Admin, request: DescribeRequest) -> tuple[Topic, ...]:
     """Return the topics that the options specify. Without --if-exists, raises Failure if there are none."""
-    topic = request.expression
+    topic = expression(request.topic)
     topic_id = ZERO_ID if request.topic_id is None else plan.parse_topic_id(request.topic_id)
     if topic_id != ZERO_ID:
         topics = admin.describe_topics_by_id([topic_id])
@@ -144,7 +144,7 @@ def _with_sizes(admin: Admin, description: Description) -> Description:
     return description._replace(sizes=sizes, size_errors=size_errors)
 
 
-def _kafka_text(description: Description, request: TopicsRequest) -> Report:
+def _kafka_text(description: Description, request: DescribeRequest) -> Report:
     # Kafka's tool fails without the configs.
     if description.config_errors:
         raise next(iter(description.config_errors.values()))
@@ -163,7 +163,7 @@ def _kafka_text(description: Description, request: TopicsRequest) -> Report:
     return Report(text, _data(description), (*description.controller_notes, *description.size_errors))
 
 
-def _terminal_view(description: Description, request: TopicsRequest) -> Report:
+def _terminal_view(description: Description, request: DescribeRequest) -> Report:
     from kcli.command_line import unknown
     from kcli.commands.topics import overview, views
 
@@ -173,7 +173,7 @@ def _terminal_view(description: Description, request: TopicsRequest) -> Report:
         request.conditions(),
         has_topics=bool(description.topics),
         only_configs=request.topics_with_overrides,
-        hides_internal=not request.requests_internal(),
+        hides_internal=not (request.internal or request.topic or request.topic_id is not None),
     )
     unread_configs = unknown.unread_configs(description.config_errors)
     failures = (*description.controller_notes, *description.size_errors, *unread_configs)

@@ -1,15 +1,15 @@
 """kcli topics list: the names of the topics, or a table of them."""
 
 from kcli.client.admin import Admin
-from kcli.commands.topics.request import TopicsRequest
+from kcli.commands.topics.request import ListRequest, expression
 from kcli.presentation import Presentation
 from kcli.report import Report
 from kcli.topics.plan import selection as plan
 from kcli.topics.render import topics as render
 
 
-def list_topics(admin: Admin, request: TopicsRequest, presentation: Presentation) -> Report:
-    matches = plan.topic_matcher(request.expression, exclude_internal=request.exclude_internal)
+def list_topics(admin: Admin, request: ListRequest, presentation: Presentation) -> Report:
+    matches = plan.topic_matcher(expression(request.topic), exclude_internal=request.exclude_internal)
     topics = [listed for listed in admin.list_topics() if matches(listed.name)]
     if not (request.sizes or presentation.is_terminal_view):
         return Report(render.names(topics), {"topics": render.listing_data(topics)})

@@ -7,7 +7,7 @@ from kcli.client.model import ConfigResource, Topic, TopicDescription, TopicList
 from kcli.clock import wall_clock_ms
 from kcli.commands.topics import size_cells, views
 from kcli.commands.topics.reassignments import query_reassignments
-from kcli.commands.topics.request import TopicsRequest
+from kcli.commands.topics.request import ListRequest, expression
 from kcli.commands.topics.sizes import query_sizes
 from kcli.errors import BrokerError
 from kcli.presentation import Presentation
@@ -19,11 +19,11 @@ from kcli.topics.render.topics import listing_data
 
 
 def topic_list(
-    admin: Admin, listed: Sequence[TopicListing], request: TopicsRequest, presentation: Presentation
+    admin: Admin, listed: Sequence[TopicListing], request: ListRequest, presentation: Presentation
 ) -> Report:
     """Return the report with a row for each topic. The terminal view summarizes the internal topics in one line."""
     with_sizes = request.sizes
-    hides_internal = presentation.is_terminal_view and not request.requests_internal()
+    hides_internal = presentation.is_terminal_view and not (request.internal or request.topic)
     described = {
         topic.name: topic for topic in (admin.describe_topics([listing.name for listing in listed]) if listed else ())
     }
@@ -37,7 +37,7 @@ def topic_list(
     }
     sizes, failures = query_sizes(admin, leaders) if with_sizes else (None, ())
     if not shown and is_on_terminal():
-        lines = views.no_topic(request.expression, (listing.name for listing in admin.list_topics()))
+        lines = views.no_topic(expression(request.topic), (listing.name for listing in admin.list_topics()))
     else:
         has_marks = with_sizes and is_on_terminal()
         uncompacted = _uncompacted_topics(admin, shown) if has_marks else ()

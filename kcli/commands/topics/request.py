@@ -1,19 +1,21 @@
-"""The options of `kcli topics`, as its actions get them."""
+"""The options of each action of `kcli topics`."""
 
 from typing import NamedTuple
 
 from kcli.topics.plan import selection as plan
 
 
-class TopicsRequest(NamedTuple):
+class ListRequest(NamedTuple):
+    topic: tuple[str, ...]
+    exclude_internal: bool
+    internal: bool
+    sizes: bool
+
+
+class DescribeRequest(NamedTuple):
     topic: tuple[str, ...]
     topic_id: str | None
-    partitions: int | None
-    replication_factor: int | None
-    replica_assignment: str | None
-    config: tuple[str, ...]
     if_exists: bool
-    if_not_exists: bool
     exclude_internal: bool
     internal: bool
     sizes: bool
@@ -23,13 +25,6 @@ class TopicsRequest(NamedTuple):
     under_min_isr_partitions: bool
     at_min_isr_partitions: bool
     partition_size_limit_per_response: int
-    dry_run: bool
-    yes: bool
-
-    @property
-    def expression(self) -> str | None:
-        """The regular expression that matches all typed topics; None if the line has no topic."""
-        return ",".join(self.topic) if self.topic else None
 
     def conditions(self) -> list[str]:
         """Return the partition filters that are set, such as --under-replicated-partitions; empty if there are none."""
@@ -44,6 +39,35 @@ class TopicsRequest(NamedTuple):
     def selects_by_configs(self) -> bool:
         return self.topics_with_overrides or not {plan.UNDER_MIN_ISR, plan.AT_MIN_ISR}.isdisjoint(self.conditions())
 
-    def requests_internal(self) -> bool:
-        """Return whether the terminal view shows internal topics like others, and not as a summary in one line."""
-        return self.internal or bool(self.topic) or self.topic_id is not None
+
+class CreateRequest(NamedTuple):
+    topic: tuple[str, ...]
+    partitions: int | None
+    replication_factor: int | None
+    replica_assignment: str | None
+    config: tuple[str, ...]
+    if_not_exists: bool
+    dry_run: bool
+
+
+class AlterRequest(NamedTuple):
+    topic: tuple[str, ...]
+    topic_id: str | None
+    partitions: int
+    replica_assignment: str | None
+    if_exists: bool
+    dry_run: bool
+    yes: bool
+
+
+class DeleteRequest(NamedTuple):
+    topic: tuple[str, ...]
+    topic_id: str | None
+    if_exists: bool
+    dry_run: bool
+    yes: bool
+
+
+def expression(topics: tuple[str, ...]) -> str | None:
+    """Return the regular expression that matches all typed topics; None if the line has no topic."""
+    return ",".join(topics) if topics else None

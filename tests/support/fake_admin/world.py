@@ -77,6 +77,7 @@ from tests.support.fake_admin.world_telemetry import TelemetryScript, TelemetryW
 from tests.support.fake_admin.world_tokens import TokensWorld
 from tests.support.fake_admin.world_transactions import TransactionsScript, TransactionsWorld
 from tests.support.fake_admin.world_versions import SPOKEN, VersionsScript, VersionsWorld
+from tests.support.project.schemas import validate_output
 from tests.support.running.terminal import TerminalText
 
 UNKNOWN_TOPIC, INVALID_TOPIC, EXISTS, BAD_PARTITIONS, BAD_FACTOR, BAD_ASSIGNMENT = 3, 17, 36, 37, 38, 39
@@ -521,6 +522,8 @@ class CutOff:
 def output_of(args: Sequence[str], world: Any, home: Path, *, columns: int | None = None) -> str:
     """Run one kcli command line on `world`; return its output with marks for standard error and the exit code."""
     out, err, code = run(args, world, home, columns=columns)
+    with contextlib.chdir(home):
+        validate_output(args, out)
     lines = [out.rstrip("\n")] if out.strip("\n") else []
     lines += [f"! {line}" for line in err.splitlines()]
     return ENTRY.sub("ENTRY", "\n".join(lines + ([f"exit {code}"] if code else [])))

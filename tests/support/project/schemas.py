@@ -1,17 +1,53 @@
 """Validates documents against the JSON schemas, and formats the schemas."""
 
 import json
+import shlex
+from collections.abc import Sequence
 from functools import cache
+from pathlib import Path
 from typing import Any
 
+import click
 import jsonschema
 
+from tests.support import ROOT
+from tests.support.running.parsing import parse
+from tools.reference import command_contexts
+
 WIDTH = 120
+OUTPUT = ROOT / "schemas/output"
 
 
 def validate(document: Any, schema: Any) -> None:
     """Validate like `jsonschema.validate`, but check the schema itself only once, since that is most of the work."""
     _validator(json.dumps(schema)).validate(document)
+
+
+def validate_output(words: Sequence[str], out: str) -> None:
+    """If the line printed a JSON report, validate it against the schema of its command, and the part of its action."""
+    if not (out.startswith("{\n") and any("json" in word for word in words)):
+        return
+    parsed = parse(shlex.join(words))
+    if parsed.values.get("output") != "json":
+        return
+    document = json.loads(out)
+    schema = output_schema(command_names()[parsed.command])
+    validate(document, schema)
+    is_plain_dry_run = "dryRun" in schema.get("$defs", ()) and "wouldChange" in document
+    if (action := parsed.values.get("action")) in parsed.command.actions and not is_plain_dry_run:
+        part = {"$ref": f"#{parsed.command.actions[action].schema}"}
+        _validator(json.dumps(schema)).evolve(schema=part).validate(document)
+
+
+def output_schema(name: str) -> Any:
+    """Return the schema of a command, such as "acls check". Few subcommands have one of their own."""
+    paths = (OUTPUT / f"{'-'.join(name.split()[:count])}.schema.json" for count in (2, 1))
+    return json.loads(next(filter(Path.exists, paths)).read_text())
+
+
+@cache
+def command_names() -> dict[click.Command, str]:
+    return {context.command: name for name, context in command_contexts()}
 
 
 @cache

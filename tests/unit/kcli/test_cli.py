@@ -8,6 +8,7 @@ import pytest
 
 from kcli import __version__, cli
 from kcli.command_line import old_names
+from kcli.commands import topics
 from tests.support.fake_admin.world import World, run
 from tests.support.fake_brokers.scripted import ScriptedBroker
 
@@ -97,7 +98,7 @@ def test_command_names_borrowed_from_other_programs_work_as_aliases(tmp_path: Pa
         ("status --dir x", "Did you mean 'kcli cluster status --dir x'?"),
         ("tpoics --list", "Did you mean 'kcli topics --list'?"),
         ("frobnicate", "Try 'kcli --help'."),
-        ("topics erase orders", "Specify an action first: list, describe, create, alter, delete, history, undo."),
+        ("topics erase orders", f"Specify an action first: {', '.join(topics.ACTIONS)}, history, undo."),
         ("topics descibe", "Did you mean describe?"),
         ("acls --list orders", "Did you mean --topic orders?"),
         ("topics --list --broker-list a:1", "--broker-list is --bootstrap-server now."),

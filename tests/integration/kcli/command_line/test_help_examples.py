@@ -1,7 +1,8 @@
 """A convention holds for every action: each example of the help runs in five ways on three brokers.
 
 With -b, with --context, with --json and with a closed output, it has the same exit code and the same effect on the
-cluster. On a read-only context it has no effect. `make test` plays the six main jobs, and `make thorough` all commands.
+cluster. On a read-only context it has no effect. Its JSON matches its schema.
+`make test` plays the six main jobs, and `make thorough` all commands.
 """
 
 import json
@@ -21,6 +22,7 @@ from kcli.command_line.short_forms import prints_json
 from kcli.testing import Cluster
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 from tests.support.project.help_examples import connecting_examples
+from tests.support.project.schemas import validate_output
 from tests.support.running.parsing import parse
 from tests.support.servers.broker import Broker
 from tests.support.servers.nodes import OPEN_WITH_ACLS
@@ -209,6 +211,8 @@ def test_example_follows_the_conventions(stage, example):
     assert not re.search("failed unexpectedly|127.0.0.1:1\\b", usual.out + usual.err)
     assert [line for line in SUGGESTION.findall(usual.out + usual.err) if parse(line).command is None] == []
     if usual.changed or usual.records:
+        action = example.command.actions.get(parse(example.line).values.get("action"))
+        assert action is None or action.changes, "The action changes the cluster, and does not declare it"
         assert (read_only.code, "is read-only" in read_only.err) == (1, True), read_only.err
     elif "--dry-run" in example.line or "is read-only" not in read_only.err:
         assert read_only.code == usual.code, read_only.err
@@ -224,3 +228,4 @@ def test_example_follows_the_conventions(stage, example):
         as_json = stage.play(example, "-b", stage.address, "--json")
         assert as_json[:3] == usual[:3], as_json.err
         assert is_json(as_json.out), as_json.out
+        validate_output([*example.words, "--json"], as_json.out)

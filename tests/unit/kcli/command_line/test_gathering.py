@@ -66,7 +66,7 @@ def test_mismatches_between_fields_and_options_are_detected():
 @pytest.mark.parametrize("name", [*cli.COMMANDS, *cli.HIDDEN])
 def test_namedtuple_fields_match_the_options_of_each_command(name):
     commands = with_subcommands(cli.cli.get_command(click.Context(cli.cli), name))
-    gathering = [command for command in commands if hasattr(command.callback, GATHERED)]
+    gathering = [command for command in commands if command.actions or hasattr(command.callback, GATHERED)]
     assert [f"{command.name}: {line}" for command in gathering for line in mismatches(command)] == []
 
 
@@ -77,10 +77,14 @@ def with_subcommands(command):
 
 
 def mismatches(command):
-    actions = {name.replace("-", "_") for name in getattr(command, "actions", ())}
-    declared = {param.name: param for param in command.params if param.expose_value and param.name not in actions}
-    classes = getattr(command.callback, GATHERED)
-    passed = {*PASSED_BY_DECORATORS, *classes, *(["action"] if actions else [])}
+    declared = {param.name: param for param in command.params if param.expose_value}
+    classes = getattr(command.callback, GATHERED, {})
+    passed = {*PASSED_BY_DECORATORS, *classes}
+    for name, action in command.actions.items():
+        # The command computes the entities of `kcli configs`.
+        parts = {field: part for field, part in action.parts.items() if field != "entities"}
+        classes = {**classes, name: action.request, **parts}
+        passed |= {"action", *action.parts}
     unused = set(declared) - named_parameters(command.callback) - CONNECTION_OPTIONS - {"call_timeout_ms"}
     lines = []
     for class_ in classes.values():
@@ -90,6 +94,8 @@ def mismatches(command):
                 lines.append(f"{class_.__name__}.{field} has another type than its option")
             elif field not in {*declared, *passed, *class_._field_defaults}:
                 lines.append(f"{class_.__name__}.{field} has no option")
+    # A body that gets the line as it was typed reads options from there.
+    unused = set() if "given" in named_parameters(command.callback) and command.actions else unused
     return lines + [f"The option {name} has no field" for name in sorted(unused)]
 
 

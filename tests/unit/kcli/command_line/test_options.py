@@ -1,7 +1,7 @@
 """Parsing of command lines as by jopt-simple in Kafka's tools, and what kcli adds."""
 
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 from unittest.mock import ANY
 
 import click
@@ -20,7 +20,7 @@ def check_options(seen: GivenOptions) -> None:
 
 @click.command(
     cls=options.Tool,
-    actions={"go": options.Action("Go."), "stop-it": options.Action("Stop.")},
+    actions=dict.fromkeys(("go", "stop-it"), options.Action("Go.", "go.go", NamedTuple("Request", ()), schema="go")),
     check=check_options,
     kafka=options.KafkaTool(envelope="It failed: "),
 )
