@@ -42,6 +42,7 @@ OWN_BEHAVIORS = (
     "requires_visible_offsets",  # a reset of all topics fails if ACLs may hide the group's offsets
     "rejects_mistyped_topic",  # produce, on a terminal
     "retries_longer",  # produce
+    "adapts_to_link",  # produce
 )
 
 # An option's metavar determines its units. For a duration, these are the milliseconds that a bare number stands for.

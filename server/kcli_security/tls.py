@@ -170,8 +170,9 @@ def certificate_advice(error: ssl.SSLCertVerificationError) -> str | None:
             return "Set ssl.truststore.location to the certificate of the CA that signed the brokers' certificates."
         case 62 | 64:
             return (
-                "The broker's certificate is for other host names. Connect with one of those, or set an empty "
-                f"{IDENTIFICATION} to disable hostname verification."
+                "The broker's certificate is for other host names. Connect with one of those; through a tunnel, add "
+                f"--connect-to NAME:PORT=localhost:PORT. An empty {IDENTIFICATION} disables the verification, "
+                "which is unsafe."
             )
     return None
 

@@ -34,6 +34,12 @@ class Proxy:
                 "The proxy is not a valid SOCKS5 URL",
                 "Write --proxy as socks5://[USER:PASSWORD@]HOST:PORT, with special characters percent-encoded.",
             )
+        # RFC 1929 has bytes, but the SOCKS library sends only ASCII.
+        if re.search(r"[^\x00-\x7f]|%[89a-fA-F][0-9a-fA-F]", f"{match[1]}:{match[2]}"):
+            raise ConfigurationError(
+                "The proxy's user name or password has a character that is not ASCII",
+                "kcli supports only ASCII there. Use other credentials for the proxy.",
+            )
         self.user: str | None = match[1]
         self.password: str | None = match[2]
         self.address: Address = match[3].strip("[]"), int(match[4] or SOCKS_PORT)

@@ -4,6 +4,9 @@ Single-threaded, like the producer: data is sent and received only within `poll`
 request to a leader is sent when its last response is returned, so that the broker works while the caller does. Each
 leader needs memory for two responses.
 
+The first responses are small, and later ones as large as the link carries in two seconds. So the first records arrive
+soon on a narrow link, and a reader that needs only a few does not pay for more.
+
 With a client.rack, a leader may suggest a nearby replica (KIP-392). The fetcher reads from that replica until
 `metadata.max.age.ms` have passed or an error occurs. While the replica is unreachable, it reads from the leader.
 
@@ -38,6 +41,9 @@ from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import ZERO_UUID
 from kcli_protocol.messages.fetch import FetchResponse
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
+
+FIRST_FETCH_BYTES = 1 << 19  # from all brokers together
+FETCH_TIME_MS = 2_000
 
 
 class OffsetOutOfRange(Failure):
@@ -491,7 +497,8 @@ class Fetcher:
             self._partitions[partition].preferred_replica not in (NO_REPLICA, node) for partition in requested
         )
         rack = "" if replica_is_unreachable else configs.rack
-        limits = FetchLimits(configs.max_wait_ms, configs.min_bytes, configs.max_bytes, configs.partition_bytes, rack)
+        max_bytes = self._max_bytes()
+        limits = FetchLimits(configs.max_wait_ms, configs.min_bytes, max_bytes, configs.partition_bytes, rack)
         self._nodes_in_flight.add(node)
 
         def on_response(response: FetchResponse | None) -> None:
@@ -503,7 +510,11 @@ class Fetcher:
             if response.error_code:
                 self._failures.append(BrokerError(response.error_code))
                 return
-            self._on_fetched(node, fetch_request.fetched_partitions(response, names), requested)
+            partitions = [*fetch_request.fetched_partitions(response, names)]
+            if max_bytes < configs.max_bytes:
+                bytes_per_ms = sum(len(data.records) for data in partitions) / max(self._network.now_ms() - now_ms, 1)
+                self._network.fetch_bytes = max(self._network.fetch_bytes, round(bytes_per_ms * FETCH_TIME_MS))
+            self._on_fetched(node, partitions, requested)
 
         deadline_ms = now_ms + configs.max_wait_ms + self._network.configs.request_timeout_ms
         connection.request(
@@ -513,6 +524,14 @@ class Fetcher:
             on_response,
             newest=max_version,
         )
+
+    def _max_bytes(self) -> int:
+        """The size limit of the next Fetch response."""
+        configs = self._config
+        if not configs.starts_small:
+            return configs.max_bytes
+        first_bytes = FIRST_FETCH_BYTES // max(len(self._network.topology.nodes), 1)
+        return min(max(first_bytes, self._network.fetch_bytes, configs.min_bytes), configs.max_bytes)
 
     def _on_fetched(
         self, node: int, partitions: Iterable[FetchedPartition], requested: Mapping[TopicPartition, FetchPosition]

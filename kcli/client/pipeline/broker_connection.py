@@ -1,5 +1,7 @@
 """One non-blocking connection to one broker: requests are sent in order, and responses arrive in the same order.
 
+A request's timeout measures silence: it begins again with each response, and bytes that arrive extend it.
+
 When a quota throttles the client, the broker reports how long it will stop reading. The connection is muted for that
 time: requests stay queued, and their timeouts are extended (KIP-219).
 
@@ -23,6 +25,7 @@ from kcli.client.pipeline import api_versions
 from kcli.client.pipeline.api_versions import THROTTLED_FROM, api_name
 from kcli.client.pipeline.meter import CLIENT, Meter
 from kcli.client.transport import request_trace
+from kcli.client.transport.deadlines import SLOWEST_BYTES_PER_S
 from kcli.errors import CONTROLLER_ADDRESS, BrokerError, Failure
 from kcli_protocol import api as protocol
 from kcli_protocol import frames
@@ -59,7 +62,8 @@ class HeaderFormat(NamedTuple):
     response_version: int  # the version of the response header
 
 
-PendingRequest = tuple[int, HeaderFormat, float, OnResponseBodies]  # with its correlation id and deadline in ms
+# With its correlation id, and its deadline and timeout in ms.
+PendingRequest = tuple[int, HeaderFormat, float, float, OnResponseBodies]
 
 
 class BrokerVersions(NamedTuple):
@@ -115,6 +119,7 @@ class BrokerConnection:
         self._large_frame_bytes = 0
         self._low_water_bytes = 1
         self.received_ms = now_ms()  # when data last arrived; set by the owner
+        self._responded_ms = now_ms()  # when the last response was complete
         self.muted_until_ms = 0.0  # 0: not muted. The owner resets it
         self.mute(broker_versions.throttle_ms)
         self._next_connection: BrokerConnection | None = None
@@ -145,8 +150,14 @@ class BrokerConnection:
 
     @property
     def next_deadline_ms(self) -> float | None:
+        if not self._pending:
+            return None
         # Responses arrive in order, so only the first deadline counts.
-        return self._pending[0][2] if self._pending else None
+        _, _, deadline_ms, timeout_ms, _ = self._pending[0]
+        deadline_ms = max(deadline_ms, self._responded_ms + timeout_ms)
+        arrived_bytes = self._staged_bytes if self._large_frame is None else self._large_frame_bytes
+        renewed_ms = min(deadline_ms + 1000 * arrived_bytes / SLOWEST_BYTES_PER_S, self.received_ms + timeout_ms)
+        return max(deadline_ms, renewed_ms)
 
     @property
     def has_unsent_data(self) -> bool:
@@ -166,8 +177,8 @@ class BrokerConnection:
         if added_ms > 0:
             self.muted_until_ms = now_ms + throttle_ms
             self._pending = deque(
-                (correlation_id, header_format, deadline_ms + added_ms, on_response)
-                for correlation_id, header_format, deadline_ms, on_response in self._pending
+                (correlation_id, header_format, deadline_ms + added_ms, timeout_ms, on_response)
+                for correlation_id, header_format, deadline_ms, timeout_ms, on_response in self._pending
             )
 
     def version(self, api: int) -> int:
@@ -236,6 +247,7 @@ class BrokerConnection:
         tail = header_format.request_tail
         outgoing = self._outgoing
         tracer = request_trace.tracer
+        timeout_ms = deadline_ms - self._now_ms()
         if self.muted_until_ms:
             deadline_ms += max(0.0, self.muted_until_ms - self._now_ms())
         for body in bodies:
@@ -245,7 +257,7 @@ class BrokerConnection:
             outgoing += body
             if on_bodies:
                 callback = _traced(tracer, api, version, body, on_bodies) if tracer else on_bodies
-                self._pending.append((correlation, header_format, deadline_ms, callback))
+                self._pending.append((correlation, header_format, deadline_ms, timeout_ms, callback))
             if self.meter:
                 self.meter.request_sent(self.scope, api, size + _size.size)
                 if on_bodies:
@@ -437,11 +449,13 @@ class BrokerConnection:
     def _deliver(self, responses: Sequence[memoryview]) -> None:
         """Pass responses to their callbacks. Consecutive responses with the same callback are passed in one call."""
         bodies = []
+        if responses:
+            self._responded_ms = self._now_ms()
         for frame in responses:
             pending = self._pending  # a callback may have replaced it
             if not pending or pending[0][0] != _size.unpack_from(frame)[0]:
                 raise Malformed(f"The broker at {self.named} sent a response without a request")
-            _, header_format, _, on_bodies = pending.popleft()
+            _, header_format, _, _, on_bodies = pending.popleft()
             try:
                 _, at = frames.decode_response_header(frame, header_format.response_version)
             except Rejected as error:
@@ -449,7 +463,7 @@ class BrokerConnection:
             if self.meter:
                 self.meter.response_received(self.scope, len(frame) + _size.size, *self._sent_requests.popleft())
             bodies.append(frame[at:])
-            if frame is responses[-1] or not pending or pending[0][3] != on_bodies:
+            if frame is responses[-1] or not pending or pending[0][-1] != on_bodies:
                 on_bodies(bodies)
                 bodies = []
 

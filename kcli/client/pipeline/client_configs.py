@@ -174,6 +174,7 @@ class ProducerConfig(NamedTuple):
     rack: str | None = None  # records without a key go to leaders in this rack, if there are any
     transactional_id: str | None = None
     transaction_ms: int = 60_000  # when the coordinator aborts an open transaction
+    adapts_to_link: bool = False  # the timeouts allow for the time that records take to cross the link; not a config
 
     @classmethod
     def of(cls, texts: Mapping[str, str], *, transactions: bool = False) -> Self:
@@ -306,6 +307,7 @@ class FetchConfig(NamedTuple):
     markers: bool = False  # whether transaction markers are returned like other batches; not a client config
     # The duration of auto.offset.reset=by_duration.
     reset_duration_ms: int = 0
+    starts_small: bool = True  # responses reach `max_bytes` only on a link that is fast enough
 
     @classmethod
     def of(cls, texts: Mapping[str, str]) -> Self:
@@ -325,4 +327,5 @@ class FetchConfig(NamedTuple):
             texts.get("client.rack", defaults.rack).strip(),
             properties.number("default.api.timeout.ms", defaults.api_ms),
             reset_duration_ms=_reset_duration_ms(properties) or 0,
+            starts_small=not properties.has("fetch.max.bytes"),
         )

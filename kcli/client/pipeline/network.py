@@ -87,6 +87,7 @@ class Network:
         self.notice = notice
         self.meter = Meter(self.now_ms) if metered else None
         self.topology = Topology()
+        self.fetch_bytes = 0  # the size of a Fetch response that the link is known to carry quickly: see fetcher.py
         self._selector = selectors.DefaultSelector()
         self._connections: dict[int, BrokerConnection] = {}
         # Connections whose SASL session expires, and when to open their replacement sockets

@@ -22,6 +22,7 @@ Epochs are counted for each partition separately, as brokers do.
 Source: KIP-98, KIP-360, KIP-91 (delivery timeout).
 """
 
+import math
 from collections import deque
 from collections.abc import Iterator, Sequence
 from enum import Enum, auto
@@ -119,6 +120,7 @@ class PartitionQueue:
         self.target_size = self._batch_size  # of the records of a batch before compression
         self._in_flight_count = 0
         self._retry_ms = 0.0
+        self.progress_ms = -math.inf  # if it is set, the delivery timeout of closed batches begins no earlier
         self._recovering = self._sequence_is_broken = False
         self._epoch_is_known = not config.idempotence  # a broker knows this epoch of the producer
 
@@ -290,7 +292,7 @@ class PartitionQueue:
         oldest_ms = now_ms - self._config.delivery_ms
         if self.current and self._opened_ms <= oldest_ms:
             self.close()  # it was never sent: the partition has no leader
-        if not self._queue or self._queue[0].created_ms > oldest_ms:
+        if not self._queue or max(self._queue[0].created_ms, self.progress_ms) > oldest_ms:
             return []
         expired = [batch for batch in self._queue if batch.created_ms <= oldest_ms and not batch.in_flight]
         for batch in expired:
@@ -306,7 +308,7 @@ class PartitionQueue:
             yield self._opened_ms + self._config.linger_ms
             yield self._opened_ms + self._config.delivery_ms
         if self._queue:
-            yield self._queue[0].created_ms + self._config.delivery_ms
+            yield max(self._queue[0].created_ms, self.progress_ms) + self._config.delivery_ms
         if not self.is_empty:
             yield self._retry_ms
 

@@ -27,7 +27,7 @@ from kcli.client.producer.partition_queue import (
     PartitionQueue,
     QueuedBatch,
 )
-from kcli.client.producer.partition_sender import PartitionSender, ProduceOptions, send_together
+from kcli.client.producer.partition_sender import PartitionSender, ProduceOptions, Uplink, send_together
 from kcli.client.producer.produce_request import EXPIRED, ProduceResult
 from kcli.client.producer.producer_id import ProducerIdSource
 from kcli.errors import error_message
@@ -98,6 +98,7 @@ class Sender:
         self._has_new_results = False  # a batch was delivered or given up since `poll` was called
         self._producer_ids = identity or ProducerIdSource(network, config)
         self._max_burst = min(config.in_flight, MOST_AT_ONCE)
+        self._uplink = Uplink(config.request_timeout_ms) if config.adapts_to_link else None
         self.hold: DeferredStop | None = None  # checked during every wait
         _keep_freed_memory()
 
@@ -265,7 +266,7 @@ class Sender:
             (queue,) = self._active
             sender = self._ready_sender(queue, now_ms)
             while sender and (room := sender.room) and (batches := self._next_batches(queue, now_ms, room)):
-                sender.send(batches, now_ms)
+                sender.send(batches, self._uplink.on_sent(batches, now_ms) if self._uplink else now_ms)
                 any_sent = True
             return any_sent
         while self._send_one_each(now_ms):
@@ -291,10 +292,11 @@ class Sender:
                 requests.setdefault(sender.connection, []).append((sender, batch))
                 sizes[sender.connection] = size
         for batches in requests.values():
+            arrival_ms = self._uplink.on_sent((batch for _, batch in batches), now_ms) if self._uplink else now_ms
             if len(batches) == 1:
-                batches[0][0].send([batches[0][1]], now_ms)
+                batches[0][0].send([batches[0][1]], arrival_ms)
             else:
-                send_together(batches, now_ms)
+                send_together(batches, arrival_ms)
         return bool(requests)
 
     def _next_batches(self, queue: PartitionQueue, now_ms: float, max_batches: int) -> list[QueuedBatch]:
@@ -364,6 +366,11 @@ class Sender:
 
     def _on_result(self, queue: PartitionQueue, batches: Sequence[QueuedBatch], result: ProduceResult) -> None:
         """Handle the broker's result for these batches, which may be NO_RESPONSE."""
+        if self._uplink:
+            now_ms = self._network.now_ms()
+            self._uplink.on_result(batches, result, now_ms)
+            if result.error in IN_THE_LOG:
+                queue.progress_ms = now_ms
         if result.error in IN_THE_LOG:
             queue.on_delivered(batches)
             self._has_new_results = True

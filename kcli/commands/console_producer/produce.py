@@ -10,7 +10,7 @@ from kcli.client.producer.sender import FailedRecords
 from kcli.command_line import confluent_scripts, dry_runs, options
 from kcli.commands.console_producer import render
 from kcli.commands.console_producer.line_format import read_line_format
-from kcli.commands.console_producer.request import LINE_READERS, ProducerRequest, producer_configs
+from kcli.commands.console_producer.request import LINE_READERS, ProducerRequest, adapts_to_link, producer_configs
 from kcli.commands.console_producer.sender import LineSender, SendTask
 from kcli.errors import ConfigurationError, Failure
 from kcli.presentation import Presentation
@@ -27,8 +27,7 @@ WITHOUT_NUMBERS = str.maketrans("", "", "0123456789")
 def run(request: ProducerRequest, presentation: Presentation) -> Report:
     """Send standard input or a single value. Raises Failure."""
     _check_line_reader(request.line_reader)
-    connection = _connect(request)
-    config = ProducerConfig.of(connection.configs, transactions=True)
+    connection, config = _connect(request)
     value = _single_value(request, config)
     # This comes before the plan, which may register a schema.
     if not request.dry_run:
@@ -45,13 +44,17 @@ def _check_line_reader(name: str) -> None:
         raise ConfigurationError(name, f"Choose from {', '.join((LINE_READERS[0], *confluent_scripts.READERS))}.")
 
 
-def _connect(request: ProducerRequest) -> Connection:
+def _connect(request: ProducerRequest) -> tuple[Connection, ProducerConfig]:
     connection = options.connect_to(
         request.bootstrap_server,
         request.command_config or request.producer_config,
         (*request.command_property, *request.producer_property),
     )
-    return connection._replace(configs=producer_configs(connection.configs, request.tuning))
+    configs = producer_configs(connection.configs, request.tuning)
+    adapts = adapts_to_link(connection.configs, request.tuning)
+    return connection._replace(configs=configs), ProducerConfig.of(configs, transactions=True)._replace(
+        adapts_to_link=adapts
+    )
 
 
 def _confirm(request: ProducerRequest, connection: Connection, presentation: Presentation) -> None:

@@ -30,6 +30,7 @@ class TuningOptions(NamedTuple):
     socket_buffer_size: int | None
     compression_codec: str | None
     retries_longer: bool = False
+    adapts_to_link: bool = False
 
 
 class ProducerRequest(NamedTuple):
@@ -89,3 +90,9 @@ def producer_configs(configs: Mapping[str, str], tuning: TuningOptions) -> dict[
     if tuning.retries_longer and has_default_retries and ProducerConfig.of(merged, transactions=True).idempotence:
         merged["retries"] = str(RETRIES)
     return merged
+
+
+def adapts_to_link(configs: Mapping[str, str], tuning: TuningOptions) -> bool:
+    """Whether the timeouts allow for a slow link. A timeout that the user has set holds as it is."""
+    has_timeout = tuning.request_timeout_ms is not None or {"request.timeout.ms", "delivery.timeout.ms"} & {*configs}
+    return tuning.adapts_to_link and not has_timeout

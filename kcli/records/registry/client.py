@@ -26,6 +26,7 @@ MEDIA_TYPE = "application/vnd.schemaregistry.v1+json"
 MAX_RESPONSE_BYTES = 64 << 20
 MAX_MESSAGE_CHARACTERS = 2_000
 FORBIDDEN = 403
+TOO_LARGE = 413
 # HTTP statuses after which a request is retried.
 BUSY = frozenset({408, 429, 502, 503, 504})
 # HTTP statuses after which the next instance is tried, as in RestService of Confluent's client.
@@ -291,6 +292,10 @@ class RegistryClient:
             return RegistryError(status, code, rejected[:MAX_MESSAGE_CHARACTERS], _CREDENTIALS_ADVICE)
         if status in BUSY:
             return RegistryUnreachable(f"The schema registry at {self.url} is not available: HTTP status {status}")
+        if status == TOO_LARGE and not message:
+            rejected = f"The schema is too large for the schema registry at {self.url}: HTTP status {status}"
+            advice = "Split it into schemas that reference each other, or raise the registry's limit for requests."
+            return RegistryError(status, code, rejected, advice)
         if not message:
             failure = self._not_a_registry(f"HTTP status {status}")
             return _UnknownPath(failure.message, failure.advice) if status in (NOT_FOUND, 405) else failure
