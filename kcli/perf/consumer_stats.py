@@ -205,15 +205,15 @@ class ConsumerStats:
 
     def _add(self, polled: Poll, time_ms: float) -> None:
         schedule = self._task.schedule
-        steady_start_ms = self._total.start_ms + (schedule.warmup_ms or inf)
-        if self._steady is None and time_ms > steady_start_ms:
-            self._steady = RunStats(steady_start_ms, schedule.interval_ms)
         received_ms = wall_clock_ms()
         for stats in filter(None, (self._total, self._steady)):
             stats.add(time_ms, time_ms - self._waiting_since_ms, polled.records, polled.bytes)
             for timestamp, count in polled.timestamps.items():
                 if timestamp is not None and timestamp in VALID_TIMESTAMPS:
                     stats.end_to_end.add(received_ms - timestamp, count)
+        # The steady state begins between two polls: on a narrow link, these records were on their way for seconds.
+        if self._steady is None and time_ms >= self._total.start_ms + (schedule.warmup_ms or inf):
+            self._steady = RunStats(time_ms, schedule.interval_ms)
         self._waiting_since_ms = time_ms
         self._worker.record_counts[self._worker.number] = self._total.records
 
@@ -241,5 +241,6 @@ class ConsumerStats:
         for stats in filter(None, (self._total, self._steady)):
             stats.end_ms = self._waiting_since_ms if ends_with_last_record else time_ms
         started_ms = round(self._epoch_offset_ms + self._total.start_ms)
-        run = RunResult(self._total, self._steady, started_ms, late_ms, stopped, measurements={})
+        steady = self._steady if self._steady and self._steady.elapsed_ms else None
+        run = RunResult(self._total, steady, started_ms, late_ms, stopped, measurements={})
         return ConsumerResult(run, self._joined_ms, self._timed_out, idle_ms=waited_ms if was_idle else 0.0)

@@ -107,7 +107,8 @@ def plot(columns: Sequence[float], title: str, unit: str, elapsed_ms: float) -> 
         cells = "".join(_cell(value, top, level) for value in columns)
         lines.append(f"{label:>10} |{cells}".rstrip())
     step = len(columns) // TIME_STEPS
-    times = [duration(elapsed_ms * index / TIME_STEPS) for index in range(1, TIME_STEPS + 1)]
+    times_ms = [elapsed_ms * index / TIME_STEPS for index in range(1, TIME_STEPS + 1)]
+    times = [f"{time_ms / 1000:.3g} s" if time_ms < 100_000 else duration(time_ms) for time_ms in times_ms]
     lines.append(f"{unit:>10} +{'+'.rjust(step, '-') * TIME_STEPS}")
     lines.append(f"{0:>12}{''.join(time.rjust(step) for time in times)}")
     return "".join(f"{line}\n" for line in lines)

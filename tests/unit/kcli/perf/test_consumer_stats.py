@@ -75,3 +75,9 @@ def test_a_run_ends_at_its_count_or_end_offset_although_more_records_arrive(end)
 def test_the_steady_state_begins_after_the_warmup():
     steady = measure([1, 1, 50, 50, 50], TASK._replace(schedule=Schedule(500, warmup_ms=200))).run.steady
     assert (steady.records, steady.elapsed_ms) == (150, 300)
+
+
+def test_a_slow_fetch_that_began_in_the_warmup_is_not_part_of_the_steady_state():
+    task = TASK._replace(schedule=Schedule(900, warmup_ms=250))
+    steady = measure([0, 0, 300] * 3, task, is_idle=False).run.steady
+    assert (steady.records, steady.elapsed_ms) == (600, 600)
