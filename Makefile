@@ -37,7 +37,7 @@
 ## Benchmarks
 ##   bench           compare kcli with Apache Kafka (BENCH="--only PART")
 ##   bench-page      do the same, and update docs/performance.md and the README
-##   calibration     check that producer-perf-test reports the same figures as Kafka's tool
+##   calibration     check the benchmarks' figures against a known link, and against Kafka's tool
 
 .DEFAULT_GOAL := help
 .PHONY: help demo test smoke thorough quick pytest lint fmt sim sim-mutants sim-seeds moves last-release kafka-releases guard-mutants chaos compiled compiled-tests conformance differential browser hosts containers bench bench-page calibration cluster rewrite docs pictures

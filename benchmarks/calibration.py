@@ -1,5 +1,7 @@
 """python -m benchmarks.calibration: check that producer-perf-test reports the same figures as Kafka's tool.
 
+Meanwhile, known_link.py checks each benchmark against a link's delay and bandwidth.
+
 Both tools produce to a kcli broker behind a proxy that delays all data. With five requests in flight, the round trip
 then limits the throughput, and the CPUs do not. The case is a round trip of 80 ms with the default linger.ms, slowed
 down ten times so that other work on the machine hardly matters. Kafka's tool first measures the capacity.
@@ -15,7 +17,7 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
-from benchmarks import tools
+from benchmarks import known_link, tools
 from benchmarks.parts import say
 from benchmarks.stock import WarmTools
 from benchmarks.tools import Measurement, Tool
@@ -148,8 +150,10 @@ def main() -> int:
         distant_broker(Path(directory)) as (node, address),
         ThreadPoolExecutor() as pool,
     ):
+        matches_link = pool.submit(known_link.calibrate, known_link.CASES[:1] if is_smoke else known_link.CASES)
         by_load = [*pool.map(partial(calibrate, node, address, shares, round_trips), loads)]
-    return 0 if all(comparison.agrees for comparisons in by_load for comparison in comparisons) else 1
+    matches_kafka = all(comparison.agrees for comparisons in by_load for comparison in comparisons)
+    return 0 if matches_kafka and matches_link.result() else 1
 
 
 if __name__ == "__main__":
