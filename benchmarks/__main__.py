@@ -8,7 +8,8 @@ import argparse
 import subprocess
 import sys
 
-from benchmarks import librdkafka, parts
+from benchmarks import parts
+from benchmarks.bench import Unavailable
 from benchmarks.measures import machine
 from benchmarks.parts import say
 from tests.support.apache_kafka import kafka
@@ -31,8 +32,8 @@ def main() -> int:
         try:
             if parts.PARTS[name].needs_kafka:
                 kafka.libs()
-            list(parts.measure(name, rounds, scale, options.directory))
-        except (kafka.Unavailable, librdkafka.Unavailable) as error:
+            list(parts.measure(name, rounds, scale, options.directory, is_smoke=options.smoke))
+        except (kafka.Unavailable, Unavailable) as error:
             say(f"{name} was not measured: {error}")
             has_skipped = True
     for program in SMOKE_PROGRAMS if options.smoke else ():

@@ -23,6 +23,10 @@ QUICK_DELETION = {"log.segment.delete.delay.ms": "100", "log.initial.task.delay.
 Figures = tuple[Sequence[float], Sequence[float]]  # ours and Kafka's, one value per round
 
 
+class Unavailable(Exception):
+    """A program that a part needs is not installed; the message says how to get it."""
+
+
 class Table(StrEnum):
     """A table of docs/performance.md: what its rows measure, and the titles of its two sides."""
 
@@ -37,10 +41,13 @@ class Table(StrEnum):
         return table
 
     TOOLS = "tools", "Tools, with the same broker", "kcli", "Apache Kafka"
+    KCAT = "kcat", "Tools and kcat, with the same broker", "kcli", "kcat"
     PERF_TESTS = "perf_tests", "Performance tests, with the same broker", "kcli", "Apache Kafka"
     TOOL_CPU = "tool_cpu", "Tool CPU time per record", "kcli", "Apache Kafka"
     BROKER = "broker", "Brokers, with the same client", "kcli", "Apache Kafka"
     BROKER_CPU = "broker_cpu", "Broker CPU time per producer flush", "kcli", "Apache Kafka"
+    THREE_BROKERS = "three_brokers", "Three brokers", "kcli", "Apache Kafka"
+    COMPILED = "compiled", "The compiled build", "compiled", "pure Python"
     LIBRDKAFKA = "librdkafka", "Tools and librdkafka, with the same broker", "kcli", "librdkafka"
     SQL = "sql", "SQL on a topic, and DuckDB on a file", "kcli sql", "DuckDB"
     PLANNER = "planner", "The reassignment planner"
@@ -119,7 +126,8 @@ def figures_of(runs: tuple[Sequence[T], Sequence[T]], pick: Callable[[T], float]
 class Bench:
     """The context of a benchmark section: its directory, its scale, and a lazily started node of each system."""
 
-    def __init__(self, stack: ExitStack, directory: Path, rounds: int, scale: float) -> None:
+    def __init__(self, stack: ExitStack, directory: Path, rounds: int, scale: float, *, is_smoke: bool) -> None:
+        self.is_smoke = is_smoke  # the figures will not be published
         self.rounds = rounds
         self.scale = scale
         self.directory = directory

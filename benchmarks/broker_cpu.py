@@ -1,13 +1,13 @@
 """The CPU time of warm brokers under application loads. All brokers get the same requests from Kafka's Java clients."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack
 from functools import partial
 from typing import NamedTuple
 
 from benchmarks.applications import Applications, Load
 from benchmarks.bench import Bench, Row, Table
-from benchmarks.cpu_time import CpuTime, Side, compare, measuring
+from benchmarks.cpu_time import CpuTime, compare, measuring
 from tests.support.servers.nodes import Node
 from tests.support.workloads.clients import create_topic
 
@@ -41,20 +41,30 @@ CASES = [
 
 def brokers(bench: Bench) -> Iterator[Row]:
     applications = Applications(bench)
-    for name, load, full_flushes in CASES:
-        flushes = max(MIN_FLUSHES, int(full_flushes * bench.scale))
-        with ExitStack() as stack:
-            sides = {}
-            for side, node in {Side.KCLI: bench.ours, Side.KAFKA: bench.theirs}.items():
-                # The topic is not deleted, as that would add work to the next row.
-                topic = create_topic(node.bootstrap, partitions=load.partitions, cleanup_policy=load.cleanup_policy)
-                produce = stack.enter_context(applications.running(node.bootstrap, topic, load, flushes))
-                sides[side] = partial(_cpu_time, node, produce)
-            row = compare(bench, name, Table.BROKER_CPU, sides, units=flushes)
-        yield row
+    for case in CASES:
+        yield measure(bench, applications, case, Table.BROKER_CPU, ([bench.ours], [bench.theirs]))
 
 
-def _cpu_time(node: Node, produce: Callable[[], object]) -> CpuTime:
-    with measuring(node.pid) as cpu_time:
+def measure(
+    bench: Bench, applications: Applications, case: Case, table: Table, clusters: Sequence[Sequence[Node]]
+) -> Row:
+    """Compare the CPU time of two clusters, each of whose nodes has a replica of every partition."""
+    load = case.load
+    flushes = max(MIN_FLUSHES, int(case.flushes * bench.scale))
+    with ExitStack() as stack:
+        sides = []
+        for nodes in clusters:
+            bootstrap = nodes[0].bootstrap
+            # The topic is not deleted, as that would add work to the next row.
+            topic = create_topic(
+                bootstrap, partitions=load.partitions, replicas=len(nodes), cleanup_policy=load.cleanup_policy
+            )
+            produce = stack.enter_context(applications.running(bootstrap, topic, load, flushes))
+            sides.append(partial(_cpu_time, nodes, produce))
+        return compare(bench, case.name, table, sides, units=flushes, jvms=len(clusters[-1]))
+
+
+def _cpu_time(nodes: Sequence[Node], produce: Callable[[], object]) -> CpuTime:
+    with measuring(*(node.pid for node in nodes)) as cpu_time:
         produce()
     return cpu_time

@@ -7,24 +7,18 @@ whether a JVM is warm.
 import ctypes
 import os
 import time
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
-from enum import Enum, auto
 from pathlib import Path
 
 from benchmarks.bench import Bench, Row, Table, in_turns
 
 # A JVM is warm when its compiler takes less than this share of its CPU time.
 MAX_COMPILER_SHARE = 0.15
-MAX_WARM_UP_S = 20
+MAX_WARM_UP_S = 20  # for each JVM
 NOT_WARM = "Kafka's JVM was still warming up"
 COMPILER_THREADS = ("C1 Compiler", "C2 Compiler")
-
-
-class Side(Enum):
-    KCLI = auto()
-    KAFKA = auto()
 
 
 @dataclass
@@ -39,21 +33,21 @@ class CpuTime:
         return self.compiler_s < MAX_COMPILER_SHARE * (self.work_s + self.compiler_s)
 
 
-def compare(bench: Bench, what: str, table: Table, sides: Mapping[Side, Callable[[], CpuTime]], units: int) -> Row:
-    """Warm up all sides, and measure them in turn. The row has the microseconds for each of the `units` of a call."""
-    is_warm = {side: _warm_up(run, MAX_WARM_UP_S * bench.scale) for side, run in sides.items()}
-    runs = in_turns(bench.rounds, sides)
-    microseconds = {side: [run.work_s / units * 1e6 for run in runs[side]] for side in sides}
-    return Row(
-        what,
-        "µs",
-        (microseconds[Side.KCLI], microseconds[Side.KAFKA]),
-        note="" if is_warm[Side.KAFKA] or runs[Side.KAFKA][0].is_warm else NOT_WARM,
-        table=table,
-    )
+def compare(
+    bench: Bench, what: str, table: Table, sides: Sequence[Callable[[], CpuTime]], units: int, *, jvms: int = 1
+) -> Row:
+    """Warm up our side and the other one, if there is one, and measure them in turn.
+
+    The row has the microseconds for each of the `units` of a call.
+    """
+    is_warm = [warm_up(run, jvms * MAX_WARM_UP_S * bench.scale) for run in sides]
+    runs = [*in_turns(bench.rounds, dict(enumerate(sides))).values()]
+    ours, *theirs = ([run.work_s / units * 1e6 for run in side] for side in runs)
+    note = "" if is_warm[-1] or runs[-1][0].is_warm else NOT_WARM
+    return Row(what, "µs", (ours, theirs[0] if theirs else ()), note=note, table=table)
 
 
-def _warm_up(run: Callable[[], CpuTime], max_s: float) -> bool:
+def warm_up(run: Callable[[], CpuTime], max_s: float) -> bool:
     """Repeat a run until no compiler is busy; returns False if that takes too long."""
     deadline = time.monotonic() + max_s
     while not run().is_warm:

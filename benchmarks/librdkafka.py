@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from functools import partial
 
 from benchmarks import tools
-from benchmarks.bench import Bench, Row, Table, in_turn
+from benchmarks.bench import Bench, Row, Table, Unavailable, in_turn
 from benchmarks.loads import (
     BATCHES,
     MIN_READ_RECORDS,
@@ -38,10 +38,6 @@ CONSUMER_CONFIGS: Configs = {"check.crcs": "true", "fetch.queue.backoff.ms": 1}
 # The tool reports its progress every 10 ms. Without -T 0, it would also collect all its statistics that often.
 _REPORTING = ("-i", "10", "-T", "0")
 _PROGRESS = re.compile(r"(\d+) (?:delivered \(.*\)|messages \(.*\) consumed) in (\d+)ms")
-
-
-class Unavailable(Exception):
-    """librdkafka's tool is not installed."""
 
 
 def version() -> str:

@@ -38,9 +38,16 @@ def topic(node: Node, partitions: int = 1, replicas: int = 1) -> Iterator[str]:
 
 
 def produce_to_new_topic(
-    tool: Tool, node: Node, records: int, configs: Configs = DEFAULTS, partitions: int = 1, size: int = RECORD_BYTES
+    tool: Tool,
+    node: Node,
+    records: int,
+    configs: Configs = DEFAULTS,
+    partitions: int = 1,
+    size: int = RECORD_BYTES,
+    *,
+    replicas: int = 1,
 ) -> Measurement:
-    with topic(node, partitions) as name:
+    with topic(node, partitions, replicas) as name:
         result = tools.produce(tool, node.bootstrap, name, records, configs, payload=("--record-size", str(size)))
     return tools.with_backlog(result, records)
 

@@ -9,7 +9,19 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import NamedTuple
 
-from benchmarks import balancing, broker_cpu, commands, first_record, librdkafka, sql, throughput, tool_cpu
+from benchmarks import (
+    balancing,
+    broker_cpu,
+    commands,
+    compiled,
+    first_record,
+    kcat,
+    librdkafka,
+    sql,
+    three_brokers,
+    throughput,
+    tool_cpu,
+)
 from benchmarks.bench import Bench, Row, Section
 
 # A part that yields no row for this long is stuck.
@@ -29,6 +41,9 @@ PARTS = {
     "first-record": Part(first_record.first_record),
     "tool-cpu": Part(tool_cpu.tools),
     "broker-cpu": Part(broker_cpu.brokers),
+    "three-brokers": Part(three_brokers.three_brokers, rounds=5),
+    "compiled": Part(compiled.brokers, rounds=5),
+    "kcat": Part(kcat.run_times, rounds=5, needs_kafka=False),
     "librdkafka": Part(librdkafka.librdkafka, needs_kafka=False),
     "sql": Part(sql.counting, needs_kafka=False),
     "planner": Part(balancing.plans, needs_kafka=False),
@@ -42,7 +57,9 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--directory", type=Path, help="For the data of both systems. Default: a temporary one.")
 
 
-def measure(name: str, rounds: int | None, scale: float, data_directory: Path | None) -> Iterator[Row]:
+def measure(
+    name: str, rounds: int | None, scale: float, data_directory: Path | None, *, is_smoke: bool = False
+) -> Iterator[Row]:
     """Run a part, and print and yield its rows as they come. Raises TimeoutError if it is stuck."""
 
     def time_out(*_: object) -> None:
@@ -57,7 +74,7 @@ def measure(name: str, rounds: int | None, scale: float, data_directory: Path | 
         signal.signal(signal.SIGALRM, time_out)
         signal.alarm(ROW_TIMEOUT_S)
         stack.callback(signal.alarm, 0)
-        for row in part.section(Bench(stack, Path(directory), rounds or part.rounds, scale)):
+        for row in part.section(Bench(stack, Path(directory), rounds or part.rounds, scale, is_smoke=is_smoke)):
             signal.alarm(ROW_TIMEOUT_S)
             say(str(row))
             yield row

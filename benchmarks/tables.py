@@ -1,12 +1,10 @@
-"""The results of one run of the benchmarks, and the Markdown that shows them."""
+"""The published results of the benchmarks, and the Markdown that shows them."""
 
 import json
 import re
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import asdict, dataclass
-from operator import attrgetter
 from statistics import median
-from typing import Self
+from typing import NamedTuple, Self
 
 from benchmarks.bench import Row, Table
 
@@ -16,33 +14,74 @@ HEADLINES = "begin"
 CPU_TABLES = (Table.BROKER_CPU, Table.TOOL_CPU)
 
 
-@dataclass
-class Run:
-    """One run of the benchmarks. `rows` has each part's results, which are complete for the `finished` parts."""
+class Run(NamedTuple):
+    """One call of `make bench-page`."""
 
     date: str
     machine: str
     software: str
-    rounds: int | None
-    scale: float
-    rows: dict[str, list[Row]]
-    finished: list[str]
+    command: str
 
-    @property
-    def missing(self) -> list[str]:
-        return [name for name in self.rows if name not in self.finished]
 
-    def rows_of(self, table: Table) -> list[Row]:
-        return [row for rows in self.rows.values() for row in rows if row.table == table]
+class Line(NamedTuple):
+    """A Row as it is published: the median of each side, and the ratio with its range if there are two sides."""
 
-    def to_json(self) -> str:
-        return json.dumps(asdict(self))
+    table: str
+    what: str
+    unit: str
+    medians: Sequence[float]
+    ratio: float | None = None
+    spread: Sequence[float] = ()
+    note: str = ""
+    headline: str = ""
 
     @classmethod
-    def from_json(cls, text: str) -> Self:
-        run = cls(**json.loads(text))
-        run.rows = {name: [Row(*row) for row in rows] for name, rows in run.rows.items()}
-        return run
+    def of(cls, row: Row) -> Self:
+        ours, theirs = row.figures
+        return cls(
+            str(row.table),
+            row.what,
+            row.unit,
+            medians=[_stored(median(side)) for side in row.figures if side],
+            ratio=_stored(row.ratio) if theirs else None,
+            spread=[*map(_stored, row.spread)] if theirs and len(ours) > 1 else [],
+            note=row.note,
+            headline=row.headline,
+        )
+
+    @property
+    def is_behind(self) -> bool:
+        return self.ratio is not None and round(self.ratio, 2) < 1
+
+
+class PartResult(NamedTuple):
+    run: Run
+    lines: Sequence[Line]
+
+
+# By the name of the part; None if it was never measured.
+Results = dict[str, PartResult | None]
+
+
+def _stored(figure: float) -> float:
+    return float(f"{figure:.5g}")
+
+
+def to_json(results: Results) -> str:
+    """Format the results with a line of text for each row, so that a diff shows which rows have changed."""
+    texts = []
+    for name, part in results.items():
+        if part:
+            lines = ",\n".join(f"    {json.dumps(line._asdict(), ensure_ascii=False)}" for line in part.lines)
+            texts.append(f'  "{name}": {{"run": {json.dumps(part.run._asdict())}, "lines": [\n{lines}\n  ]}}')
+    return "{\n" + ",\n".join(texts) + "\n}\n"
+
+
+def from_json(text: str) -> Results:
+    return {
+        name: PartResult(Run(**part["run"]), [Line(**line) for line in part["lines"]])
+        for name, part in json.loads(text).items()
+    }
 
 
 def fill(page: str, texts: Mapping[str, str]) -> str:
@@ -52,65 +91,62 @@ def fill(page: str, texts: Mapping[str, str]) -> str:
     return filled
 
 
-def blocks(run: Run) -> dict[str, str]:
+def blocks(results: Results) -> dict[str, str]:
     """The text of each generated block, by its name."""
-    tables = {table.value: _table(table, run.rows_of(table)) for table in Table}
-    return tables | {"run": _description(run), HEADLINES: _headlines(run)}
+    parts = [part for part in results.values() if part]
+    runs = [*dict.fromkeys(part.run for part in parts)]
+    rows = [(str(number), *run[:-1], f"`{run.command}`") for number, run in enumerate(runs, 1)]
+    missing = [name for name, part in results.items() if part is None]
+    return {table.value: _table(table, parts, runs) for table in Table} | {
+        "run": _markdown(("Run", "Date", "Machine", "Software", "Command"), rows),
+        HEADLINES: _headlines(parts) + (f"\n\nNot measured yet: {', '.join(missing)}." if missing else ""),
+    }
 
 
-def _description(run: Run) -> str:
-    options = (f" --rounds {run.rounds}" if run.rounds else "") + (f" --scale {run.scale:g}" if run.scale != 1 else "")
-    lines = [
-        f"- Date: {run.date}",
-        f"- Machine: {run.machine}",
-        f"- Software: {run.software}",
-        f'- Command: `make bench-page BENCH="{options.strip()}"`' if options else "- Command: `make bench-page`",
-    ]
-    if run.missing:
-        lines.append(f"- **Not finished, so rows are missing: {', '.join(run.missing)}**")
-    return "\n".join(lines)
+def _lines_of(table: Table, parts: Sequence[PartResult]) -> list[tuple[Run, Line]]:
+    return [(part.run, line) for part in parts for line in part.lines if line.table == table]
 
 
-def _table(table: Table, rows: Sequence[Row]) -> str:
-    if not rows:
-        return "Not measured in this run."
+def _table(table: Table, parts: Sequence[PartResult], runs: Sequence[Run]) -> str:
+    """Render a table. If the page has rows of several runs, say which of them this table is from."""
+    if not (measured := _lines_of(table, parts)):
+        return "Not measured yet."
     if table is Table.PLANNER:
-        return _markdown(("Cluster", "CPU time", "Plan"), ((row.what, *_figures(row), row.note) for row in rows))
-    cells = (
-        (f"{row.what} ({row.note})" if row.note else row.what, *_figures(row), _ratio_and_spread(row)) for row in rows
-    )
-    return _markdown(("Benchmark", *table.columns, "Ratio"), cells)
+        text = _markdown(
+            ("Cluster", "CPU time", "Plan"), ((line.what, *_figures(line), line.note) for _, line in measured)
+        )
+    else:
+        text = _markdown(("Benchmark", *table.columns, "Ratio"), (_cells(line.what, line) for _, line in measured))
+    numbers = dict.fromkeys(f"run {runs.index(run) + 1}" for run, _ in measured)
+    return f"{text}\n\nFrom {' and '.join(numbers)}." if len(runs) > 1 else text
 
 
-def _headlines(run: Run) -> str:
+def _headlines(parts: Sequence[PartResult]) -> str:
     """Render the headline rows, and the row of each CPU table in which kcli is furthest behind."""
-    rows = []
+    shown = []
     for table in Table:
-        rows += [row for row in run.rows_of(table) if row.headline]
-        worst = min(filter(_is_behind, run.rows_of(table)), key=attrgetter("ratio"), default=None)
-        if worst and table in CPU_TABLES:
-            rows.append(worst._replace(headline=f"{table.subject}: {worst.what}"))
+        measured = _lines_of(table, parts)
+        shown += [(run, line.headline, line) for run, line in measured if line.headline]
+        if table in CPU_TABLES and (behind := [(run, line) for run, line in measured if line.is_behind]):
+            run, worst = min(behind, key=lambda entry: entry[1].ratio)
+            shown.append((run, f"{table.subject}: {worst.what}", worst))
     titles = ("Benchmark", "kcli", "Apache Kafka", "Ratio (above 1: kcli is better)")
-    warning = f"\n\nNot measured: {', '.join(run.missing)}." if run.missing else ""
-    markdown = _markdown(titles, ((row.headline, *_figures(row), _ratio_and_spread(row)) for row in rows))
-    return f"{markdown}\n\nMachine: {run.machine}.{warning}"
+    markdown = _markdown(titles, (_cells(label, line) for _, label, line in shown))
+    runs = dict.fromkeys(run for run, _, _ in shown)
+    source = f"The rows are from {len(runs)} runs. " if len(runs) > 1 else ""
+    return f"{markdown}\n\n{source}Machine: {'; or '.join(dict.fromkeys(run.machine for run in runs))}."
 
 
-def _is_behind(row: Row) -> bool:
-    return bool(row.figures[1]) and round(row.ratio, 2) < 1
+def _cells(label: str, line: Line) -> list[str]:
+    cells = [f"{label} ({line.note})" if line.note else label, *_figures(line)]
+    if line.ratio is None:
+        return [*cells, "-", "-"]
+    ratio = f"**{_number(line.ratio)}x**" if line.is_behind else f"{_number(line.ratio)}x"
+    return [*cells, f"{ratio} ({' to '.join(map(_number, line.spread))})" if line.spread else ratio]
 
 
-def _figures(row: Row) -> list[str]:
-    return [f"{_number(median(side))} {row.unit}" for side in row.figures if side]
-
-
-def _ratio(row: Row) -> str:
-    return f"**{_number(row.ratio)}x**" if _is_behind(row) else f"{_number(row.ratio)}x"
-
-
-def _ratio_and_spread(row: Row) -> str:
-    has_rounds = len(row.figures[0]) > 1
-    return f"{_ratio(row)} ({' to '.join(map(_number, row.spread))})" if has_rounds else _ratio(row)
+def _figures(line: Line) -> list[str]:
+    return [f"{_number(figure)} {line.unit}" for figure in line.medians]
 
 
 def _number(value: float) -> str:

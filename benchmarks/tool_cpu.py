@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from benchmarks.applications import KEY_COUNT, Applications, Load, json_values
 from benchmarks.bench import Bench, Row, Table
-from benchmarks.cpu_time import CpuTime, Side, compare, measuring
+from benchmarks.cpu_time import CpuTime, compare, measuring
 from benchmarks.measures import output
 from benchmarks.stock import WarmTools
 from benchmarks.tools import ours
@@ -28,6 +28,7 @@ MIN_RECORDS = 30_000
 FULL_BATCHES = Load(partitions=12, records=600)
 SMALL_BATCHES = Load(partitions=100, records=100)
 PARSE_KEYS = ("--reader-property", "parse.key=true")
+JSON_INPUT = "`produce --input json`, keys, 12 partitions"
 NO_FILE = Path(os.devnull)
 
 
@@ -40,8 +41,8 @@ class Call(NamedTuple):
     expected_message: str = ""
 
 
-# Returns the call for a side and a number of records.
-Calls = Callable[[Side, int], Call]
+# Returns the call for a number of records.
+Calls = Callable[[int], Call]
 
 
 def tools(bench: Bench) -> Iterator[Row]:
@@ -52,16 +53,14 @@ def tools(bench: Bench) -> Iterator[Row]:
         "`produce`, lz4, 12 partitions": _produce(
             bench, partitions=12, options=("--compression-codec", "lz4"), lines=_value_line
         ),
-        "`produce --input json`, keys, 12 partitions": _produce_json(bench, partitions=12),
+        JSON_INPUT: _produce(bench, partitions=12, options=("--input", "json"), lines=_json_line),
         **_consume_cases(bench),
     }
     java = bench.stack.enter_context(closing(WarmTools()))
-    runners = {Side.KCLI: _run_kcli, Side.KAFKA: partial(_run_kafka, java)}
     for what, calls in cases.items():
-        sides = {
-            side: partial(_without_start, run, calls(side, FEW_RECORDS), calls(side, records))
-            for side, run in runners.items()
-        }
+        # Kafka's tool parses no JSON, so it has no comparable figure.
+        runners = [_run_kcli] if what == JSON_INPUT else [_run_kcli, partial(_run_kafka, java)]
+        sides = [partial(_without_start, run, calls(FEW_RECORDS), calls(records)) for run in runners]
         yield compare(bench, what, Table.TOOL_CPU, sides, units=records - FEW_RECORDS)
 
 
@@ -100,19 +99,12 @@ def _new_topic(bench: Bench, partitions: int) -> tuple[str, ...]:
 def _perf_test(bench: Bench, *, partitions: int) -> Calls:
     options = (*_new_topic(bench, partitions), "--throughput", "-1", "--record-size", "200")
     keys = ("--key-distribution", "range", "--record-key-range", str(KEY_COUNT))
-    return lambda _, count: Call("producer-perf-test", (*options, *keys, "--num-records", str(count)))
+    return lambda count: Call("producer-perf-test", (*options, *keys, "--num-records", str(count)))
 
 
 def _produce(bench: Bench, *, partitions: int, options: Sequence[str], lines: Callable[[str, str], str]) -> Calls:
     args = (*_new_topic(bench, partitions), "--request-timeout-ms", "30000", *options)
-    return lambda _, count: Call("console-producer", args, stdin=_input_file(bench, lines, count))
-
-
-def _produce_json(bench: Bench, *, partitions: int) -> Calls:
-    """Kafka's tool has no JSON input: it gets the same records as lines with a key, a tab and a value."""
-    kcli_calls = _produce(bench, partitions=partitions, options=("--input", "json"), lines=_json_line)
-    kafka_calls = _produce(bench, partitions=partitions, options=PARSE_KEYS, lines=_keyed_line)
-    return lambda side, count: (kafka_calls if side is Side.KAFKA else kcli_calls)(side, count)
+    return lambda count: Call("console-producer", args, stdin=_input_file(bench, lines, count))
 
 
 def _input_file(bench: Bench, line_of: Callable[[str, str], str], count: int) -> Path:
@@ -153,13 +145,13 @@ def _consume_cases(bench: Bench) -> dict[str, Calls]:
         return "--bootstrap-server", bootstrap, "--topic", filled_topic(load, count)
 
     def consume(load: Load) -> Calls:
-        return lambda _, count: Call(
+        return lambda count: Call(
             "console-consumer",
             (*source(load, count), "--from-beginning", "--timeout-ms", "60000", "--max-messages", str(count)),
             expected_message=f"Processed a total of {count} messages",
         )
 
-    def perf_test(_: Side, count: int) -> Call:
+    def perf_test(count: int) -> Call:
         return Call("consumer-perf-test", (*source(SMALL_BATCHES, count), "--timeout=60000", f"--num-records={count}"))
 
     return {

@@ -1,8 +1,8 @@
-"""The tables that `make bench-page` writes from the results of a run."""
+"""The tables that `make bench-page` writes from the results of its runs."""
 
 from benchmarks.bench import Row, Table
-from benchmarks.page import PAGES
-from benchmarks.tables import BLOCK, Run, blocks, fill
+from benchmarks.page import PAGES, published_results
+from benchmarks.tables import BLOCK, Line, PartResult, Results, Run, blocks, fill, from_json, to_json
 from tests.support import ROOT
 
 AHEAD = Row("produced", "MB/s", ([1200, 1500, 1300], [600, 500, 650]), True, table=Table.BROKER, headline="Throughput")
@@ -10,13 +10,13 @@ DETAIL = Row("memory", "MB", ([45], [900]), table=Table.BROKER)
 PLAIN = Row("no keys", "µs", ([50], [100]), table=Table.BROKER_CPU, note="not warm")
 KEYED = Row("12 partitions", "µs", ([250], [200]), table=Table.BROKER_CPU)
 SPREAD = Row("100 partitions", "µs", ([800, 1000], [400, 600]), table=Table.BROKER_CPU)
-TOOL = Row("JSON input", "µs", ([8.0], [2.0]), table=Table.TOOL_CPU)
+RUN = Run("2026-01-02", "2 cores", "Python 3.11", "make bench-page")
+TOOL = Row("small batches", "µs", ([8.0], [2.0]), table=Table.TOOL_CPU)
 
 
-def run_with(**rows: list[Row]) -> Run:
-    """Build a benchmark run, round-tripped through JSON as if read from its file."""
-    finished = [name for name, part in rows.items() if part]
-    return Run.from_json(Run("2026-01-02", "2 cores", "Python 3.11", 3, 1.0, rows, finished).to_json())
+def run_with(run: Run = RUN, **rows: list[Row]) -> Results:
+    """Build the results of a run, as if they were read from their file."""
+    return from_json(to_json({name: PartResult(run, [*map(Line.of, part)]) for name, part in rows.items()}))
 
 
 def test_benchmark_table_shows_medians_and_the_ratio_to_kafka_with_its_range() -> None:
@@ -37,7 +37,7 @@ def test_a_lost_row_is_bold_and_a_note_follows_its_label() -> None:
 
 def test_readme_leads_with_the_tools_and_shows_the_worst_cpu_results() -> None:
     assert blocks(run_with(steady=[AHEAD, DETAIL], cpu=[PLAIN, KEYED, SPREAD, TOOL]))["begin"].splitlines()[2:] == [
-        "| Tool CPU time per record: JSON input | 8.0 µs | 2.0 µs | **0.25x** |",
+        "| Tool CPU time per record: small batches | 8.0 µs | 2.0 µs | **0.25x** |",
         "| Throughput | 1,300 MB/s | 600 MB/s | 2.2x (2.0 to 3.0) |",
         "| Broker CPU time per producer flush: 100 partitions | 900 µs | 500 µs | **0.56x** (0.50 to 0.60) |",
         "",
@@ -45,11 +45,34 @@ def test_readme_leads_with_the_tools_and_shows_the_worst_cpu_results() -> None:
     ]
 
 
-def test_failed_benchmark_is_listed_as_not_measured() -> None:
-    texts = blocks(run_with(steady=[AHEAD], sql=[]))
-    assert texts["sql"] == "Not measured in this run."
-    assert texts["run"].endswith("**Not finished, so rows are missing: sql**")
-    assert texts["begin"].endswith("Not measured: sql.")
+def test_a_row_without_another_side_has_no_ratio() -> None:
+    row = TOOL._replace(what="JSON input", figures=([8.0, 9.0, 7.0], ()))
+    assert blocks(run_with(cpu=[row]))["tool_cpu"].splitlines()[2:] == ["| JSON input | 8.0 µs | - | - |"]
+
+
+def test_a_part_that_was_never_measured_is_listed() -> None:
+    texts = blocks(run_with(steady=[AHEAD]) | {"sql": None})
+    assert (texts["sql"], texts["begin"].splitlines()[-1]) == ("Not measured yet.", "Not measured yet: sql.")
+
+
+def test_rows_of_two_runs_say_which_run_and_machine_they_are_from() -> None:
+    later = Run("2026-02-03", "8 cores", "Python 3.12", 'make bench-page BENCH="--only cpu"')
+    texts = blocks(run_with(steady=[AHEAD]) | run_with(later, cpu=[KEYED]))
+    assert texts["run"].splitlines()[2:] == [
+        "| 1 | 2026-01-02 | 2 cores | Python 3.11 | `make bench-page` |",
+        '| 2 | 2026-02-03 | 8 cores | Python 3.12 | `make bench-page BENCH="--only cpu"` |',
+    ]
+    assert [texts[name].splitlines()[-1] for name in ("broker", "broker_cpu", "begin")] == [
+        "From run 1.",
+        "From run 2.",
+        "The rows are from 2 runs. Machine: 2 cores; or 8 cores.",
+    ]
+
+
+def test_pages_show_the_published_results() -> None:
+    for page in PAGES:
+        text = (ROOT / page).read_text()
+        assert fill(text, blocks(published_results())) == text
 
 
 def test_only_the_generated_blocks_of_a_page_are_replaced() -> None:
