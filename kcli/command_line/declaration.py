@@ -40,6 +40,7 @@ class Positional(NamedTuple):
     is_list          the option takes several words as a comma-separated list, unless `explain_surplus` has advice
     may_be_action    after an action, another action's name is a value
     explain_surplus  returns advice for several words, if the option takes only one
+    join_pair        returns the words with a name and its value joined as NAME=VALUE, once the options are known
     """
 
     option: str
@@ -52,6 +53,7 @@ class Positional(NamedTuple):
     is_list: bool = False
     may_be_action: bool = False
     explain_surplus: Callable[[Sequence[str]], str | None] | None = None
+    join_pair: Callable[[Sequence[str], GivenOptions], Sequence[str]] | None = None
 
 
 class Action(NamedTuple):

@@ -88,6 +88,8 @@ class GivenOptions:
         The parser calls this after the usage rules. They call it themselves where Kafka's tool checks earlier.
         """
         for name in order or self.foreign:
+            if name in self.foreign and self.action_words and not self.presentation.has_kafka_notices:
+                raise UsageError(f"The action {self.action_words[0]} does not take --{name}")
             if name in self.foreign:
                 raise UsageError(self.foreign[name])
 

@@ -99,7 +99,6 @@ LINES = {
         for action in ("describe", "alter")
         for entity in _ENTITIES
     },
-    "configs alter _ _ _": "configs alter {0} --add-config={1}={2:list}",
     "configs alter _ _ -1": "configs alter {0} --add-config={1}=-1",
     "configs unset _ _": "configs alter {0} --delete-config={1}",
     **{f"topics alter _ {option}": "configs alter {0} --add-config" for option in ("--config", "--set", "-c")},
@@ -138,6 +137,8 @@ OPTIONS = {
     **dict.fromkeys(("-y", "--no-confirm"), "--yes"),
 }
 
+# With one of these options, the second word of `groups reset` is not the target.
+_RESET_TARGET = r"--(to\b|shift|offset|earliest|latest|oldest|newest|since|by-duration)"
 _PLACEHOLDER = r"\{(\d?)(?::(\w+))?\}"
 _ESCAPE = r"\\([nrt]|x[0-7][0-9a-fA-F])"
 _ESCAPED_LETTERS = {"n": "\n", "r": "\r", "t": "\t"}
@@ -158,8 +159,6 @@ def _retention(text: str) -> str:
 VALUE_TYPES: Mapping[str, Callable[[str], str]] = {
     "separator": _separator,
     "retention": _retention,
-    # In --add-config, a comma outside brackets separates configs.
-    "list": lambda text: f"[{text}]" if "," in text and not text.startswith("[") else text,
     "prefix": lambda text: re.sub(r"(?<!\\)\.(?![*+])", r"\\.", text),
 }
 
@@ -236,16 +235,9 @@ def _rewritten(words: Sequence[str], line: str) -> list[str] | None:
     if not all(_has_name([word]) if expected == "_" else word == expected for expected, word in pairs):
         return None
     names = [word for expected, word in pairs if expected == "_"]
-    if line == "configs alter _ _ _" and _are_three_topics(names, rest):
+    if line == "groups reset _ _" and any(re.match(_RESET_TARGET, word) for word in rest):
         return None
     return [*filled(LINES[line], *names), *rest]
-
-
-def _are_three_topics(names: Sequence[str], rest: Sequence[str]) -> bool:
-    """Return whether the rest of `configs alter A B C` has the change, so that B and C are topics, too."""
-    has_pair = bool(rest) and not rest[0].startswith("-")
-    changes = ("--add-config",) if "." in names[1] else ("--add-config", "--delete-config")
-    return has_pair or any(word.startswith(changes) for word in rest)
 
 
 def _has_name(words: Sequence[str]) -> bool:

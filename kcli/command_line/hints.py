@@ -41,6 +41,8 @@ def for_unknown_option(command: DeclaredCommand, spelled: str, spellings: Collec
         return hint
     if spelled == "--dry-run":
         return f"This command has no dry run. {conventions.NOTHING_CHANGED}"
+    if spelled == "--no-throttle" and "--throttle" in spellings:
+        return "To move replicas without a throttle: --throttle none"
     if spelled in conventions.SHORT_OPTIONS:
         advice = f"{spelled} is short for {conventions.SHORT_OPTIONS[spelled][0]}, which this command does not have."
         return (

@@ -15,7 +15,7 @@ import click
 
 from kcli.client.connection import properties
 from kcli.command_line import conventions
-from kcli.command_line.declaration import declared
+from kcli.command_line.declaration import Positional, declared
 from kcli.command_line.given_options import GivenOptions
 from kcli.command_line.kafka_scripts import is_script_call
 from kcli.command_line.option_types import DIRECTORY, FILE, PAIR, OptionalValue, long_name
@@ -70,7 +70,12 @@ class Parser:
         rest = list(self.given.arguments)
         # The option whose value comes before a plain word.
         previous: click.Option | None = None
+        # The plain words that come right after an option, each with that option and its value.
+        followers = list[tuple[click.Option, str, str]]()
+        last: tuple[click.Option, str] | None = None
         while rest:
+            before = last
+            last = None
             token = rest.pop(0)
             if token == "--":
                 words += rest
@@ -79,6 +84,7 @@ class Parser:
                 if option := self._option_or_short_form(token, rest):
                     normalized.append(self.take_value(option, token, rest))
                     previous = previous if words else option
+                    last = (option, self.given.typed[-1][1])
             elif isinstance(self._command, click.Group):
                 return [*normalized, token, *rest]
             elif self._is_action(token):
@@ -86,11 +92,16 @@ class Parser:
             elif previous and previous.multiple and previous.metavar == PAIR and "=" in token:
                 self.given.add(long_name(previous), token)
                 normalized.append(f"--{long_name(previous)}={token}")
+                last = (previous, token)
             elif self._command.kafka.ignores_pairs and "=" in token:
                 print_message(f"'{properties.hide_secrets(token)}' is ignored. {conventions.PAIR_ADVICE}")
             else:
                 words.append(token)
+                followers += [(*before, token)] if before else []
+                if "=" in token and (positional := self._positional()):
+                    last = (pairs, token) if (pairs := self._command.option(positional.pair_option)) else None
         if words and not any(isinstance(param, click.Argument) for param in self._command.params):
+            self._reject_continuations(followers, words)
             return normalized + self._name_words(words, previous)
         return [*normalized, "--", *words] if words else normalized
 
@@ -162,6 +173,9 @@ class Parser:
         self.given.add(name, value)
         return f"--{name}={value}"
 
+    def _positional(self) -> Positional | None:
+        return self._command.positional_of(self.given.action(self._command.action_words))
+
     def _has_action(self) -> bool:
         return any(map(self.given.has, self._command.actions))
 
@@ -186,6 +200,21 @@ class Parser:
                 if action in command.actions and all(command.takes_option(action, name) for name in self.given.names()):
                     return [self._add_action(action)]
         return []
+
+    def _reject_continuations(self, followers: Sequence[tuple[click.Option, str, str]], words: Sequence[str]) -> None:
+        """Raise UsageError for a word that would become a name, but only continues the option and value before it."""
+        from kcli.command_line import short_forms
+
+        command = self._command
+        positional = self._positional()
+        if positional is None:
+            return
+        names = [word for word in words if "=" not in word and word.lower() not in command.action_values]
+        has_other_name = len(names) > 1 or self.given.has(positional.option.lstrip("-"))
+        for option, value, word in followers:
+            if advice := short_forms.explain_continuation(command, option, value, word, has_other_name=has_other_name):
+                as_name = f"If '{word}' is a name, write {positional.option} {word}, or put it before the options."
+                raise UsageError(f"'{word}' is not a valid argument here", f"{advice}\n{as_name}")
 
     def _name_words(self, words: Sequence[str], previous: click.Option | None) -> list[str]:
         """Convert plain words to the options that they stand for. `previous` is the option before the first word."""

@@ -8,6 +8,7 @@ from collections.abc import Container, Mapping, Sequence
 
 import click
 
+from kcli.client.connection import properties
 from kcli.command_line import conventions, guesses
 from kcli.command_line.declaration import DeclaredCommand
 from kcli.command_line.given_options import GivenOptions
@@ -22,6 +23,17 @@ ATTACHED_VALUE = re.compile(r"(-[A-Za-z])([^A-Za-z=].*)")
 # Other programs choose the format of their output with these options.
 FORMAT_OPTIONS = ("-o", "--format")
 FORMATS = ("json", "yaml")
+# The words that may continue an option. They are compiled only when a plain word follows an option.
+NUMBERS = r"-?\d+([.:,]\d+)*,?"
+TIME_OF_DAY = r"\d\d?:\d\d(:[\d.]+)?(Z|[+-][\d:]+)?"
+TIME_UNIT = r"[smhdwy]|ms|(sec|second|min|minute|hour|day|week)s?"
+SIZE_UNIT = r"(B|bytes?|(?i:[kmgt]i?b))(/s)?"
+# The units that may follow a number, by the metavar of its option.
+UNITS = {
+    **dict.fromkeys((*conventions.DURATION_METAVARS, conventions.ISO_DURATION_METAVAR, "TIME", "DURATION"), TIME_UNIT),
+    **dict.fromkeys((conventions.SIZE_METAVAR, "BYTES/S", "SIZE"), SIZE_UNIT),
+    "RATE": f"{SIZE_UNIT}|[kKM]",
+}
 
 
 def long_form(
@@ -105,6 +117,8 @@ def option_values(
     if positional is None or (command.actions and action is None):
         return None
     values = []
+    if positional.join_pair and not is_script_call():
+        words = positional.join_pair(words, given)
     pairs = [word for word in words if "=" in word]
     if pairs and (pair_option := command.option(positional.pair_option)) and not is_script_call():
         values = [(pair_option, pair) for pair in (pairs if pair_option.multiple else [",".join(pairs)])]
@@ -123,6 +137,40 @@ def option_values(
         advice = f"'{words[0]}' is the value of {name}{'' if positional.is_list else ', which takes only one'}."
         raise UsageError(f"'{words[1]}' is not a valid argument here", f"{advice} {hint}" if hint else advice)
     return [*values, *((option, word) for word in words)]
+
+
+def explain_continuation(
+    command: DeclaredCommand, option: click.Option, value: str, word: str, *, has_other_name: bool
+) -> str | None:
+    """Return advice if a plain word only continues the option and value before it, as in --record-size 1 KB.
+
+    The only name of a line may be a number, unless it follows a list of numbers: `topics create -p 3 2026`.
+    """
+    name = f"--{long_name(option)}"
+    metavar = option.metavar or ""
+    is_flag = option.is_flag or option.count
+    if is_flag and (word.lower() in ("true", "false") or (has_other_name and word.lower() in ("yes", "no", "0", "1"))):
+        return f"{name} takes no value. Omit the option to turn it off."
+    is_numeric = re.fullmatch(NUMBERS, value) and "HOST" not in metavar
+    if is_numeric and "," in metavar and re.fullmatch(NUMBERS, word):
+        return f"Separate the values with commas, and no spaces: {name} {value.rstrip(',')},{word}"
+    if re.fullmatch(TIME_OF_DAY, word) and not is_flag:
+        return f"Quote the whole time: {name} '{value} {word}'"
+    if (units := _units_after(option, value)) and re.fullmatch(units, word):
+        return f"Write the unit without a space: {name} {properties.hide_secrets(value)}{word}"
+    if has_other_name and re.fullmatch(NUMBERS, word) and (is_flag or is_numeric):
+        return f"{name} takes {'no' if is_flag else 'one'} value."
+    translation = command.spellings.guessed.get(f"--{word}", "")
+    return f"Did you mean --{word}?" if has_other_name and "=" in translation and "{" not in translation else None
+
+
+def _units_after(option: click.Option, value: str) -> str | None:
+    """Return a pattern for the units that may follow a value; None unless it ends with a bare quantity."""
+    if config := re.search(r"(\.ms|bytes|rate)=\d+$", value):
+        return TIME_UNIT if config[1] == ".ms" else SIZE_UNIT
+    if not re.fullmatch(r"-?[\d.]+", value):
+        return None
+    return "[kKM]" if option.opts[0] in conventions.RECORD_COUNTS else UNITS.get(option.metavar or "")
 
 
 def _is_path(word: str) -> bool:

@@ -47,13 +47,15 @@ complete -o nosort -F _kcli_completion kcli
 FISH_SCRIPT = """function _kcli_completion
     set -l line (commandline -cp | string collect)
     set -l word (commandline -ct)
+    set -l option (string match --regex -- '^-[^=]*=' "$word")
+    set -l path (string replace --regex -- '^-[^=]*=' '' "$word")
     for item in (env _KCLI_COMPLETE=fish_complete COMP_WORDS="$line" COMP_CWORD="$word" kcli)
         set -l fields (string split --max 1 , -- $item)
         switch $fields[1]
             case dir
-                __fish_complete_directories $word
+                string join -- \\n "$option"(__fish_complete_directories $path)
             case file
-                __fish_complete_path $word
+                string join -- \\n "$option"(__fish_complete_path $path)
             case plain
                 printf '%s\\n' $fields[2]
         end
@@ -82,6 +84,8 @@ def command(shell: str) -> None:
     if shell not in SHELLS:
         raise UsageError(f"kcli has no completion for '{shell}'", f"Choose from {', '.join(SHELLS)}.")
     zsh_script = ZSH_BEGIN + ZshComplete(click.Command("kcli"), {}, "kcli", "_KCLI_COMPLETE").source()
+    # Click's script takes all of --plan-file=pla for the beginning of a path.
+    zsh_script = zsh_script.replace("_path_files", "compset -P 1 '-*='; _path_files")
     print_result({"bash": BASH_SCRIPT, "zsh": zsh_script, "fish": FISH_SCRIPT}[shell])
     before = "--command " if shell == "fish" else ""
     scripts = (f"{before}{name}{suffix}" for name in kafka_scripts.SCRIPTS for suffix in (".sh", ""))

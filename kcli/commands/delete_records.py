@@ -17,14 +17,16 @@ from kcli.changes.resources import ClusterResources, Errors, topic_ids
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, TopicPartition
 from kcli.client.model.offsets import LogPosition, RecordDeletion
-from kcli.command_line import confirmation, options
+from kcli.command_line import confirmation, options, unknown
 from kcli.command_line.confirmation import Prompt
 from kcli.command_line.options import GivenOptions
 from kcli.errors import BrokerError, ConfigurationError, Failure
 from kcli.files import documents
+from kcli.presentation import Presentation
 from kcli.report import Report
 from kcli.text import parse_timestamps as timestamps
 from kcli.text.spelling import did_you_mean
+from kcli.topics import lookup
 from kcli.topics.plan import internal_topics
 from kcli.topics.plan import offsets as plan
 from kcli.topics.render import offsets as render
@@ -43,6 +45,7 @@ MAX_SUGGESTIONS = 5
 POLICY = "cleanup.policy"
 # After these errors in a preview, the deletion fails, too. After any other error, it may delete records.
 CERTAIN_ERRORS = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.OFFSET_OUT_OF_RANGE, ErrorCode.POLICY_VIOLATION)
+HINTS = {r"\d+": "For a partition: --partition {}", r".*\.json": "For a file: --offset-json-file {}"}
 WITHOUT_FILE = ("topic", "before", "before-offset", "partition")
 
 
@@ -135,7 +138,8 @@ def check_options(given_options: GivenOptions) -> None:
 @options.connection
 @options.output
 @options.gathered(typed=OffsetOptions)
-def command(admin: Admin, typed: OffsetOptions, dry_run: bool, yes: bool) -> Report:
+@options.presented
+def command(admin: Admin, typed: OffsetOptions, presentation: Presentation, dry_run: bool, yes: bool) -> Report:
     """Delete the records before an offset or a timestamp."""
     if typed.offset_json_file is None:
         ids = None if dry_run else topic_ids(admin, typed.topic)
@@ -144,10 +148,11 @@ def command(admin: Admin, typed: OffsetOptions, dry_run: bool, yes: bool) -> Rep
         offsets = _offsets_in_file(typed.offset_json_file)
         ids = None if dry_run else topic_ids(admin, {name for name, _ in offsets})
     losses = internal_topics.warnings(name for name, _ in offsets)
+    preview_lines = render.deletion_table if presentation.is_terminal_view else render.deletion_preview
     if dry_run:
         deletions, failed = _preview(admin, offsets)
         data = render.deleted_data(failed, deletions, dry_run=True)
-        text = "\n".join(render.deletion_preview(deletions, failed))
+        text = "\n".join(preview_lines(deletions, failed))
         return Report(
             f"{text}; nothing was changed.\n",
             data,
@@ -164,7 +169,7 @@ def command(admin: Admin, typed: OffsetOptions, dry_run: bool, yes: bool) -> Rep
         is_unknown = any(typed.topic or error.code not in CERTAIN_ERRORS for error in failed.values())
         prompt = NoPrompt.NO_LOSS
         if losses or is_unknown or any(deletion.until > deletion.start for deletion in deletions):
-            *partitions, total = render.deletion_preview(deletions, failed)
+            *partitions, total = preview_lines(deletions, failed)
             lines = [*(() if losses else partitions), *losses, *_preview_notes(admin, deletions), total]
             prompt = Prompt(lines, question, yes)
     starts = _LogStarts(admin)
@@ -172,6 +177,8 @@ def command(admin: Admin, typed: OffsetOptions, dry_run: bool, yes: bool) -> Rep
     results = {partition: errors[partition] or starts.offsets[partition] for partition in offsets}
     rejected = {partition: result for partition, result in results.items() if isinstance(result, BrokerError)}
     data = render.deleted_data(results, (), dry_run=False)
+    if presentation.is_terminal_view:
+        return Report(render.deleted_table(results), data, (*unknown.error_lines(rejected), *_advice(admin, rejected)))
     return Report(render.deleted(results), data, _advice(admin, rejected), bool(rejected))
 
 
@@ -207,11 +214,8 @@ def _offsets_in_topics(admin: Admin, typed: OffsetOptions) -> dict[TopicPartitio
 
 def _partitions(admin: Admin, names: Sequence[str], only: int | None) -> list[TopicPartition]:
     """Return all partitions of the topics, or just partition `only` of each. Raises Failure if any does not exist."""
-    counts = {topic.name: len(topic.partitions) for topic in admin.describe_topics(names)}
-    for name in names:
-        if not counts.get(name):
-            existing = (topic.name for topic in admin.list_topics())
-            raise Failure(f"Topic '{name}' does not exist", did_you_mean(name, existing))
+    counts = {topic.name: len(topic.partitions) for topic in lookup.select_topics(admin, names, hints=HINTS)}
+    for name in counts:
         if only is not None and only not in range(counts[name]):
             raise Failure(f"Topic '{name}' has no partition {only}", f"Its last partition is {counts[name] - 1}.")
     return [TopicPartition(name, index) for name in counts for index in range(counts[name]) if only in (None, index)]
@@ -257,9 +261,9 @@ def _compacted_topics(admin: Admin, names: Collection[str]) -> tuple[str, ...]:
 
 def _suggest_topics(admin: Admin, failed: Mapping[TopicPartition, BrokerError]) -> tuple[str, ...]:
     """Suggestions for topics that do not exist."""
-    unknown = {topic for (topic, _), error in failed.items() if error.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION}
-    existing = {topic.name for topic in admin.list_topics()} if unknown else set[str]()
-    mistyped = sorted(unknown - existing)[:MAX_SUGGESTIONS]
+    missing = {topic for (topic, _), error in failed.items() if error.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION}
+    existing = {topic.name for topic in admin.list_topics()} if missing else set[str]()
+    mistyped = sorted(missing - existing)[:MAX_SUGGESTIONS]
     return tuple(filter(None, (did_you_mean(topic, sorted(existing)) for topic in mistyped)))
 
 

@@ -11,10 +11,12 @@ from kcli.clock import wall_clock_ms
 from kcli.command_line import options, unknown
 from kcli.command_line.options import GivenOptions
 from kcli.errors import BrokerError, ConfigurationError, Failure, UsageError, few_of
+from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text import parse_timestamps as timestamps
 from kcli.text.spelling import did_you_mean
+from kcli.topics import lookup
 from kcli.topics.plan import offsets as plan
 from kcli.topics.render import offsets as render
 
@@ -29,6 +31,7 @@ PURPOSE = "An interactive shell for getting topic-partition offsets."
 MAX_LINES = 100  # the maximum number of failed partitions that each get a line
 PREFIX = "Error occurred: "
 PLACES = ", ".join(f"{word} ({number})" for word, number in plan.PLACES.items())
+HINTS = {"|".join(plan.PLACES): "For that position: --time {}", r"\d+(,\d+)*": "For a partition: --partitions {}"}
 SPELLINGS = options.Spellings(
     old={"--broker-list": "--bootstrap-server"},
     guessed={"--earliest": "--time=earliest", "--latest": "--time=latest", "--at": "--time={}"},
@@ -47,7 +50,7 @@ class OffsetsRequest(NamedTuple):
 
 def _add_prefix(failure: Failure, given: options.GivenOptions) -> None:
     """Prefix a usage error like all other errors, as kafka-get-offsets.sh does."""
-    if given.arguments:
+    if given.arguments and given.presentation.has_kafka_notices:
         failure.message = PREFIX + failure.message
 
 
@@ -91,16 +94,17 @@ def check_options(given_options: GivenOptions) -> None:
 @options.connection
 @options.output
 @options.gathered(request=OffsetsRequest)
-def command(admin: Admin, request: OffsetsRequest) -> Report:
+@options.presented
+def command(admin: Admin, request: OffsetsRequest, presentation: Presentation) -> Report:
     """Show the latest or earliest offset of each partition, or its offset at a timestamp."""
     try:
-        return _get_offsets(admin, request)
+        return _get_offsets(admin, request, presentation)
     except Failure as failure:
-        failure.message = PREFIX + failure.message
+        failure.message = PREFIX + failure.message if presentation.has_kafka_notices else failure.message
         raise
 
 
-def _get_offsets(admin: Admin, request: OffsetsRequest) -> Report:
+def _get_offsets(admin: Admin, request: OffsetsRequest, presentation: Presentation) -> Report:
     position = plan.parse_time(request.time, wall_clock_ms())
     expression = ",".join(request.topic) if request.topic else None
     if request.topic_partitions is not None:
@@ -110,7 +114,10 @@ def _get_offsets(admin: Admin, request: OffsetsRequest) -> Report:
             expression, request.partitions, exclude_internal=request.exclude_internal_topics
         )
     options.check_timestamp(request.time, position)
-    topics = admin.describe_topics()
+    if request.topic[1:]:
+        topics = lookup.select_topics(admin, request.topic, choose=lookup.matching_names, hints=HINTS)
+    else:
+        topics = admin.describe_topics()  # Kafka's tool has its own words for a filter that matches nothing
     partitions = [
         TopicPartition(described.name, partition.id) for described in topics for partition in described.partitions
     ]
@@ -135,6 +142,7 @@ def _get_offsets(admin: Admin, request: OffsetsRequest) -> Report:
         if not isinstance(result := results[tp], BrokerError) and result.offset >= 0
     ]
     failures = tuple(render.skipped_partition(tp, failed[tp]) for tp in plan.sort_as_text(failed))
-    if len(failures) > MAX_LINES:
+    if len(failures) > MAX_LINES or presentation.is_terminal_view:
         failures = unknown.error_lines(failed)
-    return Report(render.offsets(rows), render.offsets_data(rows, failed), failures)
+    text = render.offsets_table(rows) if presentation.is_terminal_view else render.offsets(rows)
+    return Report(text, render.offsets_data(rows, failed), failures)

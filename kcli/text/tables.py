@@ -60,7 +60,9 @@ def table_lines(
     optional   the numbers of the columns that may be dropped on a narrow terminal
     continued  the headings were printed with earlier rows
     """
-    table, columns = [*rows], _terminal_columns.get()
+    columns = _terminal_columns.get()
+    # A line break in a name must not look like another row.
+    table = [*rows] if columns is None else [[cell.replace("\n", "\\n") for cell in row] for row in rows]
     lines = _padded_lines(table, right) if headings is None else _tabulated_lines(headings, table, right, spacious)
     if columns is None or all(_width(line) <= columns for line in lines):
         return lines[1:] if continued else lines

@@ -5,9 +5,11 @@ Beyond Kafka: --dry-run, `diff`, and a journal of all changes, from which `undo`
 
 import shlex
 import socket
+from collections.abc import Sequence
 
 import click
 
+from kcli import server_files
 from kcli.client.admin import Admin
 from kcli.client.connection import properties
 from kcli.command_line import options
@@ -17,6 +19,19 @@ from kcli.commands.configs.entities import AlterRequest, ConfigEntities, Describ
 from kcli.commands.configs.subcommands import SUBCOMMANDS
 from kcli.errors import ConfigurationError, Failure, UnreadableFile, UsageError
 from kcli.report import Report
+
+
+def _join_pair(words: Sequence[str], given: GivenOptions) -> Sequence[str]:
+    """Read three words as TOPIC NAME VALUE if the second is a topic config, or if the line has no other change."""
+    if len(words) != 3 or any("=" in word for word in words):
+        return words
+    topic, name, value = words
+    has_change = any(map(given.has, ("add-config", "add-config-file", "delete-config")))
+    if has_change and name not in server_files.topic_configs():
+        return words
+    # In --add-config, a comma outside brackets separates configs.
+    return topic, f"{name}=[{value}]" if "," in value and not value.startswith("[") else f"{name}={value}"
+
 
 ACTIONS = {
     "describe": options.Action(
@@ -33,7 +48,7 @@ ACTIONS = {
         schema="alter",
         changes=True,
         ignored=("all",),
-        positional=options.Positional("--topic", pair_option="--add-config"),
+        positional=options.Positional("--topic", pair_option="--add-config", join_pair=_join_pair),
     ),
 }
 EXAMPLES = """

@@ -9,16 +9,17 @@ from kcli.access.scram_credentials import new_credential
 from kcli.brokers import releases
 from kcli.changes.execution import Change, NoPrompt, execute_change, raise_first_error
 from kcli.changes.journal import ChangeEntry
+from kcli.changes.optional_reads import if_allowed
 from kcli.changes.outcomes import is_rejection
 from kcli.changes.undo import Undo, carry_out_undo, plan_undo
 from kcli.client.admin import Admin, new_configs
 from kcli.client.connection import properties
 from kcli.client.model import ConfigResource, TopicListing
 from kcli.client.model.quotas import NewScram
-from kcli.command_line import confirmation, dry_runs, prompts, suggestions
+from kcli.command_line import confirmation, prompts
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.configs import plan, render
-from kcli.commands.configs.entities import AlterRequest, ConfigEntities
+from kcli.commands.configs.entities import AlterRequest, ConfigEntities, ConfigsEdit
 from kcli.commands.configs.losses import LossPreview
 from kcli.commands.configs.resources import (
     ALTER,
@@ -28,7 +29,9 @@ from kcli.commands.configs.resources import (
     EntityConfigs,
     Passwords,
     Quotas,
+    SeveralTopics,
     entities_of,
+    has_several_topics,
 )
 from kcli.errors import BrokerError, Failure
 from kcli.presentation import Presentation
@@ -36,6 +39,7 @@ from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text.quantities import explain_config_units
 from kcli.text.spelling import did_you_mean
+from kcli.topics import lookup
 from kcli_protocol.errors import ErrorCode
 
 ConfigChange = Change[str, ConfigValue]
@@ -71,7 +75,7 @@ def alter(
 ) -> Report:
     """Change configs, quotas or passwords. On a terminal, prompt before records would be deleted. Raises Failure."""
     if not entities.has_quotas:
-        return _alter_configs(Configs(admin, entities), new, deleted, QUESTION, dry_run=dry_run, yes=yes)
+        return _alter_configs(Configs(admin, entities), new, deleted, dry_run=dry_run, yes=yes)
     resources: EntityConfigs
     if plan.changes_passwords(entities, new, deleted):
         resources = Passwords(admin, entities, [_salted(plan.password(*password)) for password in new.items()])
@@ -86,57 +90,68 @@ def alter(
 def alter_topics(
     admin: Admin, topics: ConfigEntities, new: Mapping[str, str], deleted: Sequence[str], *, dry_run: bool, yes: bool
 ) -> Report:
-    """Change the configs of several topics, if the brokers accept that for all. Each has its own journal entry."""
-    entities = [topics._replace(names=(name,)) for name in dict.fromkeys(topics.names)]
-    for entity in entities:
-        Configs(admin, entity).validate({**new, **dict.fromkeys(deleted)})
-    reports = []
-    failures: tuple[str, ...] = ()
-    for entity in entities:
-        try:
-            question = f"Apply this change to {entity.names[0]}?"
-            reports.append(_alter_configs(Configs(admin, entity), new, deleted, question, dry_run=dry_run, yes=yes))
-        except Failure as failure:
-            if not reports:
-                raise
-            failures = (f"Stopped at topic {entity.names[0]}: {suggestions.failure_text(failure)}",)
-            break
-    notes = [report.advice for report in reports if report.advice]
-    notes += ["An undo reverts one topic at a time. See: kcli history"] if reports[1:] and not dry_run else []
-    warnings = tuple(line for report in reports for line in report.text_warnings)
-    headings = [f"Topic {entity.names[0]}: " if dry_run else "" for entity in entities]
-    text = "".join(heading + report.text for heading, report in zip(headings, reports, strict=False))
-    text = dry_runs.with_closing(text) if dry_run else text
-    return Report(
-        text, {"topics": [report.data for report in reports]}, failures, advice="\n".join(notes), text_warnings=warnings
-    )
+    """Change the configs of several topics in one change, if the brokers accept that for all of them."""
+    _check_distinct(new, deleted)
+    resources = SeveralTopics(admin, topics.names)
+    values = resources.for_all({**new, **dict.fromkeys(deleted)})
+    change = resources.plan(values)
+    first = ConfigResource("topic", topics.names[0])
+    try:
+        resources.validate(values)
+    except BrokerError as error:
+        if error.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
+            if_allowed(lambda: lookup.select_topics(admin, topics.names))
+        elif is_rejection(error):
+            error.advice = error.advice or _suggest_name(admin, first, [*new, *deleted])
+        raise
+    unset = [
+        name for name in deleted if all(change.former.get(key, key) is None for key in resources.for_all({name: None}))
+    ]
+    _warn_of_unset(admin, first, unset)
+    return change_configs(resources, change, dry_run=dry_run, yes=yes)
 
 
 def undo(admin: Admin, entry: ChangeEntry, *, dry_run: bool, yes: bool) -> Report:
     """Undo a journaled config or quota change by restoring the previous values. Raises Failure."""
     entities = entities_of(entry)
     defaults = entry.details.get("defaults", {})
-    resources = Quotas(admin, entities) if entities.has_quotas else Configs(admin, entities, defaults)
+    resources: EntityConfigs
+    if has_several_topics(entry):
+        resources = SeveralTopics(admin, entities.names, defaults)
+    else:
+        resources = Quotas(admin, entities) if entities.has_quotas else Configs(admin, entities, defaults)
     reverse = plan_undo(resources, entry, dry_run=dry_run)
     change = reverse.change
-    for error in reverse.skipped.values():
-        is_deleted = error.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-        raise BrokerError(error.code, f"The topic '{entities.names[0]}' does not exist.") if is_deleted else error
+    skipped = {resources.topic(key): error for key, error in reverse.skipped.items()}
+    errors = [
+        BrokerError(error.code, f"The topic '{topic}' does not exist.")
+        if error.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+        else error
+        for topic, error in skipped.items()
+    ]
+    if errors and not change.new:
+        raise errors[0]
     if reverse.pending:
-        return change_configs(resources, change, dry_run=dry_run, yes=yes, undo=reverse)
-    if not dry_run:
-        raise_first_error(carry_out_undo(reverse, Prompt((), UNDO_QUESTION, yes)))
-    data = render.edit_data(resources.edit(change.former, change.new), changed=False)
-    return Report("The values are already those before that change.\n", data)
+        report = change_configs(resources, change, dry_run=dry_run, yes=yes, undo=reverse)
+    else:
+        if not dry_run:
+            raise_first_error(carry_out_undo(reverse, Prompt((), UNDO_QUESTION, yes)))
+        data = _data(resources, resources.edits(change.former, change.new), changed=False)
+        report = Report("The values are already those before that change.\n", data)
+    return report._replace(failures=(*(error.message for error in errors), *report.failures))
+
+
+def _check_distinct(new: Mapping[str, str], deleted: Sequence[str]) -> None:
+    if not new.keys().isdisjoint(deleted):
+        raise BrokerError(ErrorCode.INVALID_REQUEST, "Error due to duplicate config keys")
 
 
 def _alter_configs(
-    configs: Configs, new: Mapping[str, str], deleted: Sequence[str], question: str, *, dry_run: bool, yes: bool
+    configs: Configs, new: Mapping[str, str], deleted: Sequence[str], *, dry_run: bool, yes: bool
 ) -> Report:
     admin = configs.admin
     names = (*new, *deleted)
-    if not new.keys().isdisjoint(deleted):
-        raise BrokerError(ErrorCode.INVALID_REQUEST, "Error due to duplicate config keys")
+    _check_distinct(new, deleted)
     change = configs.plan({**new, **dict.fromkeys(deleted)})
     if configs.kind == "brokers":
         _warn_of_unknown_configs(admin, new)
@@ -145,7 +160,7 @@ def _alter_configs(
     elif configs.configs:
         plan.check_loggers(configs.configs, names)
     try:
-        return change_configs(configs, change, dry_run=dry_run, yes=yes, question=question)
+        return change_configs(configs, change, dry_run=dry_run, yes=yes)
     except BrokerError as error:
         if is_rejection(error):
             error.advice = error.advice or _suggest_name(admin, configs.resource, names)
@@ -160,7 +175,6 @@ def change_configs(
     yes: bool,
     unlisted: Collection[str] = (),
     undo: Undo[str, ConfigValue] | None = None,
-    question: str = QUESTION,
 ) -> Report:
     """Preview a config change and, unless this is a dry run, apply it.
 
@@ -170,34 +184,50 @@ def change_configs(
     previous, new = (
         {name: side[name] for name in side if name not in unlisted} for side in (change.former, change.new)
     )
-    edit = resources.edit(previous, new)
+    edits = resources.edits(previous, new)
+    has_several = isinstance(resources, SeveralTopics)
     preview = LossPreview(resources, change.new, is_printed=dry_run or undo is not None)
-    lines = [*render.changes(edit), *preview.lines]
+    lines = []
+    for edit in edits:
+        heading = [f"Topic {edit.entities.names[0]}:"] if has_several else []
+        heading += ["This would change:"] if dry_run else []
+        lines += [" ".join(heading), *render.changes(edit)] if heading else render.changes(edit)
+    lines += preview.lines
     text = "".join(f"{line}\n" for line in lines)
-    data = render.edit_data(edit, changed=not dry_run)
     if dry_run:
         resources.validate(change.new)
         advice = preview.consumer_lines() if sys.stderr.isatty() else []
         return Report(
-            f"This would change:\n{text}Nothing was changed.\n",
-            data,
+            f"{text}Nothing was changed.\n",
+            _data(resources, edits, changed=False),
             advice="\n".join(advice),
             text_warnings=tuple(preview.lines),
         )
     change = change._replace(precondition=preview.require_same_losses)
     lines += preview.consumer_lines() if confirmation.is_interactive() and (undo or preview.needs_prompt) else []
-    prompt = Prompt(lines, UNDO_QUESTION if undo else question, yes, is_required=preview.harms_internal_topic)
+    prompt = Prompt(lines, UNDO_QUESTION if undo else QUESTION, yes, is_required=preview.harms_internal_topic)
     if undo:
-        raise_first_error(carry_out_undo(undo._replace(change=change), prompt))
+        errors = carry_out_undo(undo._replace(change=change), prompt)
     elif preview.needs_prompt:
         if confirmation.is_interactive() and not yes:
             resources.validate(change.new)  # nobody should confirm what the brokers will reject
-        raise_first_error(execute_change(change, prompt))
+        errors = execute_change(change, prompt)
     else:
-        raise_first_error(execute_change(change, NoPrompt.NO_LOSS if prompts.is_typed() else NoPrompt.UNATTENDED))
+        errors = execute_change(change, NoPrompt.NO_LOSS if prompts.is_typed() else NoPrompt.UNATTENDED)
+    rejected = {resources.topic(key): error for key, error in errors.items() if error}
+    if not has_several or len(rejected) == len(edits):
+        raise_first_error(errors)
+    edits = [edit for edit in edits if edit.entities.names[0] not in rejected]
     # A user at a terminal has seen the lines with the prompt.
     shown = text if undo and not confirmation.is_interactive() else ""
-    return Report(render.completed(edit.entities) + shown, data)
+    completed = "".join(render.completed(edit.entities) for edit in edits)
+    failures = tuple(f"{topic}: {error.message}" for topic, error in rejected.items())
+    return Report(completed + shown, _data(resources, edits, changed=True), failures)
+
+
+def _data(resources: EntityConfigs, edits: Sequence[ConfigsEdit], *, changed: bool) -> dict[str, object]:
+    data = [render.edit_data(edit, changed=changed) for edit in edits]
+    return {"topics": data} if isinstance(resources, SeveralTopics) else data[0]
 
 
 def _warn_of_unset(admin: Admin, resource: ConfigResource, names: Sequence[str]) -> None:

@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Sequence
 
 from kcli.access.hidden import is_any_topic_hidden
+from kcli.changes.optional_reads import if_allowed
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigEntry, ConfigResource
 from kcli.client.model.quotas import USER
@@ -14,6 +15,7 @@ from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text.spelling import did_you_mean, similar_names
+from kcli.topics import lookup
 
 KINDS = {kind: option for kind, option in plan.TYPES.items() if kind not in QUOTA_TYPES}
 SUGGESTED = ("topics", "groups", "client-metrics")  # entities whose names may be mistyped
@@ -58,6 +60,9 @@ def _describe_configs(
         if kind == "topics" and presentation.is_terminal_view and is_any_topic_hidden(admin, entities.names[:1]):
             failures = ("It may exist: this user is not authorized to describe a topic with that name.", *failures)
         return Report(render.entity_not_found(kind, entities.names[0]), {"configs": []}, failures, failed=True)
+    if kind == "topics" and entities.names[1:]:
+        # Describing configs needs no permission to describe their topics.
+        if_allowed(lambda: lookup.select_topics(admin, entities.names))
     names = entities.names or _all_names(admin, kind, controllers=controllers)
     results = admin.describe_configs([ConfigResource(KINDS[kind], name) for name in names], synonyms=True)
     every = every or bool(only)

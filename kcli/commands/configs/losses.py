@@ -3,7 +3,7 @@
 from kcli.changes.effects import render, retention, usage
 from kcli.changes.effects.plan import POLICY, RETENTION_BYTES, RETENTION_MS, Effect, Losses
 from kcli.command_line import confirmation, prompts
-from kcli.commands.configs.resources import Configs, EntityConfigs, Values
+from kcli.commands.configs.resources import EntityConfigs, Values
 from kcli.errors import few_of
 from kcli.topics.plan import internal_topics
 
@@ -18,20 +18,26 @@ class LossPreview:
 
     def __init__(self, resources: EntityConfigs, new: Values, *, is_printed: bool) -> None:
         self._admin = resources.admin
-        self._topic = resources.entities.names[0] if resources.entities.types == ("topics",) else None
-        self._new = new
-        warnings = internal_topics.warnings([self._topic] if self._topic else [])
+        changes = resources.by_resource(new)
+        self._topics = {resource.name: configs for resource, configs in changes.items() if resource.kind == "topic"}
+        internal = [topic for topic in self._topics if internal_topics.warnings([topic])]
         may_prompt = confirmation.is_interactive() and (
             prompts.is_typed() or self._specifies(RETENTION_MS) or self._specifies(RETENTION_BYTES)
         )
-        is_read = is_printed or may_prompt or warnings
-        self._changes = {resources.resource: new} if is_read and isinstance(resources, Configs) else {}
+        self._changes = changes if is_printed or may_prompt or internal else {}
         self._shown = retention.find_losses(self._admin, self._changes)
-        self._losses = next(iter(self._shown.values()), Losses())
-        self.harms_internal_topic = bool(warnings and self._shown) and (
-            self._losses.effect is not Effect.NONE or internal_topics.ends_compaction(new)
+        self._losses = Losses(
+            {topic: loss for losses in self._shown.values() for topic, loss in losses.topics.items()},
+            any(losses.has_unseen_topics for losses in self._shown.values()),
         )
-        self.lines = render.retention_lines(self._losses) + (warnings if self.harms_internal_topic else [])
+        self._harmed = [
+            resource.name
+            for resource, losses in self._shown.items()
+            if resource.name in internal
+            and (losses.effect is not Effect.NONE or internal_topics.ends_compaction(changes[resource]))
+        ]
+        self.harms_internal_topic = bool(self._harmed)
+        self.lines = render.retention_lines(self._losses) + internal_topics.warnings(self._harmed)
 
     @property
     def needs_prompt(self) -> bool:
@@ -50,12 +56,12 @@ class LossPreview:
 
     def _specifies(self, limit: str) -> bool:
         """Return whether the command sets the retention config `limit` on a topic, or a cleanup.policy with delete."""
-        return self._topic is not None and (self._new.get(limit) is not None or "delete" in str(self._new.get(POLICY)))
+        return any(new.get(limit) is not None or "delete" in str(new.get(POLICY)) for new in self._topics.values())
 
     def consumer_lines(self) -> list[str]:
-        """Return the lines that list the affected topics (for a broker change) and the groups that consume them."""
-        topics = [self._topic] if self._topic and self.harms_internal_topic else self._losses.affected_topics
-        listing = [f"That affects {few_of(topics)}."] if topics and self._topic is None else []
+        """Return the lines that list the affected topics, unless one is changed, and the groups that consume them."""
+        topics = [*dict.fromkeys((*self._harmed, *self._losses.affected_topics))]
+        listing = [f"That affects {few_of(topics)}."] if topics and len(self._topics) != 1 else []
         return [*listing, *usage.consumer_lines(self._admin, topics)]
 
     def require_same_losses(self) -> None:

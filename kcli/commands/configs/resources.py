@@ -3,7 +3,7 @@
 from collections.abc import Collection, Mapping, Sequence
 
 from kcli import server_files
-from kcli.changes.execution import Change
+from kcli.changes.execution import Change, raise_first_error
 from kcli.changes.journal import ChangeEntry, Document, Journal, read_entry
 from kcli.changes.resources import ClusterResources, Errors
 from kcli.client.admin import Admin
@@ -19,11 +19,44 @@ ConfigValue = str | float | None
 Values = Mapping[str, ConfigValue]
 ALTER = "alter"
 LOGGERS = "broker-loggers"
+# In a change of several topics, a key is TOPIC/NAME. Neither part can contain this character.
+SEPARATOR = "/"
 JOURNAL = Journal("configs", "journal-configs", read_entry, missing="The journal has no config change")
 
 
 def entities_of(entry: ChangeEntry) -> ConfigEntities:
     return ConfigEntities(tuple(entry.details["types"]), tuple(entry.details["names"]))
+
+
+def has_several_topics(entry: ChangeEntry) -> bool:
+    return entities_of(entry).types[0] == "topics" and any(SEPARATOR in key for key in entry.new or ())
+
+
+def entries_by_entity(entry: ChangeEntry) -> dict[ConfigEntities, ChangeEntry]:
+    """Split the entry of a change of several topics into the entries that changing each topic alone would have."""
+    if not has_several_topics(entry):
+        return {entities_of(entry): entry}
+    previous = _by_topic(entry.former)
+    return {
+        ConfigEntities(("topics",), (topic,)): entry._replace(
+            former=previous[topic], new=new, details={"types": ["topics"], "names": [topic]}
+        )
+        for topic, new in _by_topic(entry.new).items()
+    }
+
+
+def _by_topic(values: Values) -> Mapping[str, Values]:
+    by_topic = dict[str, dict[str, ConfigValue]]()
+    for key, value in values.items():
+        topic, _, name = key.partition(SEPARATOR)
+        by_topic.setdefault(topic, {})[name] = value
+    return by_topic
+
+
+def _joined(values_by_topic: Mapping[str, Values]) -> Values:
+    return {
+        topic + SEPARATOR + name: value for topic, values in values_by_topic.items() for name, value in values.items()
+    }
 
 
 def unrecorded_configs(entry: ChangeEntry) -> Sequence[str]:
@@ -43,6 +76,10 @@ class EntityConfigs(ClusterResources[str, ConfigValue]):
         super().__init__(admin)
         self.entities = entities
 
+    def plan(self, values: Values) -> Change[str, ConfigValue]:
+        ids = self.read_topic_ids(self.topics(values))
+        return Change(self, self.read_if_allowed(values), values, ALTER, ids)
+
     def name(self, key: str) -> str:
         return key
 
@@ -58,6 +95,14 @@ class EntityConfigs(ClusterResources[str, ConfigValue]):
     def edit(self, previous: Values, new: Values) -> ConfigsEdit:
         """Return the config change as it is shown to the user and recorded in the undo journal."""
         return ConfigsEdit(self.entities, previous, new)
+
+    def edits(self, previous: Values, new: Values) -> list[ConfigsEdit]:
+        """Return the change of each entity, for display."""
+        return [self.edit(previous, new)]
+
+    def by_resource(self, values: Values) -> Mapping[ConfigResource, Values]:
+        """Return the configs among these values. Quotas and passwords are none."""
+        return {}
 
     def to_entry(self, previous: Values, new: Values) -> Document | None:
         edit = self.edit(previous, new)
@@ -75,6 +120,7 @@ class EntityConfigs(ClusterResources[str, ConfigValue]):
         }
 
     def from_entry(self, entry: ChangeEntry) -> tuple[Values, Values]:
+        entry = entries_by_entity(entry).get(self.entities, entry)
         if entities_of(entry) != self.entities:
             return {}, {}
         deletions_last = dict(sorted(entry.former.items(), key=lambda config: config[1] is None))
@@ -99,9 +145,8 @@ class Configs(EntityConfigs):
         self._defaults = dict(defaults or {})
         self._reported_as_plain: set[str] = set()
 
-    def plan(self, values: Values) -> Change[str, ConfigValue]:
-        ids = self.read_topic_ids(self.topics(values))
-        return Change(self, self.read_if_allowed(values), values, ALTER, ids)
+    def by_resource(self, values: Values) -> Mapping[ConfigResource, Values]:
+        return {self.resource: values}
 
     def topic(self, key: str) -> str | None:
         return self.resource.name if self.kind == "topics" else None
@@ -112,6 +157,10 @@ class Configs(EntityConfigs):
         configs = self.admin.describe_configs([self.resource], names, synonyms=True)[self.resource]
         if isinstance(configs, BrokerError):
             raise configs
+        return self.values_in(configs, keys)
+
+    def values_in(self, configs: Sequence[ConfigEntry], keys: Collection[str]) -> Values:
+        """Remember a response to DescribeConfigs, and return what `read` does."""
         self.configs = configs
         self._reported_as_plain |= {config.name for config in configs if not config.sensitive}
         secret = plan.secret(configs, keys)
@@ -144,11 +193,7 @@ class Configs(EntityConfigs):
         self._alter(values, validate_only=True)
 
     def _alter(self, values: Values, *, validate_only: bool) -> None:
-        changes = [
-            ConfigChange(name, None, "delete") if value is None else ConfigChange(name, str(value))
-            for name, value in values.items()
-        ]
-        rejected = self.admin.incremental_alter_configs({self.resource: changes}, validate_only=validate_only)
+        rejected = self.admin.incremental_alter_configs({self.resource: _changes(values)}, validate_only=validate_only)
         if error := rejected[self.resource]:
             raise error
 
@@ -175,6 +220,84 @@ class Configs(EntityConfigs):
             return False
         is_plain = name in self._reported_as_plain or server_files.is_plain_config(name)
         return not is_plain or plan.looks_secret(name, value)
+
+
+def _changes(values: Values) -> list[ConfigChange]:
+    return [
+        ConfigChange(name, None, "delete") if value is None else ConfigChange(name, str(value))
+        for name, value in values.items()
+    ]
+
+
+class SeveralTopics(EntityConfigs):
+    """The configs of several topics as one change, with one request for each step. A key is TOPIC/NAME."""
+
+    def __init__(self, admin: Admin, topics: Collection[str], defaults: Values | None = None) -> None:
+        known = _by_topic(defaults or {})
+        self.parts = {
+            topic: Configs(admin, ConfigEntities(("topics",), (topic,)), known.get(topic)) for topic in topics
+        }
+        super().__init__(admin, ConfigEntities(("topics",) * len(self.parts), tuple(self.parts)))
+
+    def for_all(self, values: Values) -> Values:
+        return _joined(dict.fromkeys(self.parts, values))
+
+    def by_resource(self, values: Values) -> Mapping[ConfigResource, Values]:
+        return {self.parts[topic].resource: configs for topic, configs in _by_topic(values).items()}
+
+    def topic(self, key: str) -> str:
+        return key.partition(SEPARATOR)[0]
+
+    def read(self, keys: Collection[str]) -> Values:
+        """Omit the topics whose configs this user may not read."""
+        requested = self.by_resource(dict.fromkeys(keys))
+        names = tuple({name: None for configs in requested.values() for name in configs})
+        values = {}
+        for resource, configs in self.admin.describe_configs([*requested], names, synonyms=True).items():
+            if not isinstance(configs, BrokerError):
+                values[resource.name] = self.parts[resource.name].values_in(configs, requested[resource])
+            elif not self.is_rejection(configs):
+                raise configs
+        return _joined(values)
+
+    def matches(self, key: str, actual: ConfigValue, requested: ConfigValue) -> bool:
+        topic, _, name = key.partition(SEPARATOR)
+        return self.parts[topic].matches(name, actual, requested)
+
+    def is_visible(self, key: str, requested: ConfigValue) -> bool:
+        topic, _, name = key.partition(SEPARATOR)
+        return self.parts[topic].is_visible(name, requested)
+
+    def send(self, values: Values) -> Errors[str]:
+        rejected = self._alter(values, validate_only=False)
+        return {key: rejected[self.parts[self.topic(key)].resource] for key in values}
+
+    def validate(self, values: Values) -> None:
+        raise_first_error(self._alter(values, validate_only=True))
+
+    def _alter(self, values: Values, *, validate_only: bool) -> Errors[ConfigResource]:
+        changes = {resource: _changes(configs) for resource, configs in self.by_resource(values).items()}
+        return self.admin.incremental_alter_configs(changes, validate_only=validate_only)
+
+    def edits(self, previous: Values, new: Values) -> list[ConfigsEdit]:
+        before = _by_topic(previous)
+        return [self.parts[topic].edit(before.get(topic, {}), configs) for topic, configs in _by_topic(new).items()]
+
+    def edit(self, previous: Values, new: Values) -> ConfigsEdit:
+        edits = {edit.entities.names[0]: edit for edit in self.edits(previous, new)}
+        return ConfigsEdit(
+            self.entities,
+            _joined({topic: edit.former for topic, edit in edits.items()}),
+            _joined({topic: edit.new for topic, edit in edits.items()}),
+            _joined({topic: edit.defaults for topic, edit in edits.items()}),
+        )
+
+    def from_entry(self, entry: ChangeEntry) -> tuple[Values, Values]:
+        entries = entries_by_entity(entry)
+        parts = self.parts.items()
+        sides = {topic: part.from_entry(entries[part.entities]) for topic, part in parts if part.entities in entries}
+        previous = {topic: side[0] for topic, side in sides.items()}
+        return _joined(previous), _joined({topic: side[1] for topic, side in sides.items()})
 
 
 class Quotas(EntityConfigs):

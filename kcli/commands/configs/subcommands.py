@@ -15,11 +15,19 @@ from kcli.command_line import options
 from kcli.commands.configs import alter, plan, render
 from kcli.commands.configs.describe import KINDS
 from kcli.commands.configs.entities import ConfigEntities
-from kcli.commands.configs.resources import ALTER, JOURNAL, Configs, Values, entities_of, unrecorded_configs
+from kcli.commands.configs.resources import (
+    ALTER,
+    JOURNAL,
+    Configs,
+    Values,
+    entities_of,
+    has_several_topics,
+    unrecorded_configs,
+)
 from kcli.errors import BrokerError, Failure, UsageError, few_of
 from kcli.reassignments.throttles import throttle_configs
 from kcli.report import Report
-from kcli.text.spelling import did_you_mean
+from kcli.topics import lookup
 
 SECRET = "secrets, which cannot be undone"
 
@@ -41,6 +49,8 @@ def _without_secrets(change: ChangeEntry) -> ChangeEntry:
 def _line(change: ChangeEntry) -> str:
     shown = _without_secrets(change)
     values = render.history(shown.former, shown.new or {})
+    if has_several_topics(change):
+        values = few_of([render.history({key: value}, shown.new) for key, value in shown.former.items()])
     if names := unrecorded_configs(change):
         values = ", ".join(filter(None, (values, f"{few_of(names)} (cannot be undone)")))
     return f"{change.id}  {change.what} {_entity_names(*entities_of(change))}: {values or SECRET}"
@@ -136,11 +146,7 @@ def diff(
 @options.output
 def copy(admin: Admin, source: str, destination: str, dry_run: bool, yes: bool) -> Report:
     """Replace the config overrides of topic TO with those of topic FROM. Throttles are not copied."""
-    ids = {topic.name: topic.id for topic in admin.describe_topics([source, destination])}
-    for topic in (source, destination):
-        if topic not in ids:
-            suggestion = did_you_mean(topic, (listed.name for listed in admin.list_topics()))
-            raise Failure(f"Topic '{topic}' does not exist", suggestion)
+    ids = {topic.name: topic.id for topic in lookup.select_topics(admin, [source, destination])}
     current, source_values = (_own_topic_configs(admin, topic) for topic in (destination, source))
     values = {**source_values, **dict.fromkeys(name for name in current if name not in source_values)}
     configs = Configs(admin, ConfigEntities(("topics",), (destination,)))
@@ -174,6 +180,8 @@ def _configs(admin: Admin, kind: str, name: str) -> tuple[ConfigEntry, ...]:
 
 
 def _entity_names(types: tuple[str, ...], names: tuple[str, ...]) -> str:
+    if types[:2] == ("topics", "topics"):
+        return f"topics {few_of(names)}"
     return ", ".join(
         f"{kind[:-1]} {name}" if name else f"{kind} by default" for kind, name in zip(types, names, strict=True)
     )

@@ -52,7 +52,7 @@ def check_options(given_options: GivenOptions) -> None:
     cls=options.Tool,
     check=check_options,
     examples=EXAMPLES,
-    positional=options.Positional("--group"),
+    positional=options.Positional("--group", explain_surplus=lambda words: f"For a topic: --topic {words[1]}"),
     spellings=SPELLINGS,
 )
 @click.option("--group", metavar="GROUP", shell_complete=options.group_names, help="The group.")

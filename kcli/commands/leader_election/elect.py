@@ -5,7 +5,7 @@ from collections.abc import Iterable
 
 from kcli import guard
 from kcli.access.hidden import has_hidden_topics
-from kcli.changes.optional_reads import Unknown, if_available, may_hide_topics
+from kcli.changes.optional_reads import Unknown, if_allowed, if_available, may_hide_topics
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.command_line import confirmation, prompts
@@ -21,6 +21,7 @@ from kcli.reassignments import queries
 from kcli.reassignments.rules.partition_status import replica_sizes, replicas_by_partition
 from kcli.report import Report
 from kcli.text.spelling import did_you_mean
+from kcli.topics import lookup
 from kcli.waits import Wait
 from kcli_protocol.errors import ErrorCode
 
@@ -28,6 +29,7 @@ FAILURES: dict[int, str] = {
     ErrorCode.REQUEST_TIMED_OUT: "Timeout waiting for election results",
     ErrorCode.CLUSTER_AUTHORIZATION_FAILED: "Not authorized to perform leader election",
 }
+HINTS = {r"\d+": "For a partition: --partition {}", r".*\.json": "For a file: --path-to-json-file {}"}
 FIRST_POLL_S = 0.05
 MAX_POLL_S = 2.0
 
@@ -49,9 +51,12 @@ def elect(admin: Admin, request: ElectionRequest, presentation: Presentation) ->
 
 def _read_selection(admin: Admin, request: ElectionRequest) -> Selection:
     if request.partition is not None:
+        if request.topic[1:]:
+            # An election needs no permission to describe topics.
+            if_allowed(lambda: lookup.select_topics(admin, request.topic, hints=HINTS))
         return tuple(TopicPartition(topic, request.partition) for topic in dict.fromkeys(request.topic))
     if request.topic:
-        return tuple(replicas_by_partition(queries.describe_topics(admin, request.topic)))
+        return tuple(replicas_by_partition(lookup.select_topics(admin, sorted(request.topic), hints=HINTS)))
     if request.path_to_json_file is None:
         return None
     document = documents.load(
@@ -172,7 +177,14 @@ def _report(
         text = render.summary(request, preview, results, _failure_reasons(admin, request.election_type, results))
     else:
         text = render.kafka_text(request, preview, results)
-    return Report(text, render.data(request, preview, results), _failure_lines(admin, results))
+    failed = plan.failures(results)
+    report = Report(text, render.data(request, preview, results), failed=bool(failed))
+    suggestion = _suggest_topic(admin, results)
+    if presentation.is_terminal_view or not failed:
+        return report._replace(advice=suggestion)
+    return report._replace(
+        failures=(failure_text(Failure(f"{len(failed)} replica(s) could not be elected", suggestion)),)
+    )
 
 
 def _failure_reasons(admin: Admin, election_type: str, results: ElectionResults) -> dict[TopicPartition, str]:
@@ -185,11 +197,8 @@ def _failure_reasons(admin: Admin, election_type: str, results: ElectionResults)
     return reasons
 
 
-def _failure_lines(admin: Admin, results: ElectionResults) -> tuple[str, ...]:
-    if not (failed := plan.failures(results)):
-        return ()
-    suggestion = None
-    if unknown := plan.with_error(results, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION):
-        existing = [topic.name for topic in admin.list_topics()]
-        suggestion = None if unknown[0].topic in existing else did_you_mean(unknown[0].topic, existing)
-    return (failure_text(Failure(f"{len(failed)} replica(s) could not be elected", suggestion)),)
+def _suggest_topic(admin: Admin, results: ElectionResults) -> str | None:
+    if not (unknown := plan.with_error(results, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)):
+        return None
+    existing = [topic.name for topic in admin.list_topics()]
+    return None if unknown[0].topic in existing else did_you_mean(unknown[0].topic, existing)

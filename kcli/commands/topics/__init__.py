@@ -6,14 +6,15 @@ from kcli.client.admin import PAGE, Admin
 from kcli.command_line import options
 from kcli.command_line.lazy_subcommands import LazySubcommands
 from kcli.command_line.options import GivenOptions
-from kcli.commands.topics import missing
 from kcli.commands.topics.request import AlterRequest, CreateRequest, DeleteRequest, DescribeRequest, ListRequest
 from kcli.commands.topics.spellings import SPELLINGS
-from kcli.errors import UsageError
+from kcli.errors import BrokerError, Failure, UsageError
 from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
+from kcli.topics.lookup import MissingTopic
 from kcli.topics.plan import selection as plan
+from kcli_protocol.errors import ErrorCode
 
 # Kafka's tool accepts these with every action.
 _IGNORED = ("delete-config", "partition-size-limit-per-response", "topic-id")
@@ -197,5 +198,9 @@ def command(admin: Admin, action: options.ChosenAction, presentation: Presentati
     admin.fail_over_quota()
     try:
         return action(admin)
-    except missing.MissingTopic as failure:
-        raise missing.explain(admin, failure, presentation) from None
+    except MissingTopic as missing:
+        if not presentation.is_terminal_view:
+            raise Failure(f"{missing.message} as expected", missing.advice) from None
+        if missing.denial:
+            raise BrokerError(ErrorCode.TOPIC_AUTHORIZATION_FAILED, missing.denial) from None
+        raise

@@ -7,14 +7,15 @@ from kcli.changes.execution import NoPrompt
 from kcli.client.admin import Admin
 from kcli.client.model import (
     Topic,
+    TopicListing,
 )
 from kcli.command_line import prompts
 from kcli.command_line.confirmation import Prompt
-from kcli.commands.topics.missing import MissingTopic
 from kcli.commands.topics.request import AlterRequest, DeleteRequest
 from kcli.errors import BrokerError, Failure
 from kcli.printing import print_message
 from kcli.text.java import set_order
+from kcli.topics import lookup
 from kcli.topics.plan import internal_topics
 from kcli.topics.plan import selection as plan
 from kcli.topics.render import topics as render
@@ -43,34 +44,39 @@ def choose_topics(admin: Admin, request: AlterRequest | DeleteRequest) -> Chosen
 
     Without --if-exists, raises Failure if any typed word selects no topic.
     """
-    names = [plan.single_name(word) for word in request.topic]
-    listed = () if all(names) else admin.list_topics()
-    choices = {
-        word: plan.TopicChoice((name,)) if name else plan.choose_topics(word, listed)
-        for word, name in zip(request.topic, names, strict=True)
-    }
-    chosen_names = dict.fromkeys(name for choice in choices.values() for name in choice.names)
-    for word, choice in choices.items():
-        if internal := [name for name in choice.internal if name not in chosen_names]:
-            print_message(render.internal_topics_note(internal))
-        if spared := [name for name in choice.spared if name not in chosen_names]:
-            print_message(render.spared_note(word, spared))
-    topics = admin.describe_topics([*chosen_names])
-    if request.topic_id is not None:
-        requested_id = plan.parse_topic_id(request.topic_id)
-        topics = tuple(topic for topic in topics if topic.id == requested_id)
-    if not request.if_exists:
-        _require_topics(choices, {topic.name for topic in topics})
+    choices = {word: plan.TopicChoice((name,)) for word in request.topic if (name := plan.single_name(word))}
+    topic_id = None if request.topic_id is None else plan.parse_topic_id(request.topic_id)
+
+    def choose(word: str, listed: Sequence[TopicListing]) -> Sequence[str]:
+        choices[word] = plan.choose_topics(word, listed)
+        return choices[word].names
+
+    try:
+        topics = lookup.select_topics(
+            admin,
+            request.topic,
+            choose=choose,
+            if_exists=request.if_exists,
+            is_eligible=lambda topic: topic_id in (None, topic.id),
+        )
+    except lookup.MissingTopic as missing:
+        if choices[missing.word].internal:
+            advice = "Specify the topic by its exact name."
+            raise Failure(f"'{missing.word}' matches only internal topics", advice) from None
+        raise
+    finally:
+        _warn_of_skipped(choices)
     by_expression = any(choice.matched for choice in choices.values())
     return ChosenTopics(topics, by_expression, dry_run=request.dry_run, yes=request.yes)
 
 
-def _require_topics(choices: Mapping[str, plan.TopicChoice], existing: set[str]) -> None:
+def _warn_of_skipped(choices: Mapping[str, plan.TopicChoice]) -> None:
+    chosen = {name for choice in choices.values() for name in choice.names}
     for word, choice in choices.items():
-        if word and existing.isdisjoint(choice.names):
-            if choice.internal:
-                raise Failure(f"'{word}' matches only internal topics", "Specify the topic by its exact name.")
-            raise MissingTopic(word)
+        if internal := [name for name in choice.internal if name not in chosen]:
+            print_message(render.internal_topics_note(internal))
+        if spared := [name for name in choice.spared if name not in chosen]:
+            print_message(render.spared_note(word, spared))
 
 
 def is_attended(chosen: ChosenTopics) -> bool:

@@ -1,6 +1,7 @@
 """kcli topics create: create topics with the same partitions, replicas and configs."""
 
 from collections.abc import Mapping, Sequence
+from itertools import filterfalse
 
 from kcli.changes.execution import NoPrompt, execute_change
 from kcli.client.admin import Admin
@@ -40,6 +41,9 @@ def _new_topics(request: CreateRequest) -> list[NewTopic]:
     if "" in request.topic:
         raise Failure("The given topic name '' cannot be represented in a request.")
     names = dict.fromkeys(request.topic)
+    # Brokers reject such a name, too, but would create the other topics.
+    if len(names) > 1 and (illegal := next(filterfalse(plan.NEW_NAME.fullmatch, names), None)):
+        raise Failure(f"Topic name is invalid: '{illegal}'", f"Nothing was created: {plan.NEW_NAME_RULE}.")
     return [NewTopic(name, request.partitions, request.replication_factor, assignment, configs) for name in names]
 
 

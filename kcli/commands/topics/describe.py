@@ -16,14 +16,14 @@ from kcli.client.model import (
     TopicPartition,
 )
 from kcli.clock import wall_clock_ms
-from kcli.commands.topics.missing import MissingTopic
 from kcli.commands.topics.reassignments import query_reassignments
-from kcli.commands.topics.request import DescribeRequest, expression
+from kcli.commands.topics.request import DescribeRequest
 from kcli.errors import BrokerError, Failure
 from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text.java import hash_order
+from kcli.topics import lookup
 from kcli.topics.plan import selection as plan
 from kcli.topics.render import topics as render
 from kcli_protocol.errors import ErrorCode
@@ -83,25 +83,25 @@ def _select(
 
 
 def _topics_to_describe(admin: Admin, request: DescribeRequest) -> tuple[Topic, ...]:
-    """Return the topics that the options specify. Without --if-exists, raises Failure if there are none."""
-    topic = expression(request.topic)
+    """Return the topics that the options specify. Without --if-exists, raises Failure for one that is missing."""
     topic_id = ZERO_ID if request.topic_id is None else plan.parse_topic_id(request.topic_id)
     if topic_id != ZERO_ID:
         topics = admin.describe_topics_by_id([topic_id])
         if not topics and not request.if_exists:
             raise Failure(f"TopicId '{topic_id}' does not exist as expected")
         return topics
-    matches = plan.topic_matcher(topic, exclude_internal=request.exclude_internal)
-    name = plan.single_name(topic)
-    if topic is None:
-        names = None
-    else:
-        names = [name] if name else [listed.name for listed in admin.list_topics() if matches(listed.name)]
-    topics = admin.describe_topics(names, page=request.partition_size_limit_per_response)
-    topics = tuple(described for described in topics if matches(described.name))
-    if topic and not topics and not request.if_exists:
-        raise MissingTopic(topic)
-    return topics
+    matches = plan.topic_matcher(None, exclude_internal=request.exclude_internal)
+    page = request.partition_size_limit_per_response
+    if not request.topic:
+        return tuple(topic for topic in admin.describe_topics(None, page=page) if matches(topic.name))
+    return lookup.select_topics(
+        admin,
+        request.topic,
+        choose=lookup.matching_names,
+        if_exists=request.if_exists,
+        is_eligible=lambda topic: matches(topic.name),
+        page=page,
+    )
 
 
 def _silent_brokers(admin: Admin) -> tuple[int, ...]:

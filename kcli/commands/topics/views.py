@@ -1,15 +1,13 @@
 """kcli's own views of topics: the tables of `kcli topics list` and `kcli topics describe` on a terminal."""
 
-import re
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from kcli.client.model import ZERO_ID, Partition, Topic, TopicDescription, TopicPartition
 from kcli.commands.topics.size_cells import UNKNOWN, PartitionSize, partition_cells, topic_cells
-from kcli.errors import few_of
-from kcli.text.spelling import similar_names
 from kcli.text.tables import labelled_lines, table_lines
 from kcli.text.units import count_of
+from kcli.topics.lookup import similar_topics
 from kcli.topics.plan import selection
 from kcli.topics.plan.internal_topics import is_internal
 from kcli.topics.render.configs import config_table
@@ -102,15 +100,6 @@ def no_topic(expression: str | None, existing: Iterable[str]) -> list[str]:
     advice = similar_topics(expression, existing)
     lines = labelled_lines("", f"No visible topic matches '{expression}'.")
     return lines + labelled_lines("", advice) if advice else lines
-
-
-def similar_topics(expression: str, existing: Iterable[str]) -> str | None:
-    """Suggest similar topics for an expression that matches no topic name; None if there are none."""
-    # What remains of `orders*` or `orders.*` is a part of a name.
-    similar = similar_names(re.sub(r"\.?[*+]|[$^]", "", expression), existing)
-    if not similar:
-        return None
-    return f"Similar topics: {few_of(similar)}" if similar[1:] else f"Did you mean {similar[0]}?"
 
 
 def no_partition(conditions: Iterable[str]) -> list[str]:

@@ -3,7 +3,6 @@
 In a cluster it also has an ID. An edit of the ID creates or deletes the topic.
 """
 
-import re
 from collections.abc import Iterator, Mapping
 from typing import ClassVar
 
@@ -34,10 +33,9 @@ from kcli.manifests.model import (
 from kcli.manifests.notation import rules, values
 from kcli.manifests.notation.node_reader import NodeReader
 from kcli.topics.plan import internal_topics
-from kcli.topics.plan.selection import MIN_ISR
+from kcli.topics.plan.selection import MIN_ISR, NEW_NAME, NEW_NAME_RULE
 from kcli_protocol.errors import ErrorCode
 
-TOPIC_NAME = re.compile(r"(?!\.\.?$)[a-zA-Z0-9._-]{1,249}")
 RESERVED_PREFIX = "__"
 MAX_COUNTS = {PARTITIONS: (1 << 31) - 1, REPLICAS: (1 << 15) - 1}
 TOPIC_FIELDS = {"num.partitions": PARTITIONS, "replication.factor": REPLICAS, "replication-factor": REPLICAS}
@@ -68,8 +66,8 @@ class Topics(ConfigsKind):
         return name.startswith(RESERVED_PREFIX) or internal_topics.is_internal(name)
 
     def name_problem(self, name: str) -> str | None:
-        if not TOPIC_NAME.fullmatch(name):
-            return "a topic name may contain up to 249 ASCII letters, digits, '.', '_' and '-'"
+        if not NEW_NAME.fullmatch(name):
+            return NEW_NAME_RULE
         if name.startswith(RESERVED_PREFIX):
             return "topics that begin with __ are internal; change them with kcli configs"
         return None

@@ -32,6 +32,8 @@ AT_MIN_ISR = "at-min-isr-partitions"
 CONDITIONS = (UNDER_REPLICATED, UNDER_MIN_ISR, AT_MIN_ISR, UNAVAILABLE)
 
 LEGAL = re.compile(r"[A-Za-z0-9._-]+")
+NEW_NAME = re.compile(r"(?!\.\.?$)[a-zA-Z0-9._-]{1,249}")
+NEW_NAME_RULE = "a topic name may contain up to 249 ASCII letters, digits, '.', '_' and '-'"
 NAME = re.compile(r"[A-Za-z0-9_-]+(?:\.[A-Za-z0-9_-]+)*")  # looks like a name, though a dot matches any character
 
 

@@ -6,13 +6,19 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.offsets import LogPosition, RecordDeletion
 from kcli.errors import BrokerError, exception_class
 from kcli.text.java import partition_order
-from kcli.text.units import count_with_s
+from kcli.text.tables import table_lines, table_text
+from kcli.text.units import count_of, count_with_s
 
 LowWatermarks = Mapping[TopicPartition, int | BrokerError]
 
 
 def offsets(positions: Sequence[tuple[TopicPartition, LogPosition]]) -> str:
     return "".join(f"{topic}:{index}:{position.offset}\n" for (topic, index), position in positions)
+
+
+def offsets_table(positions: Sequence[tuple[TopicPartition, LogPosition]]) -> str:
+    rows = [(topic, str(index), str(position.offset)) for (topic, index), position in sorted(positions)]
+    return table_text(("TOPIC", "PARTITION", "OFFSET"), rows, right=(1, 2)) if rows else ""
 
 
 def skipped_partition(partition: TopicPartition, error: BrokerError) -> str:
@@ -45,6 +51,25 @@ def deleted(low_watermarks: LowWatermarks) -> str:
         text = f"error: {java_exception(result)}" if isinstance(result, BrokerError) else f"low_watermark: {result}"
         lines.append(f"partition: {partition[0]}-{partition[1]}\t{text}")
     return "".join(f"{line}\n" for line in lines)
+
+
+def deleted_table(low_watermarks: LowWatermarks) -> str:
+    """Format the terminal view of the partitions whose records were deleted."""
+    starts = {partition: start for partition, start in low_watermarks.items() if not isinstance(start, BrokerError)}
+    rows = [(topic, str(index), str(start)) for (topic, index), start in sorted(starts.items())]
+    table = table_text(("TOPIC", "PARTITION", "START-OFFSET"), rows, right=(1, 2))
+    return f"{table}Deleted the records before these offsets.\n" if rows else ""
+
+
+def deletion_table(deletions: Sequence[RecordDeletion], failed: Mapping[TopicPartition, BrokerError]) -> list[str]:
+    """Return the terminal view of `deletion_preview`."""
+    rows = [
+        (str(tp), f"{start} -> {until}", str(until - start), str(end - until)) for tp, start, until, end in deletions
+    ]
+    lines = table_lines(("PARTITION", "START-OFFSET", "DELETED", "KEPT"), rows, right=(2, 3)) if rows else []
+    lines += [f"{partition}: {failed[partition].message}" for partition in sorted(failed)]
+    total = sum(deletion.until - deletion.start for deletion in deletions)
+    return [*lines, f"{count_of(total, 'record')} of {count_of(len(deletions), 'partition')} would be deleted"]
 
 
 def compacted_topic_error(topic: str) -> str:

@@ -45,7 +45,7 @@ const drain = () => ({
 });
 
 const balance = () => ({
-  about: "Gives each broker the same number of replicas and leaders, as far as racks allow.",
+  about: "Evens out disk usage, traffic, leaders and topics across the brokers, copying as little data as possible.",
   fields: { form: "balance" },
   inputs: [{ name: "leaders", title: "Leaders only (no data movement)", kind: "checkbox" }, THROTTLE],
 });

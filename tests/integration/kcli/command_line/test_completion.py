@@ -37,6 +37,12 @@ def test_fish_completion_keeps_commas_in_names(tmp_path: Path) -> None:
     assert in_shell("fish", "complete -C 'kcli context use '", tmp_path) == "a b\nx,y\n"
 
 
+def test_fish_completes_a_file_after_an_equals_sign(tmp_path: Path) -> None:
+    (tmp_path / "plan.json").touch()
+    commands = f"cd {tmp_path}; complete -C 'kcli reassign generate --plan-file=pla'"
+    assert in_shell("fish", commands, tmp_path) == "--plan-file=plan.json\n"
+
+
 def test_the_zsh_script_enables_completion(tmp_path: Path) -> None:
     out = in_shell("zsh", "echo $_comps[kcli] $_comps[kafka-topics.sh]", tmp_path)
     assert out == "_kcli_completion _kcli_completion\n"

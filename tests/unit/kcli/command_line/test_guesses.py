@@ -132,6 +132,12 @@ def test_accepting_unofficial_spellings_does_not_alter_valid_command_lines(line,
         ("topics create orders --retention 7", NO_UNIT),
         ("topics alter orders --retention 604800", NO_UNIT),
         ("configs alter orders --retention 7", NO_UNIT),
+        (
+            "groups reset billing orders --to earliest",
+            "'billing' is the value of --group, which takes only one. For a topic: --topic orders",
+        ),
+        ("reassign execute a.json --no-throttle", "To move replicas without a throttle: --throttle none"),
+        ("perf produce orders", "Add --num-records N, or --duration 60s."),
         ("reassign run plan.json", "Run: kcli reassign execute plan.json"),
         ("perf produce orders --linger-ms 5", "linger.ms is a client config: --command-property linger.ms=VALUE"),
         (

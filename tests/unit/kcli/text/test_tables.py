@@ -91,3 +91,8 @@ def test_any_table_fits_the_terminal_without_losing_characters(columns: int, row
         lines_with_headings = table_lines(rows[0], rows[1:], right={1})
     assert column_widths([line] for line in ["", *lines, *lines_with_headings])[0] <= columns
     assert sorted("".join(lines).replace(" ", "")) == sorted("".join(map("".join, rows)).replace(" ", ""))
+
+
+def test_a_line_break_in_a_cell_does_not_begin_a_row_on_a_terminal() -> None:
+    with on_terminal(80):
+        assert table_lines(("GROUP", "STATE"), [("a\nb", "Empty")]) == ["GROUP  STATE", "a\\nb   Empty"]

@@ -1,0 +1,77 @@
+"""Selects the topics that the words of a command line stand for. Every word must select a topic."""
+
+import re
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+
+from kcli.client.admin import PAGE, Admin
+from kcli.client.model import Topic, TopicListing
+from kcli.errors import Failure, few_of
+from kcli.text.spelling import similar_names
+from kcli.topics.plan import selection
+
+# Returns the names that a word selects among the listed topics.
+Chooser = Callable[[str, Sequence[TopicListing]], Iterable[str]]
+
+
+class MissingTopic(Failure):
+    """No visible topic matches `word`. `denial` says so if this user may not describe a topic of that name."""
+
+    def __init__(self, word: str, advice: str | None, denial: str | None = None) -> None:
+        super().__init__(f"Topic '{word}' does not exist", f"{denial}, so it may exist." if denial else advice)
+        self.word = word
+        self.denial = denial
+
+
+def select_topics(
+    admin: Admin,
+    words: Collection[str],
+    *,
+    choose: Chooser | None = None,
+    if_exists: bool = False,
+    is_eligible: Callable[[Topic], bool] = lambda _: True,
+    hints: Mapping[str, str] = {},
+    page: int = PAGE,
+) -> tuple[Topic, ...]:
+    """Return the topics that the words select. Unless `if_exists`, raises MissingTopic for a word that selects none.
+
+    choose       reads a word as a regular expression. Default: each word is a name
+    is_eligible  a further condition, such as the topic's id
+    hints        advice for a word that selects nothing, by a pattern of such words. {} repeats the word
+    """
+    names = {word: selection.single_name(word) if choose else word for word in words}
+    listed = admin.list_topics() if None in names.values() else ()
+    choices = {word: [*choose(word, listed)] if choose and not name else [name or word] for word, name in names.items()}
+    chosen = [*dict.fromkeys(name for choice in choices.values() for name in choice)]
+    topics = tuple(filter(is_eligible, admin.describe_topics(chosen, page=page)))
+    existing = {topic.name for topic in topics}
+    for word, choice in choices.items():
+        # An empty regular expression selects nothing in Kafka's tools, without an error.
+        if existing.isdisjoint(choice) and (word or not choose) and not if_exists:
+            raise _missing(admin, word, choice, hints)
+    return topics
+
+
+def matching_names(expression: str, listed: Sequence[TopicListing]) -> Iterable[str]:
+    return filter(selection.topic_matcher(expression), (topic.name for topic in listed))
+
+
+def _missing(admin: Admin, word: str, rejected: Collection[str], hints: Mapping[str, str]) -> MissingTopic:
+    from kcli.access.hidden import is_any_topic_hidden
+
+    hint = next((advice.format(word) for pattern, advice in hints.items() if re.fullmatch(pattern, word)), None)
+    if hint:
+        return MissingTopic(word, hint)
+    # A name with a period is matched against the list of topics, which omits those that the user may not describe.
+    if is_any_topic_hidden(admin, selection.listed_names(word)):
+        return MissingTopic(word, None, f"This user is not authorized to describe topic '{word}'")
+    others = {topic.name for topic in admin.list_topics()}.difference(rejected)
+    return MissingTopic(word, similar_topics(word, others))
+
+
+def similar_topics(expression: str, existing: Iterable[str]) -> str | None:
+    """Suggest similar topics for an expression that matches no topic name; None if there are none."""
+    # What remains of `orders*` or `orders.*` is a part of a name.
+    similar = similar_names(re.sub(r"\.?[*+]|[$^]", "", expression), existing)
+    if not similar:
+        return None
+    return f"Similar topics: {few_of(similar)}" if similar[1:] else f"Did you mean {similar[0]}?"
