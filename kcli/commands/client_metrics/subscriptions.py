@@ -4,6 +4,7 @@ import base64
 import uuid
 from collections.abc import Mapping
 
+from kcli import guard
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigEntry, ConfigResource
 from kcli.commands.client_metrics import plan, render
@@ -30,6 +31,9 @@ def alter(admin: Admin, request: plan.AlterRequest, presentation: Presentation) 
 def delete(admin: Admin, request: plan.DeleteRequest, presentation: Presentation) -> Report:
     if request.name is None:
         raise ConfigurationError("A client metrics resource name must be specified with --delete.")
+    if not request.dry_run:
+        # The subscription is read after the prompt of a protected context, during which it may change.
+        guard.approve_change()
     configs = _configs(admin, request.name) if request.name in admin.list_config_resources(KIND) else ()
     changed = {config.name: None for config in configs if config.source == SOURCE}
     return _change(admin, request.name, changed, delete=True, dry_run=request.dry_run)

@@ -197,7 +197,7 @@ def check_options(given: GivenOptions) -> None:
 @click.option(
     "--topics-to-move-json-file",
     metavar="FILE",
-    help='With generate: the topics to move, as {"version": 1, "topics": [{"topic": "orders"}]}',
+    help='The topics to move, as {"version": 1, "topics": [{"topic": "orders"}]}',
 )
 @click.option("--partition", multiple=True, metavar="N,...", help="Only these partitions of each topic.")
 @click.option("--replicas", metavar="2,1,0", help="Exactly these replicas, the preferred leader first.")

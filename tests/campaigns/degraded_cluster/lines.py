@@ -3,6 +3,8 @@
 import json
 from typing import NamedTuple
 
+from tests.campaigns.degraded_cluster.cluster import SUPER_USER
+from tests.campaigns.degraded_cluster.permissions import PRINCIPAL
 from tests.campaigns.interrupted_changes import scenarios
 from tests.campaigns.interrupted_changes.scenarios import FILL, reset
 from tests.support.fake_brokers.managed_services import SERVICE_ACCOUNT
@@ -176,6 +178,7 @@ VIEWS = [
     Line("delegation-tokens --describe"),
     Line("client-metrics --list", CLUSTER_CONFIGS, "latency"),
     Line("client-metrics --describe --name latency", CLUSTER_CONFIGS, "5000"),
+    Line("client-metrics --received", CLUSTER),
     Line("features describe", shows="metadata.version"),
     Line("metadata-quorum describe --status", CLUSTER),
     Line("broker-api-versions"),
@@ -196,6 +199,7 @@ DOWNGRADE = "features downgrade --feature transaction.version=1"
 ADD_CONTROLLER = "metadata-quorum --command-config controller.properties add-controller"
 APPLY = "manifest apply kafka.yaml --yes"
 SLOW_MOVE = "reassign --execute --reassignment-json-file plan.json --throttle 1"
+TOKEN_OF_USER = f"{scenarios.CREATE_TOKEN} --owner-principal {PRINCIPAL} --renewer-principal User:{SUPER_USER}"
 DELETE_TOPIC = f"{DESCRIBE} Topic:Delete"
 DELETE_GROUP = f"{GROUP} Group:Delete"
 
@@ -247,6 +251,7 @@ CHANGES = [
     Line("groups reset billing --to latest", COMMIT),
     Line("groups delete billing", DELETE_GROUP),
     Line(reset("streams-groups", "app", "--to-latest"), COMMIT),
+    Line("streams-groups --delete-offsets --group app --input-topic orders", f"{DELETE_GROUP} {READ}"),
     Line("streams-groups --delete --group app --delete-all-internal-topics", f"{DELETE_GROUP} {DELETE_TOPIC}"),
     Line("streams-application-reset --application-id app --input-topics orders", f"{COMMIT} {DELETE_TOPIC}"),
     Line(DOWNGRADE, "Cluster:Alter"),
@@ -264,8 +269,11 @@ CHANGES = [
     Line("copy accounts --to-topic bystander", f"{READ} {WRITE}"),
     Line("dead-letters replay orders.DLT", f"{READ} {WRITE}"),
     Line("client-metrics --alter --name all --interval 5000", ALTER_CLUSTER_CONFIGS),
+    Line("client-metrics --delete --name latency", ALTER_CLUSTER_CONFIGS),
     Line("connect-internal-topics create --worker-config worker.properties", f"{CONFIGS} Topic:Create"),
-    Line("delegation-tokens --create --max-life-time-period -1"),
+    Line(scenarios.CREATE_TOKEN),
+    Line(scenarios.RENEW_TOKEN, before=(TOKEN_OF_USER,)),
+    Line(scenarios.EXPIRE_TOKEN, before=(TOKEN_OF_USER,)),
     Line("transactions abort --topic accounts --partition 0 --start-offset 6", f"{READ} Cluster:Alter"),
     Line(
         "transactions forceTerminateTransaction --transactionalId bank",
@@ -283,6 +291,8 @@ CHANGES = [
     # The exit code of doctor is the result of its checks.
     Line("doctor leaders --fix --yes", MOVE, caveat="Unknown: |no visible topics"),
     Line("reassign --execute --reassignment-json-file reordered.json", MOVE),
+    Line("reassign verify plan.json", THROTTLE, before=("reassign execute plan.json --throttle 10MB",)),
+    Line("reassign cancel plan.json", THROTTLE, before=(SLOW_MOVE,)),
     Line("reassign apply plan.json --throttle 10MB --yes", THROTTLE),
     Line("reassign rollback --yes", MOVE, before=("reassign apply plan.json --yes",)),
     Line("reassign balance --topic orders --execute --yes", MOVE),

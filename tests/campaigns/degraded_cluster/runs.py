@@ -131,6 +131,7 @@ class Stage:
         return {key: key[0] == "topic" or value for key, value in facts.items() if PRINCIPAL not in key}
 
     def _expand(self, text):
+        text = self._site.cluster.with_token(text)
         meta = self._directory / self._site.cluster.id / f"node{cluster.OBSERVER}" / "meta.properties"
         return text.replace("{observer}", re.search(r"directory\.id=(\S+)", meta.read_text())[1])
 

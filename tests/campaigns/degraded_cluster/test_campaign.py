@@ -9,9 +9,8 @@ from kcli import cli
 from tests.campaigns.degraded_cluster import lines
 from tests.campaigns.interrupted_changes.scenarios import WITHOUT_SCENARIO
 from tests.support import ROOT
-from tests.support.running.parsing import parse
+from tests.support.project.jobs import action_jobs, changing_jobs, jobs_of
 from tests.support.thorough import IS_THOROUGH
-from tools.reference import changing_commands, command_contexts
 
 WITHOUT_LINE = {
     # These work on files, processes and machines.
@@ -21,21 +20,26 @@ WITHOUT_LINE = {
     *("perf", "producer-perf-test", "consumer-perf-test", "share-consumer-perf-test", "e2e-latency"),
     *("verifiable-producer", "verifiable-consumer", "verifiable-share-consumer", "console-share-consumer"),
 }
+WITHOUT_ACTION_LINE = {
+    # This sends no request.
+    "consumer-groups validate-regex",
+}
 
 
-def commands_of(chosen):
-    names = {}
-    for name, context in command_contexts():
-        names.setdefault(context.command, set()).add(name)
-    return {name for line in chosen for name in names[parse(line.text.partition(" < ")[0]).command]}
+def jobs_in(chosen):
+    return jobs_of(line.text for line in chosen)
 
 
-def test_every_command_that_changes_a_cluster_has_a_case_in_the_permission_tests():
-    assert changing_commands() - WITHOUT_SCENARIO - commands_of(lines.CHANGES) == set()
+def test_every_command_and_action_that_changes_a_cluster_has_a_case_in_the_permission_tests():
+    assert changing_jobs() - WITHOUT_SCENARIO - jobs_in(lines.CHANGES) == set()
+
+
+def test_every_action_has_a_case_in_the_permission_tests():
+    assert action_jobs() - jobs_in(lines.VIEWS + lines.CHANGES) == WITHOUT_ACTION_LINE
 
 
 def test_every_tool_that_reads_a_cluster_has_a_case_in_the_permission_tests():
-    tools = {name.split()[0] for name in commands_of(lines.VIEWS + lines.CHANGES)}
+    tools = {name.split()[0] for name in jobs_in(lines.VIEWS + lines.CHANGES)}
     assert cli.COMMANDS.keys() - cli.ALIASES.keys() - tools == WITHOUT_LINE
 
 

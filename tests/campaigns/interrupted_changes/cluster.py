@@ -123,6 +123,10 @@ class Cluster(SimNodes):
             facts |= await self._registry_facts()
         return facts
 
+    def with_token(self, line):
+        """Replace {token} in a command line with the id of the cluster's delegation token."""
+        return line.replace("{token}", next(iter(self[0].broker.image.tokens), ""))
+
     def _metadata_facts(self):
         image = self[0].broker.image
         for name, topic in image.topics.items():
@@ -142,7 +146,9 @@ class Cluster(SimNodes):
         yield from ((("broker", node_id), True) for node_id in image.brokers)
         yield from ((("controller", node_id), True) for node_id in image.controllers)
         yield ("voters",), len(self[0].quorum.core.voters.voters)
-        yield ("tokens",), len(image.tokens)
+        # A token's id and its exact times differ between runs.
+        lifetimes_ms = (token.expiration_timestamp - token.issue_timestamp for token in image.tokens.values())
+        yield ("tokens",), sorted(round(lifetime_ms / 3_600_000) for lifetime_ms in lifetimes_ms)
 
     def _partition_facts(self, topic, index, partition):
         yield ("replicas", topic, index), partition.replicas

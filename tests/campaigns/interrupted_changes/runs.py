@@ -127,7 +127,7 @@ class Stage:
         if "{observer}" in line:
             meta = (directory / "node1" / "meta.properties").read_text()
             line = line.replace("{observer}", re.search(r"directory\.id=(\S+)", meta)[1])
-        return line.replace("{cluster}", str(directory))
+        return self.site.cluster.with_token(line.replace("{cluster}", str(directory)))
 
     def facts(self):
         """Return the cluster's facts, with each topic ID replaced by the topic's creator, as IDs vary between runs."""

@@ -164,6 +164,9 @@ DOWNGRADE = "features downgrade --feature transaction.version=1"
 OTHER_LEVEL = Colleague("ApiVersions", "features disable --feature transaction.version")
 OTHER_MOVE = Colleague("DescribeTopicPartitions", "reassign apply other-plan.json --yes")
 SLOW_MOVE = "reassign --execute --reassignment-json-file plan.json --throttle 1"
+CREATE_TOKEN = "delegation-tokens --create --max-life-time-period -1"
+RENEW_TOKEN = "delegation-tokens --renew --token-id {token} --renew-time-period 2h"
+EXPIRE_TOKEN = "delegation-tokens --expire --token-id {token} --expiry-time-period -1"
 DELETE_SUBJECT = "schemas delete orders-value --permanent --yes"
 
 
@@ -205,6 +208,10 @@ def _reassignment(subcommand, arguments, other=OTHER_MOVE, given=SPREAD, before=
 def _of_registry(subcommand, line, other):
     setup = ("schemas register orders-value a.avsc",)
     return Scenario(f"schemas {subcommand}", line, other, setup, topic=None, layout=Layout(has_registry=True))
+
+
+def _of_tokens(line, given=(CREATE_TOKEN,)):
+    return Scenario("delegation-tokens", line, None, given, topic=None, layout=Layout(has_authentication=True))
 
 
 def _of_quorum(command, line, given=(), prepare=None):
@@ -279,6 +286,7 @@ SCENARIOS = [
     _of_any_group("reset", "billing --to latest"),
     _of_any_group("delete", "billing")._replace(topic=None),
     _streams_scenario("streams-groups", reset("streams-groups", "app", "--to-latest")),
+    _streams_scenario("streams-groups", "streams-groups --delete-offsets --group app --input-topic orders"),
     _streams_scenario("streams-groups", "streams-groups --delete --group app --delete-all-internal-topics")._replace(
         topic="app-totals-changelog", is_repeatable=False
     ),
@@ -329,15 +337,18 @@ SCENARIOS = [
         topic=None,
     ),
     Scenario(
-        "connect-internal-topics create", "connect-internal-topics create --worker-config worker.properties", topic=None
+        "client-metrics",
+        "client-metrics delete all",
+        Colleague("DescribeConfigs", "client-metrics alter all --interval 7000"),
+        ("client-metrics alter all --interval 5000 --metrics '*'",),
+        topic=None,
     ),
     Scenario(
-        "delegation-tokens",
-        "delegation-tokens --create --max-life-time-period -1",
-        topic=None,
-        layout=Layout(has_authentication=True),
-        is_repeatable=False,
+        "connect-internal-topics create", "connect-internal-topics create --worker-config worker.properties", topic=None
     ),
+    _of_tokens(CREATE_TOKEN, given=())._replace(is_repeatable=False),
+    _of_tokens(RENEW_TOKEN),
+    _of_tokens(EXPIRE_TOKEN),
     Scenario(
         "transactions abort",
         "transactions abort --topic orders --partition 0 --start-offset 5",
@@ -379,6 +390,8 @@ SCENARIOS = [
         layout=THREE,
     ),
     _reassignment("", "--execute --reassignment-json-file plan.json"),
+    _reassignment("", "verify plan.json", None, before=("reassign execute plan.json --throttle 10MB",)),
+    _reassignment("", "cancel plan.json", None, before=(SLOW_MOVE,)),
     _reassignment("apply", "plan.json --throttle 10MB --yes"),
     _reassignment("rollback", "--yes", before=("reassign apply plan.json --yes",)),
     _reassignment("balance", "--execute --yes", given=("topics create orders --replica-assignment 0:1,1:0,0:1", FILL)),

@@ -7,12 +7,12 @@ import pytest
 
 from tests.campaigns.interrupted_changes.scenarios import SCENARIOS, WITHOUT_SCENARIO
 from tests.support import ROOT
+from tests.support.project.jobs import changing_jobs, jobs_of
 from tests.support.thorough import IS_THOROUGH, TEST_SEED
-from tools.reference import changing_commands
 
 
-def test_every_command_that_changes_a_cluster_has_a_scenario():
-    assert {scenario.command for scenario in SCENARIOS} == changing_commands() - WITHOUT_SCENARIO
+def test_every_command_and_action_that_changes_a_cluster_has_a_scenario():
+    assert jobs_of(scenario.line for scenario in SCENARIOS) == changing_jobs() - WITHOUT_SCENARIO
 
 
 @pytest.mark.timeout(7200 if IS_THOROUGH else 600)
