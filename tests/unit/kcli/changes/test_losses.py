@@ -181,3 +181,18 @@ def test_streams_reset_prompts_and_its_undo_reports_the_deleted_internal_topic(t
     _, err, code = run(["undo"], world, tmp_path)
     assert err.endswith("the internal topic billing-totals-changelog, which was deleted with its records\n")
     assert (code, world.committed["billing"]["rides", 0].offset) == (0, 5)
+
+
+@pytest.mark.parametrize("output", ["text", "json"])
+def test_several_topics_get_one_prompt_with_any_output_format(output, world, tmp_path, monkeypatch):
+    Keyboard("y\n", os.getpid(), monkeypatch)
+    _, err, code = run(f"configs alter rides trips empty retention.ms=1h --output {output}".split(), world, tmp_path)
+    assert "Brokers will delete records older than 1h 0m: 1230 now.\nThat affects rides, trips.\n" in err
+    assert (err.count("[y/N]"), code) == (1, 0)
+    assert [world.configs[topic]["retention.ms"] for topic in ("rides", "trips", "empty")] == ["3600000"] * 3
+
+
+def test_a_script_on_a_terminal_that_reads_json_gets_no_prompt(world, tmp_path, monkeypatch):
+    Keyboard("n\n", os.getppid(), monkeypatch)
+    _, err, code = run(["configs", "alter", "rides", "retention.ms=1h", "--json"], world, tmp_path)
+    assert (err, code) == ("", 0)
