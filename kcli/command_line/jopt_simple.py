@@ -209,9 +209,10 @@ class Parser:
         positional = self._positional()
         if positional is None:
             return
-        names = [word for word in words if "=" not in word and word.lower() not in command.action_values]
-        has_other_name = len(names) > 1 or self.given.has(positional.option.lstrip("-"))
+        names = {word for word in words if "=" not in word and word.lower() not in command.action_values}
+        names.update(self.given.values(positional.option.lstrip("-")))
         for option, value, word in followers:
+            has_other_name = any(name != word and not name.isdigit() for name in names)
             if advice := short_forms.explain_continuation(command, option, value, word, has_other_name=has_other_name):
                 as_name = f"If '{word}' is a name, write {positional.option} {word}, or put it before the options."
                 raise UsageError(f"'{word}' is not a valid argument here", f"{advice}\n{as_name}")

@@ -25,6 +25,7 @@ FORMAT_OPTIONS = ("-o", "--format")
 FORMATS = ("json", "yaml")
 # The words that may continue an option. They are compiled only when a plain word follows an option.
 NUMBERS = r"-?\d+([.:,]\d+)*,?"
+DAY = r"\d{4}-\d\d-\d\d|today|yesterday"
 TIME_OF_DAY = r"\d\d?:\d\d(:[\d.]+)?(Z|[+-][\d:]+)?"
 TIME_UNIT = r"[smhdwy]|ms|(sec|second|min|minute|hour|day|week)s?"
 SIZE_UNIT = r"(B|bytes?|(?i:[kmgt]i?b))(/s)?"
@@ -144,7 +145,8 @@ def explain_continuation(
 ) -> str | None:
     """Return advice if a plain word only continues the option and value before it, as in --record-size 1 KB.
 
-    The only name of a line may be a number, unless it follows a list of numbers: `topics create -p 3 2026`.
+    has_other_name  whether the line has another name that is no number. If not, a number is a name unless it follows
+                    a list of numbers: `topics delete --yes 2025 2026`
     """
     name = f"--{long_name(option)}"
     metavar = option.metavar or ""
@@ -154,7 +156,7 @@ def explain_continuation(
     is_numeric = re.fullmatch(NUMBERS, value) and "HOST" not in metavar
     if is_numeric and "," in metavar and re.fullmatch(NUMBERS, word):
         return f"Separate the values with commas, and no spaces: {name} {value.rstrip(',')},{word}"
-    if re.fullmatch(TIME_OF_DAY, word) and not is_flag:
+    if re.fullmatch(TIME_OF_DAY, word) and re.fullmatch(DAY, value):
         return f"Quote the whole time: {name} '{value} {word}'"
     if (units := _units_after(option, value)) and re.fullmatch(units, word):
         return f"Write the unit without a space: {name} {properties.hide_secrets(value)}{word}"

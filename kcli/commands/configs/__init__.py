@@ -23,7 +23,7 @@ from kcli.report import Report
 
 def _join_pair(words: Sequence[str], given: GivenOptions) -> Sequence[str]:
     """Read three words as TOPIC NAME VALUE if the second is a topic config, or if the line has no other change."""
-    if len(words) != 3 or any("=" in word for word in words):
+    if len(words) != 3 or not given.action_words or any("=" in word for word in words):
         return words
     topic, name, value = words
     has_change = any(map(given.has, ("add-config", "add-config-file", "delete-config")))

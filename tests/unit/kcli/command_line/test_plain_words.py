@@ -41,6 +41,7 @@ def test_a_word_that_continues_an_option_is_rejected(line, advice):
         ("topics create true --if-not-exists", ("true",)),
         ("topics create --if-not-exists -- true", ("true",)),
         ("topics create -p 3 2026", ("2026",)),
+        ("topics delete --yes 2025 2026", ("2025", "2026")),
         ("topics create a -p 3 b", ("a", "b")),
         ("topics create -p 3 hours", ("hours",)),
         ("topics describe a -b 127.0.0.1:9092 2026", ("a", "2026")),
