@@ -9,15 +9,19 @@ options call `connect_to`.
 """
 
 import functools
+import math
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, overload
 
 import click
+from click.core import ParameterSource
 
 from kcli.client import admin as admin_client
 from kcli.client.connection import Connection, contexts, routes, target
 from kcli.client.transport import request_trace
-from kcli.command_line import cluster_names, invocation, protection, waiting
+from kcli.command_line import cluster_names, invocation, protection
+from kcli.command_line.declaration import declared
+from kcli.command_line.kafka_scripts import is_script_call
 from kcli.command_line.option_types import LONG
 from kcli.command_line.suggestions import address_options, cluster_options, store_cluster_options
 from kcli.errors import ConfigurationError, Failure
@@ -31,6 +35,8 @@ BOOTSTRAP_HELP = (
     f"The brokers to connect to. Default: --context, ${contexts.ADDRESS} or ${contexts.CHOSEN}, the current context, "
     f"{contexts.DEFAULT_BOOTSTRAP}."
 )
+# The parameter of --timeout among the options of a connection.
+CONNECTION_TIMEOUT = "call_timeout_ms"
 
 
 def together(*declared: Decorator) -> Decorator:
@@ -118,7 +124,7 @@ def connection(
             connection = connect_to(
                 address, command_config or old_config, command_property, controllers=only_controllers
             )
-            timeouts = {} if timeout_ms is None else _timeouts(arguments.pop(waiting.CONNECTION_TIMEOUT))
+            timeouts = {} if timeout_ms is None else _timeouts(arguments.pop(CONNECTION_TIMEOUT))
             connection = connection._replace(configs={**defaults, **timeouts, **connection.configs})
             if controllers:
                 arguments["controllers"] = bootstrap_controller is not None
@@ -162,15 +168,53 @@ _CONTROLLERS = click.option(
 
 def _timeout_option(default_ms: int) -> Decorator:
     help_text = f"The timeout of each call. Default: {default_ms}."
-    return click.option(
-        "--timeout", waiting.CONNECTION_TIMEOUT, type=LONG, default=default_ms, metavar="MS", help=help_text
-    )
+    return click.option("--timeout", CONNECTION_TIMEOUT, type=LONG, default=default_ms, metavar="MS", help=help_text)
 
 
 def _timeouts(timeout_ms: int) -> dict[str, str]:
     if timeout_ms <= 0:
         raise Failure(f"Option timeout must be greater than 0, not {timeout_ms}")
     return {"request.timeout.ms": str(timeout_ms), "default.api.timeout.ms": str(timeout_ms)}
+
+
+def also_for_first_broker(context: click.Context, parameter: click.Parameter, wait_s: float | None) -> float | None:
+    """The callback of a command's own --wait option, which makes it cover the wait for the first broker, too."""
+    if wait_s is not None:
+        invocation.of(context).wait_s = wait_s
+    return wait_s
+
+
+def with_wait(connection: Connection) -> Connection:
+    """Return a copy of `connection` with the running command's timeouts for the first broker and for whole calls.
+
+    The wait for the first broker is, in order of precedence: --wait; a timeout that the user has given; under the name
+    of Kafka's script, the time that Kafka's tool waits. Otherwise a command fails at once.
+    During shell completion, which never waits, `connection` is returned unchanged.
+    """
+    context = invocation.click_context()
+    if context is None or context.resilient_parsing:
+        return connection
+    has_timeout = context.get_parameter_source(CONNECTION_TIMEOUT) is ParameterSource.COMMANDLINE
+    connection = connection._replace(limits_calls=has_timeout or "default.api.timeout.ms" in connection.configs)
+    wait_s = invocation.of(context).wait_s
+    timeout_ms = _wait_ms(context, connection.configs) if wait_s is None else wait_s * 1000
+    if timeout_ms is None:
+        return connection
+    from kcli.client.connection.broker_wait import BrokerWait  # commands that open no socket do not need it
+
+    return connection._replace(wait=BrokerWait(timeout_ms, for_names=wait_s is not None))
+
+
+def _wait_ms(context: click.Context, configs: Mapping[str, str]) -> float | None:
+    tool = declared(context).kafka
+    for option in filter(None, (tool.wait_option, CONNECTION_TIMEOUT)):
+        if context.get_parameter_source(option) is ParameterSource.COMMANDLINE:
+            # For the console consumers, a negative timeout means none.
+            return math.inf if context.params[option] < 0 else float(context.params[option])
+    # The client itself rejects a value that is not a number.
+    if (configured := configs.get(tool.wait_config, "")).isdecimal():
+        return float(configured)
+    return tool.wait_ms if is_script_call() else None
 
 
 def _to_active_controller(connection: Connection) -> Connection:
@@ -201,7 +245,7 @@ def connect_to(
         is_typed = bootstrap is not None or context_name is not None
         store_cluster_options(target.options(*typed, controllers=controllers), is_typed=is_typed)
         cluster_names.remember(cluster_names.cluster_name(cluster_options(), connection.named))
-        connection = protection.use_connection(waiting.with_wait(connection))
+        connection = protection.use_connection(with_wait(connection))
     if request_trace.tracer is not None:
         request_trace.tracer.cluster = address_options(connection, controllers=controllers)
     if connection.configs:

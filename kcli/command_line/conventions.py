@@ -31,7 +31,7 @@ SHORT_OPTIONS = {
 JSON = "--json"
 # Listing options that Kafka's tools lack. Like a short form, each lets a piped command omit its action.
 OWN_OPTIONS = ("-b", "--context", "--proxy", "--connect-to", "--sizes", "--internal")
-# All that kcli's own syntax does differently from Kafka's. `gathering` sets the fields of a request with these names.
+# All that kcli's own syntax does differently from Kafka's. `gathered` sets the fields of a request with these names.
 OWN_BEHAVIORS = (
     "uses_context_throttle",  # reassign execute
     "is_repeatable",  # reassign execute: the moves of the plan itself may be in progress

@@ -151,7 +151,7 @@ class KafkaTool(NamedTuple):
 class DeclaredCommand(click.Command):
     """A click command with kcli's declarations. `tool` has the classes that commands use.
 
-    actions        exactly one must be given; see `gathering.dispatched`
+    actions        exactly one must be given; see `options.dispatched`
     subcommands    kcli's additions to a Kafka tool: `reassign rollback`. The first word of the line selects one
     check          checks the usage rules before values are converted, and before the options of other actions are
                    rejected; raises UsageError

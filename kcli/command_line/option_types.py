@@ -1,5 +1,6 @@
 """The kinds of options and values that Kafka's tools have and click lacks."""
 
+import math
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
@@ -46,6 +47,16 @@ class OptionalValue(click.Option):
         A word with a leading dash counts only as a negative number.
         """
         return not word.startswith("-") or word[1:].isdigit()
+
+
+class Seconds(click.FloatRange):
+    """A finite number of seconds: click's own type accepts `nan` and `inf`, too."""
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> float:
+        seconds: float = super().convert(value, param, ctx)
+        if not math.isfinite(seconds):
+            self.fail(f"{value} is not a number of seconds", param, ctx)
+        return seconds
 
 
 def _integer(bits: int) -> Callable[[str | int], int]:

@@ -12,7 +12,7 @@ import click
 from kcli.client.connection import Connection, contexts, properties, target
 from kcli.client.connection.routes import Route
 from kcli.client.transport import request_trace
-from kcli.command_line import cluster_names, connecting, suggestions, waiting
+from kcli.command_line import cluster_names, connecting, suggestions
 from kcli.command_line.advice_lines import advice_line
 from kcli.errors import NO_BROKER, ConfigurationError, Failure
 
@@ -109,5 +109,5 @@ def named_cluster(
             raise ConfigurationError(f"{config} has no {target.BOOTSTRAP}", advice)
     connection = target.connection(bootstrap, config, (), context, route)
     connecting.check_configs(connection.configs, has_address=True)
-    connection = waiting.with_wait(connection)
+    connection = connecting.with_wait(connection)
     return NamedCluster(connection, target.options(bootstrap, config, (), context, route), label)

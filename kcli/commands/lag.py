@@ -17,8 +17,8 @@ import click
 from kcli.client.admin import Admin
 from kcli.client.model.groups import GroupLag
 from kcli.command_line import options, suggestions, unknown
+from kcli.command_line.option_types import Seconds
 from kcli.command_line.options import GivenOptions
-from kcli.command_line.seconds import Seconds
 from kcli.errors import UsageError
 from kcli.groups import lag as group_lag
 from kcli.groups.plan import lag as plan

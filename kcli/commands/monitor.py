@@ -8,8 +8,8 @@ import click
 
 from kcli.client.connection import Connection, contexts, target
 from kcli.command_line import connecting, options, suggestions
+from kcli.command_line.option_types import Seconds
 from kcli.command_line.options import GivenOptions
-from kcli.command_line.seconds import Seconds
 from kcli.errors import UsageError
 from kcli.printing import terminal_columns
 from kcli.report import Report

@@ -17,11 +17,11 @@ from pathlib import Path
 from kcli.client.admin import Admin, connect
 from kcli.client.connection import Connection
 from kcli.client.model import Partition
-from kcli.reassignments.runs.throttles import NOWHERE, find_throttles
 from tests.support import ROOT
 from tests.support.project import pages
 from tests.support.servers.broker import RunningKcli
 from tests.support.servers.nodes import HOST, Node
+from tests.support.servers.throttles import has_throttles
 from tests.support.waiting import SLOW_STEP_S, until
 from tests.support.workloads.clients import consume, produce
 
@@ -73,7 +73,7 @@ class GuidePlayer:
             self._play_line(shlex.split(line, comments=True))
         with self._admin() as admin:
             assert not admin.list_partition_reassignments()
-            self._expect(lambda: find_throttles(admin) == NOWHERE, f"{name} to leave no throttle")
+            self._expect(lambda: not has_throttles(admin), f"{name} to leave no throttle")
 
     def _play_line(self, words: list[str]) -> None:
         match words:

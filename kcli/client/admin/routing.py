@@ -6,13 +6,12 @@ never the results.
 Source: KafkaAdminClient (ControllerNodeProvider), its AdminApiHandlers; KIP-699 (several keys).
 """
 
-from collections.abc import Callable, Collection, Iterable, Mapping
-from typing import TYPE_CHECKING
+from collections.abc import Callable, Collection, Container, Iterable, Mapping
+from typing import TYPE_CHECKING, Generic
 
 from kcli import guard
 from kcli.client.admin import response_values
 from kcli.client.admin.blocking_connection import Ports
-from kcli.client.admin.broker_cache import BrokerCache
 from kcli.client.admin.broker_connections import ANY, CONTROLLERS, PORTS, advise_on_controller
 from kcli.client.admin.retries import (
     ELECTION_S,
@@ -28,7 +27,7 @@ from kcli.client.admin.retries import (
 )
 from kcli.client.connection import Connection
 from kcli.client.model import Cluster, TopicPartition
-from kcli.client.model.results import require
+from kcli.client.model.results import require, successes
 from kcli.errors import BrokerError, Unreachable
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.metadata import MetadataRequestTopic
@@ -79,6 +78,29 @@ MAX_PARTITIONS = 5_000  # in one request to a leader
 MAX_NAMES = 10_000  # topic names in one Metadata request: 1 MB
 # Controllers reject an operation of more than 10,000 records, and older ones write each change to ZooKeeper.
 MAX_CHANGES = 2_000
+# A broker that is cut off from the controllers still responds as a leader, so not every move makes a request fail.
+CACHE_AGE_S = 10.0
+
+
+class BrokerCache(Generic[Key]):
+    """The broker of each partition, group or transactional id, for consecutive calls. All entries expire together."""
+
+    def __init__(self, clock: Callable[[], float]) -> None:
+        self._clock = clock
+        self._brokers: dict[Key, int] = {}
+        self._expiry_s = clock()
+
+    def brokers_of(self, keys: Iterable[Key], alive: Container[int]) -> dict[Key, int]:
+        if self._clock() >= self._expiry_s:
+            self._brokers.clear()
+        return {key: self._brokers[key] for key in keys if key in self._brokers and self._brokers[key] in alive}
+
+    def update(self, lookups: Mapping[Key, int | BrokerError]) -> None:
+        if not self._brokers:
+            self._expiry_s = self._clock() + CACHE_AGE_S
+        for key in lookups:
+            self._brokers.pop(key, None)
+        self._brokers |= successes(lookups)
 
 
 class Routing(RetryingRequests):

@@ -5,11 +5,11 @@ time creates no objects for the batches, and does its own work once for hundreds
 """
 
 import struct
-from collections.abc import Iterator, Sequence
+from collections import deque
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from kcli.client.consumer.fetch_request import FetchedPartition
-from kcli.client.consumer.visible_batches import VisibleBatches
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.decoding import Corrupt, FetchedBatch
 from kcli_protocol.records import fast_reader
@@ -21,6 +21,7 @@ from kcli_protocol.records.batch import (
     LENGTH_END,
     MAGIC,
     TRANSACTIONAL,
+    Header,
     bound_crc32c,
     header,
     header_fields,
@@ -34,6 +35,28 @@ _IN_TRANSACTION: Final = CONTROL | TRANSACTIONAL
 _read_fields: Final = struct.Struct(">8xi4xbIh34xi").unpack_from
 
 CorruptBatches = list[tuple[FetchedBatch, Corrupt]]
+
+
+class VisibleBatches:
+    """Hides transaction markers and aborted batches in one partition's data from a Fetch response.
+
+    The response lists the aborted transactions that overlap it, and each ends at its marker (KIP-98).
+    The batches must be passed to `is_visible` in offset order.
+    """
+
+    def __init__(self, aborted: Iterable[tuple[int, int]]) -> None:
+        """`aborted` has the producer id and the first offset of each aborted transaction."""
+        self._aborted = deque(sorted(aborted, key=lambda transaction: transaction[1]))
+        self._aborted_producers: set[int] = set()
+
+    def is_visible(self, head: Header) -> bool:
+        """Return whether a consumer may see the batch. Must be called for every transactional batch and marker."""
+        while self._aborted and self._aborted[0][1] < head.next_offset:
+            self._aborted_producers.add(self._aborted.popleft()[0])
+        if head.attributes & CONTROL:
+            self._aborted_producers.discard(head.producer_id)  # the next marker of a producer ends its transaction
+            return False
+        return not (head.attributes & TRANSACTIONAL and head.producer_id in self._aborted_producers)
 
 
 class BatchRules(NamedTuple):

@@ -5,7 +5,7 @@ import click
 from kcli.brokers import overview as brokers
 from kcli.client.admin import Admin
 from kcli.command_line import options
-from kcli.command_line.lazy_subcommands import LazySubcommands
+from kcli.command_line.catalog import LazySubcommands
 from kcli.report import Report
 
 EXAMPLES = """

@@ -3,7 +3,7 @@
 import click
 
 from kcli.command_line import argparse4j
-from kcli.command_line.lazy_subcommands import LazySubcommands
+from kcli.command_line.catalog import LazySubcommands
 
 EXAMPLES = """
     kcli cluster up --brokers 3

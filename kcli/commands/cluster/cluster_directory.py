@@ -14,7 +14,7 @@ from kcli.cluster.node_commands import TIMEOUT_S
 from kcli.cluster.node_directory import NodeDirectory
 from kcli.cluster.own_client import own_connection
 from kcli.command_line import completed_names, options, protection
-from kcli.command_line.seconds import Seconds
+from kcli.command_line.option_types import Seconds
 from kcli.errors import ConfigurationError, Failure
 from kcli.report import Report
 

@@ -7,7 +7,7 @@ import click
 
 from kcli.client.admin import Admin
 from kcli.command_line import options
-from kcli.command_line.lazy_subcommands import LazySubcommands
+from kcli.command_line.catalog import LazySubcommands
 from kcli.command_line.options import GivenOptions
 from kcli.commands.groups.listing import ListRequest
 from kcli.errors import UsageError

@@ -8,9 +8,9 @@ elects a few leaders at a time, and skips and reports the partitions whose elect
 import click
 
 from kcli.client.admin import Admin
-from kcli.command_line import options, waiting
+from kcli.command_line import connecting, options
+from kcli.command_line.option_types import Seconds
 from kcli.command_line.options import GivenOptions
-from kcli.command_line.seconds import Seconds
 from kcli.commands.leader_election import plan
 from kcli.commands.leader_election.elect import elect
 from kcli.errors import UsageError
@@ -105,7 +105,7 @@ def check_options(given: GivenOptions) -> None:
     "wait_s",
     type=Seconds(0),
     metavar="S",
-    callback=waiting.also_for_first_broker,
+    callback=connecting.also_for_first_broker,
     help="How long to wait for brokers to start, and for the preferred replicas to be in sync, such as 10m.",
 )
 @options.dry_run

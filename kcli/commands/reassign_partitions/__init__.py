@@ -11,8 +11,8 @@ import click
 
 from kcli.client.admin import Admin
 from kcli.command_line import options
+from kcli.command_line.catalog import LazySubcommands
 from kcli.command_line.declaration import Spellings
-from kcli.command_line.lazy_subcommands import LazySubcommands
 from kcli.command_line.options import GivenOptions
 from kcli.commands.reassign_partitions.request import (
     CancelRequest,

@@ -4,10 +4,9 @@ import click
 
 from kcli.client.admin import PAGE, Admin
 from kcli.command_line import options
-from kcli.command_line.lazy_subcommands import LazySubcommands
+from kcli.command_line.catalog import LazySubcommands
 from kcli.command_line.options import GivenOptions
 from kcli.commands.topics.request import AlterRequest, CreateRequest, DeleteRequest, DescribeRequest, ListRequest
-from kcli.commands.topics.spellings import SPELLINGS
 from kcli.errors import BrokerError, Failure, UsageError
 from kcli.presentation import Presentation
 from kcli.printing import print_message
@@ -66,6 +65,44 @@ EXAMPLES = """
     kcli topics delete 'test-.*' --yes
     kcli topics undo
 """
+_ALTER_CONFIGS = "To change configs: kcli configs alter TOPIC --add-config NAME=VALUE"
+SPELLINGS = options.Spellings(
+    lists_by_default=True,
+    guessed={
+        **dict.fromkeys(("-r", "--rf", "--replicas", "--replication"), "--replication-factor={}"),
+        **dict.fromkeys(("--partition", "--num-partitions"), "--partitions={}"),
+        **dict.fromkeys(("-c", "--configs", "--topic-config"), "--config={}"),
+        **dict.fromkeys(("--compact", "--compacted"), "--config=cleanup.policy=compact"),
+        **dict.fromkeys(("-l", "-v", "--long", "--size", "--verbose", "--detailed", "--details"), "--sizes"),
+        **dict.fromkeys(("--wide", "--offsets", "--count"), "--sizes"),
+        **dict.fromkeys(("-a", "-i", "--all", "--include-internal"), "--internal"),
+        **dict.fromkeys(("--urp", "--under-replicated"), "--under-replicated-partitions"),
+        **dict.fromkeys(("--no-internal", "--hide-internal"), "--exclude-internal"),
+        **dict.fromkeys(("--min-isr", "--min-insync-replicas"), "--config=min.insync.replicas={}"),
+        "--name": "--topic={}",
+        "--force": "--yes",
+        "--retention": "--config=retention.ms={:retention}",
+        "--retention-ms": "--config=retention.ms={}",
+        "--retention-bytes": "--config=retention.bytes={}",
+        "--cleanup-policy": "--config=cleanup.policy={}",
+        "--unavailable": "--unavailable-partitions",
+    },
+    hints={
+        "--set": _ALTER_CONFIGS,
+        "--add-config": _ALTER_CONFIGS,
+        "-f": "To skip the prompt: --yes",
+        **dict.fromkeys(
+            ("purge", "empty", "truncate", "clear", "trim", "trim-prefix"),
+            "To delete all records: kcli delete-records TOPIC --before latest",
+        ),
+        **dict.fromkeys(
+            ("copy", "clone", "rename"), "To copy a topic: kcli copy --topic TOPIC --to-topic NEW --create"
+        ),
+        **dict.fromkeys(
+            ("resize", "expand", "increase-partitions"), "To add partitions: kcli topics alter TOPIC --partitions N"
+        ),
+    },
+)
 DELETE_CONFIG = (
     "delete-config option is no longer supported and deprecated since version 4.0. "
     "The config will be fully removed in future releases."

@@ -3,7 +3,7 @@
 Sizes and the terminal view are imported late, since scripts need neither.
 """
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from kcli.client.admin import Admin
@@ -11,14 +11,14 @@ from kcli.client.model import (
     ZERO_ID,
     ConfigEntry,
     ConfigResource,
+    Reassignment,
     Topic,
     TopicDescription,
     TopicPartition,
 )
 from kcli.clock import wall_clock_ms
-from kcli.commands.topics.reassignments import query_reassignments
 from kcli.commands.topics.request import DescribeRequest
-from kcli.errors import BrokerError, Failure
+from kcli.errors import BrokerError, Failure, Unreachable
 from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
@@ -33,6 +33,8 @@ if TYPE_CHECKING:
 
 ID_WINS = "Only topic id will be used when both --topic and --topic-id are specified and topicId is not Uuid.ZERO_UUID"
 SILENCE_MS = 1000
+# Only the controller knows the reassignments; without one, brokers would wait for it to be elected.
+CONTROLLER_TIMEOUT_MS = 2000
 
 
 class Description(NamedTuple):
@@ -104,6 +106,21 @@ def _topics_to_describe(admin: Admin, request: DescribeRequest) -> tuple[Topic, 
     )
 
 
+def query_reassignments(admin: Admin) -> tuple[Iterable[Reassignment], str | None]:
+    """Return the reassignments, and why they are unknown, or None.
+
+    As in Kafka's tool, a lack of authorization or support is not reported.
+    """
+    try:
+        with admin.within(CONTROLLER_TIMEOUT_MS):
+            return admin.list_partition_reassignments(), None
+    except BrokerError as error:
+        is_optional = error.code in (ErrorCode.CLUSTER_AUTHORIZATION_FAILED, ErrorCode.UNSUPPORTED_VERSION)
+        return (), None if is_optional else error.message
+    except Unreachable:
+        return (), "no controller responds"
+
+
 def _silent_brokers(admin: Admin) -> tuple[int, ...]:
     """Return the brokers that do not respond. Without a controller, the other brokers still consider them alive."""
     brokers = [ConfigResource("broker", str(broker.id)) for broker in admin.describe_cluster().brokers]
@@ -165,12 +182,13 @@ def _kafka_text(description: Description, request: DescribeRequest) -> Report:
 
 def _terminal_view(description: Description, request: DescribeRequest) -> Report:
     from kcli.command_line import unknown
-    from kcli.commands.topics import overview, views
+    from kcli.commands.topics import views
 
-    text = overview.description_text(
+    text = views.description_text(
         description.selected,
         description.sizes,
         request.conditions(),
+        wall_clock_ms(),
         has_topics=bool(description.topics),
         only_configs=request.topics_with_overrides,
         hides_internal=not (request.internal or request.topic or request.topic_id is not None),

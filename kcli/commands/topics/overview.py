@@ -1,4 +1,4 @@
-"""kcli topics list and describe with kcli's own tables: which topics they show, and what they request for that."""
+"""kcli topics list with kcli's own table: which topics it shows, and what it requests for that."""
 
 from collections.abc import Iterable, Sequence
 
@@ -6,7 +6,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, Topic, TopicDescription, TopicListing, TopicPartition
 from kcli.clock import wall_clock_ms
 from kcli.commands.topics import size_cells, views
-from kcli.commands.topics.reassignments import query_reassignments
+from kcli.commands.topics.describe import query_reassignments
 from kcli.commands.topics.request import ListRequest, expression
 from kcli.commands.topics.sizes import query_sizes
 from kcli.errors import BrokerError
@@ -48,43 +48,12 @@ def topic_list(
     # In a pipe, the note stays out of the table.
     has_note = not is_on_terminal() and presentation.is_text and any(size.records for size in (sizes or {}).values())
     return Report(
-        _text(lines), {"topics": data}, failures, advice=views.RECORDS_NOTE if has_note else None, alarms=views.ALARMS
+        views.text_of(lines),
+        {"topics": data},
+        failures,
+        advice=views.RECORDS_NOTE if has_note else None,
+        alarms=views.ALARMS,
     )
-
-
-def description_text(
-    selected: Sequence[views.Selected],
-    sizes: views.Sizes | None,
-    conditions: Sequence[str],
-    *,
-    has_topics: bool,
-    only_configs: bool,
-    hides_internal: bool,
-) -> str:
-    """Format the output of `kcli topics describe`: a section per topic, or one partition table if filters are set.
-
-    `conditions` are the partition filters, and `has_topics` is whether any topic existed before filtering.
-    """
-    selected = sorted(
-        selected, key=lambda selection: (views.is_internal_topic(selection[0].topic), selection[0].topic.name)
-    )
-    hidden = [selection for selection in selected if hides_internal and views.is_internal_topic(selection[0].topic)]
-    shown = [selection for selection in selected if selection not in hidden]
-    now_ms = wall_clock_ms()
-    if not has_topics:
-        sections = [views.no_topic(None, ())]
-    elif not selected and conditions:
-        sections = [views.no_partition(conditions)]
-    elif not shown and not conditions:
-        sections = [["No topic has config overrides."] if only_configs else views.no_topic(None, ())]
-    elif conditions:
-        sections = [views.partition_table(shown, sizes, now_ms, with_topic=True)] if shown else []
-    else:
-        sections = [
-            views.description(selection, sizes, now_ms, with_partitions=not only_configs) for selection in shown
-        ]
-    sections.append(views.internal_summary([partitions for _, partitions in hidden]))
-    return "\n".join(_text(lines) for lines in sections if lines)
 
 
 def _with_reassignments(admin: Admin, topics: Sequence[Topic]) -> Sequence[TopicDescription]:
@@ -118,7 +87,3 @@ def _listing_data(topic: Topic, sizes: views.Sizes) -> dict[str, object]:
         "replicationFactor": min((len(partition.replicas) for partition in topic.partitions), default=0) or None,
     }
     return listing | counts | size_cells.topic_data(total)
-
-
-def _text(lines: Iterable[str]) -> str:
-    return "".join(f"{line}\n" for line in lines)

@@ -161,3 +161,38 @@ def _partition_status(described: TopicDescription, partition: Partition) -> str:
 
 def _ids(brokers: Iterable[int]) -> str:
     return ",".join(map(str, brokers)) or "-"
+
+
+def description_text(
+    selected: Sequence[Selected],
+    sizes: Sizes | None,
+    conditions: Sequence[str],
+    now_ms: int,
+    *,
+    has_topics: bool,
+    only_configs: bool,
+    hides_internal: bool,
+) -> str:
+    """Format the output of `kcli topics describe`: a section per topic, or one partition table if filters are set.
+
+    `conditions` are the partition filters, and `has_topics` is whether any topic existed before filtering.
+    """
+    selected = sorted(selected, key=lambda selection: (is_internal_topic(selection[0].topic), selection[0].topic.name))
+    hidden = [selection for selection in selected if hides_internal and is_internal_topic(selection[0].topic)]
+    shown = [selection for selection in selected if selection not in hidden]
+    if not has_topics:
+        sections = [no_topic(None, ())]
+    elif not selected and conditions:
+        sections = [no_partition(conditions)]
+    elif not shown and not conditions:
+        sections = [["No topic has config overrides."] if only_configs else no_topic(None, ())]
+    elif conditions:
+        sections = [partition_table(shown, sizes, now_ms, with_topic=True)] if shown else []
+    else:
+        sections = [description(selection, sizes, now_ms, with_partitions=not only_configs) for selection in shown]
+    sections.append(internal_summary([partitions for _, partitions in hidden]))
+    return "\n".join(text_of(lines) for lines in sections if lines)
+
+
+def text_of(lines: Iterable[str]) -> str:
+    return "".join(f"{line}\n" for line in lines)

@@ -291,11 +291,6 @@ def _all_throttles(admin: Admin) -> dict[ConfigResource, tuple[ConfigEntry, ...]
     return {**of_topics, **admin.describe_configs(brokers, throttle_configs.BROKER_CONFIGS)}
 
 
-def find_throttles(admin: Admin) -> LeftoverThrottles:
-    """Find the live brokers and the topics that have a throttle set, among the resources with readable configs."""
-    return throttle_configs.find_leftover(_all_throttles(admin))
-
-
 def listed_brokers(admin: Admin) -> set[int]:
     """Return the brokers that appear in any topic's throttled replica lists."""
     return throttle_configs.throttled_brokers(

@@ -8,7 +8,9 @@ A service is called with one frame, without the size before it. What it returns 
                       Future of them; meanwhile further frames are served, and responses keep their order
     an awaitable      of pieces or None: when it is done. No further frame of this connection is served before that
 
-A service may have two more methods, which the connection calls first. For `serve_repeated` see RepeatingService.
+A service may have two more methods, which the connection calls first. `serve_repeated(received, start, end)` serves as
+many leading size-prefixed requests in received[start:end] as its fast path recognizes, and returns ServedFrames. If it
+returns None, the connection handles the request at `start` normally, once it is complete.
 `reserve_turn(frame)` returns None, or a Future: then the frame stays in the connection's buffer until that is done.
 If a service raises Disconnect, its connection is closed, with one line in the log.
 """
@@ -16,7 +18,7 @@ If a service raises Disconnect, its connection is closed, with one line in the l
 from asyncio import Future
 from collections.abc import Awaitable, Callable
 from dataclasses import field
-from typing import Generic, Protocol, TypeVar
+from typing import Generic, TypeVar
 
 from kcli_protocol.buffers import Piece
 from kcli_protocol.values import value_class
@@ -52,19 +54,6 @@ Settled = Bytes | Future[Bytes]
 ServiceResult = Bytes | None | AfterWrite[Settled] | Awaitable[Bytes | None]
 Service = Callable[[memoryview], ServiceResult]
 ServedFrames = tuple[ServiceResult, int]  # the response to one or more frames, and where the last of them ends
-
-
-class RepeatingService(Protocol):
-    """A request handler with a fast path that serves several requests in one call if they resemble earlier requests."""
-
-    def __call__(self, frame: memoryview) -> ServiceResult: ...
-
-    def serve_repeated(self, received: memoryview, start: int, end: int) -> ServedFrames | None:
-        """Serve as many leading size-prefixed requests in received[start:end] as the fast path recognizes.
-
-        Return None if it served none; the connection then handles the request at `start` normally, once it is complete.
-        """
-        ...
 
 
 @value_class

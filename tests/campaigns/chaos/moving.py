@@ -26,12 +26,12 @@ from kcli.client.admin.kafka_admin import KafkaAdmin
 from kcli.client.connection import Connection
 from kcli.client.model import TopicPartition
 from kcli.errors import Failure
-from kcli.reassignments.runs.throttles import NOWHERE, find_throttles
 from tests.campaigns.chaos.campaign import TOPIC, Campaign, Plan, Report
 from tests.campaigns.chaos.faults import Fault
 from tests.support.servers.broker import kcli
 from tests.support.servers.cluster import Cluster
 from tests.support.servers.nodes import HOST
+from tests.support.servers.throttles import has_throttles
 from tests.support.waiting import until
 from tests.support.workloads.clients import consume, create_topic, produce
 from tests.support.workloads.history import Anomaly
@@ -162,9 +162,9 @@ def applied(directory: Path, seed: int) -> int:
                 until(lambda: _receivers(cluster) is not None and process.poll() is not None, END_S, "the end of a run")
             with admin_of(cluster) as admin:
                 if process.returncode == 0:
-                    until(lambda: find_throttles(admin) == NOWHERE, REQUEST_TIMEOUT_MS / 1000, "no throttle to be left")
+                    until(lambda: not has_throttles(admin), REQUEST_TIMEOUT_MS / 1000, "no throttle to be left")
                 else:
-                    assert find_throttles(admin) != NOWHERE or not admin.list_partition_reassignments()
+                    assert has_throttles(admin) or not admin.list_partition_reassignments()
             return process.returncode
 
         def kill_and_start(_: object) -> None:

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from kcli.client.admin import broker_cache
+from kcli.client.admin import routing
 from tests.campaigns.interrupted_changes.cluster import Cluster, Layout
 from tests.campaigns.interrupted_changes.site import CLUSTER_IDS, Observer, Site
 
@@ -108,7 +108,7 @@ def site(request, tmp_path_factory):
 @pytest.mark.parametrize(("line", "budget"), BUDGETS.items())
 def test_a_command_has_the_same_budget_on_a_small_and_on_a_large_cluster(site, line, budget, monkeypatch):
     observer = RoundTrips()
-    monkeypatch.setattr(broker_cache, "MAX_AGE_S", math.inf)  # a slow machine must not add lookups
+    monkeypatch.setattr(routing, "CACHE_AGE_S", math.inf)  # a slow machine must not add lookups
     result = site.run(line, site.directory, observer)
     assert result.code in (0, 2), result.output  # 2: doctor has findings
     assert len(observer.rounds) <= budget, ", ".join(
@@ -124,7 +124,7 @@ def test_a_poll_of_a_running_reassignment_has_the_same_budget_on_both_clusters(s
     (site.directory / "copies.json").write_text(json.dumps({"version": 1, "partitions": moves}))
     site.pass_time(10)
     observer = RoundTrips()
-    monkeypatch.setattr(broker_cache, "MAX_AGE_S", math.inf)
+    monkeypatch.setattr(routing, "CACHE_AGE_S", math.inf)
     result = site.run("reassign apply copies.json --throttle 50MB --yes", site.directory, observer)
     assert result.code == 0, result.output
     # Each poll lists the reassignments.

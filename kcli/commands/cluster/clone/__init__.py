@@ -9,8 +9,8 @@ from kcli.client.connection import contexts, routes
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import CLONE_STATE, LocalCluster
 from kcli.command_line import argparse4j, options, second_cluster
-from kcli.command_line.common_options import EXPLAIN_HELP
 from kcli.command_line.connecting import Body
+from kcli.command_line.tool import EXPLAIN_HELP
 from kcli.commands.cluster import cluster_directory
 from kcli.commands.cluster.clone import render
 from kcli.commands.cluster.clone.plan import READ_COMMITTED, READ_UNCOMMITTED, Origin, Outcome, Request

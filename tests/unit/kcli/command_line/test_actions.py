@@ -6,7 +6,7 @@ import typing
 import pytest
 
 from kcli.command_line import help_page
-from kcli.command_line.gathering import action_function
+from kcli.command_line.options import action_function
 from tests.support.project.schemas import output_schema
 from tests.support.running.parsing import parse
 from tools.reference import command_contexts

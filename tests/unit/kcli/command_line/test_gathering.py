@@ -12,7 +12,7 @@ import pytest
 from kcli import cli
 from kcli.command_line import options
 from kcli.command_line.conventions import OWN_BEHAVIORS
-from kcli.command_line.gathering import GATHERED
+from kcli.command_line.options import GATHERED
 from kcli.manifests.initial_manifest import InitialManifest
 
 # What the decorators for a connection take from the command line, and what they pass to the body instead.

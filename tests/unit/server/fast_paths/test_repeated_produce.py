@@ -14,7 +14,7 @@ from kcli_protocol.ids import NodeId
 from kcli_protocol.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from kcli_server.fast_paths.repeated_produce import RepeatedProduce
 from kcli_server.log.partition_log import AppendOrigin
-from kcli_server.net.service import AfterWrite, Bytes, RepeatingService, Service, ServiceResult
+from kcli_server.net.service import AfterWrite, Bytes, Service, ServiceResult
 from tests.support.sample_data.produced_batches import CONFIGS, Producers, log_state
 from tests.support.server_parts.data_plane import DataPlane, topic_id
 from tests.support.server_parts.logs import content
@@ -44,7 +44,7 @@ def send(p: DataPlane, service: Service, *frames: memoryview) -> Any:
     received = memoryview(bytearray(b"".join(pack(">i", len(frame)) + frame for frame in frames)))
     start, responses = 0, list[ServiceResult]()
     while start < len(received):
-        served = cast(RepeatingService, service).serve_repeated(received, start, len(received))
+        served = service.serve_repeated(received, start, len(received))
         if served is None:
             stop = start + 4 + int.from_bytes(received[start : start + 4])
             served = service(received[start + 4 : stop]), stop

@@ -3,9 +3,8 @@
 from collections.abc import Awaitable, Callable
 from random import Random
 from struct import pack
-from typing import cast
 
-from kcli_server.net.service import RepeatingService, Service, ServiceResult
+from kcli_server.net.service import Service, ServiceResult
 from tests.sim.disk import MemoryDisk
 from tests.sim.doors import SimClock, SimRng, SimWorkers
 from tests.sim.loop import simulate
@@ -36,5 +35,5 @@ def memory(plane: DataPlane) -> MemoryDisk:
 def serve_frame(service: Service, frame: bytes | memoryview) -> ServiceResult:
     """Serve a request frame (without its size prefix) as a connection does, trying the fast paths first."""
     received = memoryview(bytearray(pack(">i", len(frame)) + frame))
-    served = cast(RepeatingService, service).serve_repeated(received, 0, len(received))
+    served = service.serve_repeated(received, 0, len(received))
     return service(received[4:]) if served is None else served[0]

@@ -4,7 +4,7 @@ import threading
 
 import pytest
 
-from kcli.client.admin import broker_cache
+from kcli.client.admin import routing
 from kcli.client.model import TopicPartition
 from kcli.client.model.results import successes
 from kcli.errors import Unreachable
@@ -47,7 +47,7 @@ def test_a_leader_is_looked_up_again_only_when_the_lookup_is_old():
         kafka.list_offsets({PARTITION: LATEST})
         cluster.nodes[0].requests.clear()
         kafka.list_offsets({PARTITION: LATEST})
-        kafka.pause(broker_cache.MAX_AGE_S)
+        kafka.pause(routing.CACHE_AGE_S)
         kafka.list_offsets({PARTITION: LATEST})
     assert names(cluster.nodes[0]) == ["ListOffsets", "Metadata", "ListOffsets"]
 
