@@ -388,6 +388,8 @@ def _report(failure: Failure, debug: bool) -> int:
         advice = default_cluster.bootstrap_advice(failure.message) or advice
     if advice:
         print_message(advice)
+    for note in getattr(failure, "__notes__", ()):  # what the failed command has left
+        print_message(note)
     return failure.exit_code or FAILED
 
 

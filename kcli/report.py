@@ -5,6 +5,7 @@ data       the same facts as JSON values, under the schema of schemas/output/
 failures   items that failed: they are printed on standard error and make the exit code 1
 failed     makes the exit code 1, too, where Kafka's text reports the failure itself, on standard output
 exit_code  the exit code in any case, if it is not 0: for results that are neither success nor failure, and signals
+error      the failure that has ended the command early: it is raised after the result so far is printed
 advice     printed on standard error after the result; it changes no exit code
 alarms     words in the text that say what is wrong, such as "no leader": a terminal shows them in red
 text_warnings
@@ -12,6 +13,8 @@ text_warnings
 """
 
 from typing import NamedTuple
+
+from kcli.errors import Failure
 
 
 class Report(NamedTuple):
@@ -23,6 +26,7 @@ class Report(NamedTuple):
     advice: str | None = None
     alarms: tuple[str, ...] = ()
     text_warnings: tuple[str, ...] = ()
+    error: Failure | None = None
 
 
 def printable(text: str) -> str:

@@ -43,6 +43,7 @@ OWN_BEHAVIORS = (
     "rejects_mistyped_topic",  # produce, on a terminal
     "retries_longer",  # produce
     "adapts_to_link",  # produce
+    "confirms_file_group",  # consume
 )
 
 # An option's metavar determines its units. For a duration, these are the milliseconds that a bare number stands for.

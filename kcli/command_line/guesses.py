@@ -144,7 +144,7 @@ _ESCAPE = r"\\([nrt]|x[0-7][0-9a-fA-F])"
 _ESCAPED_LETTERS = {"n": "\n", "r": "\r", "t": "\t"}
 
 
-def _separator(text: str) -> str:
+def expand_escapes(text: str) -> str:
     r"""Expand the escapes \t, \n, \r and \xNN in a separator, as kcat does."""
     return re.sub(_ESCAPE, lambda match: _ESCAPED_LETTERS.get(match[1]) or chr(int(match[1][1:], 16)), text)
 
@@ -157,7 +157,7 @@ def _retention(text: str) -> str:
 
 
 VALUE_TYPES: Mapping[str, Callable[[str], str]] = {
-    "separator": _separator,
+    "separator": expand_escapes,
     "retention": _retention,
     "prefix": lambda text: re.sub(r"(?<!\\)\.(?![*+])", r"\\.", text),
 }

@@ -117,6 +117,8 @@ def output(body: Callable[..., Report]) -> Body:
         if output is None:  # see report_of
             return report
         _print_report(report, presentation)
+        if report.error:
+            raise report.error
         return report.exit_code or (FAILED if report.failures or report.failed else SUCCESS)
 
     choice = click.Choice(["text", "json", "yaml"])

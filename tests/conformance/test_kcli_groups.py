@@ -7,6 +7,7 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import closing
+from pathlib import Path
 
 import confluent_kafka
 import pytest
@@ -245,18 +246,36 @@ def test_verifiable_consumer_reports_its_shutdown_events_on_sigterm(node: Node, 
     assert records[3]["offsets"] == [{"topic": topic, "partition": 0, "offset": 100}]
 
 
+def on_terminal(*words: str, reply: bytes = b"", is_typed: bool = True) -> bytes:
+    """Run a line as an interactive shell does, or else as a script on a terminal does. Return what is shown."""
+    line = [*(("setsid", "--ctty") if is_typed else ()), sys.executable, "-m", "kcli", *words]
+    with closing(Terminal()) as terminal, open(terminal.theirs, "wb") as screen:
+        with subprocess.Popen(line, stdin=screen, stdout=screen, stderr=screen) as process:
+            terminal.type(reply + b"\n")
+            process.wait(WAIT_S)
+        return terminal.look()
+
+
+def test_only_a_typed_line_prompts_before_it_moves_the_group_of_a_file(node: Node, tmp_path: Path) -> None:
+    topic = create_topic(node.bootstrap, partitions=1)
+    produce(node.bootstrap, topic, VALUES, partition=0)
+    (tmp_path / "app.properties").write_text(f"group.id={topic}\nauto.offset.reset=earliest\n")
+    consume = ("consume", topic, "-b", node.bootstrap, "--command-config", str(tmp_path / "app.properties"))
+
+    assert b"Nothing was changed." in on_terminal(*consume, "--max", "2", "--json", reply=b"n")
+    assert b"[y/N]" not in on_terminal(*consume, "-n", "2")
+    assert b"[y/N]" in on_terminal(*consume, "--max", "2", reply=b"y")
+    assert b"[y/N]" not in on_terminal(*consume, "--max", "2", is_typed=False)
+    assert kcli(*consume, "--max", "1").stdout == b"4\n"
+
+
 def test_filter_prompts_before_it_moves_a_group_and_can_be_undone(node: Node) -> None:
     topic = create_topic(node.bootstrap, partitions=1)
     produce(node.bootstrap, topic, VALUES, partition=0)
     consume = ("consume", topic, "-g", topic, "-e", "-b", node.bootstrap)
     assert kcli(*consume, "--max", "10").stdout.split() == VALUES[:10]
 
-    with closing(Terminal()) as terminal, open(terminal.theirs, "wb") as screen:
-        line = [sys.executable, "-m", "kcli", *consume, "--grep", "7"]
-        with subprocess.Popen(line, stdin=screen, stdout=screen, stderr=screen) as declined:
-            terminal.type(b"n\n")
-            terminal.shows(b"Nothing was changed.")
-        assert declined.returncode == 1
+    assert b"Nothing was changed." in on_terminal(*consume, "--grep", "7", reply=b"n")
 
     search = kcli(*consume, "--grep", "7", "--max", "2")
     *_, summary, advice = search.stderr.decode().splitlines()

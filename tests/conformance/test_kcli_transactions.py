@@ -98,9 +98,10 @@ def test_transactional_console_producer_writes_all_lines_or_none(broker: Node) -
     topic = create_topic(broker.bootstrap)
     args = ("console-producer", "--bootstrap-server", broker.bootstrap, "--topic", topic)
     large = b"x" * 2_000_000
-    codes = [
-        kcli(*args, "--command-property", "transactional.id=lines", stdin=b"\n".join(lines)).returncode
+    results = [
+        kcli(*args, "--command-property", "transactional.id=lines", stdin=b"\n".join(lines))
         for lines in ([b"1", b"2"], [b"3", large, b"4"], [b"5"])
     ]
-    assert codes == [0, 1, 0]
+    assert [result.returncode for result in results] == [0, 1, 0]
+    assert results[1].stderr.decode().endswith(f"Produced 0 records to {topic}.\n")
     assert committed(broker, topic) == [b"1", b"2", b"5"]

@@ -23,6 +23,9 @@ ROOT = Path(__file__).parents[2]
 MACHINES: dict[str, dict[str, list[str]]] = {
     "records": {
         "docs/guides/records.md": [
+            r"^AP8Q$",
+            r"^\d{4}-\S+Z 1\n\d{4}-\S+Z 2$",
+            r'^key +latest\nbob +\{"id": ?2\}\n(?!ann)',
             r'^\d{4}-\S+ 0/1001 bob  \{"id": 2\}$',
             r"^Searched 1004 records of 1 partition, with timestamps from \S+ to \S+: 1 record matches\.$",
             r"^\d{4}-\S+ 0/1003 ann  $",

@@ -6,6 +6,8 @@ Without --group partitions are read directly, without a consumer group. Beyond K
 N records, ranges of times and offsets, filters by key, header and text; keys and values with a schema are decoded.
 """
 
+from collections.abc import Sequence
+
 import click
 
 from kcli.command_line import options
@@ -13,7 +15,7 @@ from kcli.command_line.options import INT, LONG, GivenOptions
 from kcli.commands.console_consumer import consume
 from kcli.commands.console_consumer.request import ConsumerRequest
 from kcli.commands.console_consumer.spellings import SPELLINGS
-from kcli.errors import UsageError
+from kcli.errors import ConfigurationError, UsageError
 from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.records.consoles import options as shared
@@ -22,6 +24,7 @@ from kcli.records.consoles.options import PrintingOptions
 from kcli.records.plan import console as plan
 from kcli.records.ranges import options as range_options
 from kcli.text import parse_timestamps as timestamps
+from kcli.text import shell_commands
 
 EXAMPLES = """
     kcli consume orders --last 5 --follow --verbose
@@ -41,6 +44,7 @@ DEPRECATED = {
 }
 # These records are held in memory until the search ends.
 MAX_NEWEST = 1_000_000
+PATTERN_CHARACTERS = frozenset("*+?|[(^$")
 
 
 def check_options(given: GivenOptions) -> None:
@@ -67,8 +71,21 @@ def check_options(given: GivenOptions) -> None:
             raise UsageError(f"Options --{old} and --{new} cannot be specified together.")
         if given.has(old) and given.presentation.has_kafka_notices:
             shared.print_deprecation(given, old, new)
+    if given.is_own_syntax:
+        _check_topic_names(given.values("topic"))
     if "-J" in given.arguments:
         print_message("-J prints kcli's JSON, which has value and timestamp where kcat has payload and ts.")
+
+
+def _check_topic_names(names: Sequence[str]) -> None:
+    """Explain a list or a pattern in the place of a topic. Brokers would only call it invalid."""
+    for name in names:
+        if not PATTERN_CHARACTERS.isdisjoint(name):
+            advice = f"For all topics that match a regular expression: --include {shell_commands.quoted(name)}"
+            raise ConfigurationError(f"Invalid topics: [{name}]", advice)
+        if "," in name:
+            advice = f"For several topics: kcli consume {' '.join(name.replace(',', ' ').split())}"
+            raise ConfigurationError(f"Invalid topics: [{name}]", advice)
 
 
 @click.command(
@@ -130,6 +147,7 @@ def check_options(given: GivenOptions) -> None:
     help="Stop before this offset in each partition, or at its end. Without a start option, reads from the beginning.",
 )
 @shared.ends
+@click.option("--peek", is_flag=True, hidden=True)  # what -n N adds to --max-messages N
 @click.option(
     "--isolation-level",
     metavar="LEVEL",

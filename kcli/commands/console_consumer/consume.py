@@ -6,7 +6,7 @@ from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.nonblocking_output import CHECK_MS, NonblockingOutput
 from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals
-from kcli.command_line import options
+from kcli.command_line import options, prompts
 from kcli.command_line.notices import PendingNotices
 from kcli.commands.console_consumer.direct_reader import DirectReader
 from kcli.commands.console_consumer.printer import STDOUT
@@ -27,8 +27,7 @@ def run(request: ConsumerRequest, presentation: Presentation) -> int:
     group = choose_group(request)
     connection = _connect(request)
     task = plan_task(request, connection, group, presentation)
-    if notice := _file_group_notice(request, connection, group, presentation):
-        print_message(notice)
+    _confirm_file_group(request, connection, task.group)
     fast_reader.postpone_rest_of_aiokafka()
     try:
         if request.newest is not None:
@@ -47,18 +46,27 @@ def _connect(request: ConsumerRequest) -> Connection:
     return connection._replace(configs=consumer_configs(connection.configs, request))
 
 
-def _file_group_notice(
-    request: ConsumerRequest, connection: Connection, group: str | None, presentation: Presentation
-) -> str | None:
-    """Say whether the consumer joins a group that is only in the properties file. Kafka's tool joins it silently."""
-    file_group = connection.configs.get("group.id")
-    if not (file_group and request.config_file) or shared.group_id(request.group, None, request.config_pairs):
-        return None
+def _confirm_file_group(request: ConsumerRequest, connection: Connection, group: GroupConfig | None) -> None:
+    """Say whether the consumer joins a group that is only in the properties file. Kafka's tool joins it silently.
+
+    A typed line prompts before it moves that group. Raises ConfigurationError if the user declines.
+    """
+    name = connection.configs.get("group.id")
+    if not (name and request.config_file) or shared.group_id(request.group, None, request.config_pairs):
+        return
     if group is None:
-        return f"Not joining the group {file_group} of the properties file: a range or a filter needs --group for that."
-    if presentation.is_short_form:
-        return f"Joining the group {group}, which is the group.id in {request.config_file}."
-    return None
+        print_message(f"Not joining the group {name} of the properties file: -n, a range or a filter needs --group.")
+    elif request.confirms_file_group and group.auto_commit and not request.yes and prompts.is_typed():
+        from kcli.command_line import confirmation  # few runs need it
+
+        consequences = (
+            f"The group.id in {request.config_file} is {group.group}. That group will commit the printed records, "
+            "so its consumers will skip them.",
+            "To read without moving the group, add --last N or --until latest.",
+        )
+        confirmation.require_confirmation(consequences, f"Move the group {group.group}?", yes=False)
+    elif request.confirms_file_group:
+        print_message(f"Joining the group {group.group}, which is the group.id in {request.config_file}.")
 
 
 def _read_newest(task: ReadTask, connection: Connection, count: int) -> int:
@@ -82,7 +90,7 @@ def _search_as_member(task: ReadTask, group: GroupConfig, connection: Connection
 
     with options.open_admin(connection) as admin:
         start = filtered_group.read(admin, group.group, task.selection)
-    filtered_group.confirm(start, task.presentation, yes=yes)
+    filtered_group.confirm(start, yes=yes)
     skipped = SkippedRecords()
     try:
         return _read_as_member(task, group, connection, skipped)

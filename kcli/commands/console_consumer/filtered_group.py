@@ -17,7 +17,6 @@ from kcli.commands.console_consumer.skipped_records import SkippedRecords
 from kcli.errors import BrokerError, few_of
 from kcli.groups.changes import JOURNAL
 from kcli.groups.render.resets import offset_rows
-from kcli.presentation import Presentation
 from kcli.text.units import count_of
 
 
@@ -42,9 +41,9 @@ def read(admin: Admin, group: str, selection: TopicSelection) -> GroupStart:
     return GroupStart(group, offsets, admin.cluster_id(), known_ids)
 
 
-def confirm(start: GroupStart, presentation: Presentation, *, yes: bool) -> None:
-    """Prompt a user at a terminal before a group with offsets skips records. Raises ConfigurationError."""
-    if start.offsets and prompts.can_prompt() and (presentation.is_terminal or prompts.is_typed()):
+def confirm(start: GroupStart, *, yes: bool) -> None:
+    """Prompt before a typed line makes a group with offsets skip records. Raises ConfigurationError."""
+    if start.offsets and prompts.is_typed():
         consequences = (
             f"The group {start.group} will also commit the records that do not match, so its consumers will skip them.",
             "To search without moving the group, omit --group.",

@@ -161,7 +161,7 @@ class MemberReader(TaskReader):
 
     def _explain_silence(self, *, ends: bool = False) -> None:
         """Explain once why --from-beginning prints no records: the group has committed offsets."""
-        if self.printer.count or not self._member.resumed or not self._task.range.starts_at_beginning:
+        if self.printer.count or not self._member.resumed or not self._task.from_beginning:
             return
         self._idle_since_ms = self._idle_since_ms or self._now_ms()
         if self._is_explained or (self._now_ms() < self._idle_since_ms + EXPLAIN_AFTER_MS and not ends):

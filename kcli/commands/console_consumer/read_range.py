@@ -15,7 +15,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.pipeline.api_versions import RESETS
 from kcli.client.pipeline.network import FOREVER_MS
 from kcli.client.producer.partitioner import partition_for_key
-from kcli.errors import ConfigurationError
+from kcli.errors import ConfigurationError, Failure
 from kcli.records.plan import console as plan
 from kcli.records.ranges.last_records import LastRecords
 from kcli.records.ranges.offset_range import Bounds
@@ -36,6 +36,7 @@ class ReadRange:
     last          read only this many records before the end
     committed     whether records of open transactions are left out
     key           the bytes of the key that is searched
+    checks_offset whether to fail if no partition has the start offset
     """
 
     def __init__(
@@ -48,8 +49,10 @@ class ReadRange:
         last: int | None = None,
         committed: bool = False,
         key: bytes | None = None,
+        checks_offset: bool = False,
     ) -> None:
         self._start = start
+        self._checked_offset = (start.at_least if start.offset is None else start.offset) if checks_offset else None
         self._end_ms: int | None = None
         if until_time is not None:
             self._end_ms = parse_time(until_time, offset_option="--until-offset", start=start.when)
@@ -86,11 +89,6 @@ class ReadRange:
         """Whether reading starts at the end of each partition."""
         return self._start.word == plan.LATEST and not self._until_end
 
-    @property
-    def starts_at_beginning(self) -> bool:
-        """Whether the user explicitly chose to read from the earliest offset, rather than by default."""
-        return self._start.word == plan.EARLIEST
-
     def bounds(self) -> Bounds:
         """Return the start and end of this range as Bounds for a `RangeSource`."""
         start = self._start
@@ -100,7 +98,8 @@ class ReadRange:
     def starts(self, fetcher: Fetcher, partitions: Sequence[TopicPartition]) -> dict[TopicPartition, int]:
         """Return the start offsets if they need no lookup; otherwise start the lookups, which `look_up` completes."""
         start = self._start
-        needs_both_ends = start.last is not None or start.at_least is not None or self._only_last
+        is_checked = self._checked_offset is not None
+        needs_both_ends = start.last is not None or start.at_least is not None or self._only_last or is_checked
         times = {LATEST} if self._until_end or needs_both_ends else set[int]()
         if self._end_ms is not None:
             times.add(self._end_ms)
@@ -109,7 +108,7 @@ class ReadRange:
         if not times:
             return {partition: self._start_offset(partition) for partition in partitions}
         self._lookups = {time: fetcher.start_lookup(dict.fromkeys(partitions, time)) for time in sorted(times)}
-        if self._until_end and self._committed:
+        if (self._until_end or is_checked) and self._committed:
             lookup = fetcher.start_lookup(dict.fromkeys(partitions, LATEST), committed=False)
             self._lookups[END_WITH_OPEN_TRANSACTIONS] = lookup
         self._requested = set(partitions)
@@ -124,7 +123,7 @@ class ReadRange:
     def look_up(self, fetcher: Fetcher, now_ms: float) -> float:
         """Start to read the partitions whose lookups are complete; return when to call this again, in ms.
 
-        Raises Failure: a broker rejects a lookup.
+        Raises Failure: a broker rejects a lookup, or the start offset does not exist.
         """
         self._last.advance(fetcher)
         if not self._requested:
@@ -135,6 +134,8 @@ class ReadRange:
             for partition in self._requested
             if all(partition in lookup.found for lookup in self._lookups.values())
         }
+        if self._checked_offset is not None and complete == self._requested:
+            self._check_offset(self._checked_offset)
         if self._others_wait and self._waits_for_key_partitions(fetcher, now_ms):
             complete &= self.key_partitions
             wait_ms = 0 if complete else min(wait_ms, KEY_PARTITION_WAIT_MS)  # an empty partition is finished at once
@@ -144,6 +145,18 @@ class ReadRange:
         fetcher.assign({partition: start_offset(partition) for partition in sorted(complete)})
         self._requested -= complete
         return wait_ms
+
+    def _check_offset(self, offset: int) -> None:
+        """Raise Failure if `offset` is beyond the end of all partitions, or before the start of the only one."""
+        ends = self._lookups.get(END_WITH_OPEN_TRANSACTIONS, self._lookups[LATEST]).found
+        partition = max(sorted(ends), key=lambda candidate: ends[candidate].offset)
+        first = self._offset(EARLIEST, partition)
+        end = ends[partition].offset
+        if offset > end or (offset < first and self._start.offset is not None):
+            valid = f"has the offsets {first} to {end - 1}" if first < end else f"is empty, and continues at {end}"
+            if len(ends) > 1:
+                raise Failure(f"No partition has the offset {offset}: the longest, {partition}, {valid}")
+            raise Failure(f"There is no offset {offset}: {partition} {valid}")
 
     def _waits_for_key_partitions(self, fetcher: Fetcher, now_ms: float) -> bool:
         self._key_deadline_ms = self._key_deadline_ms or now_ms + KEY_PARTITION_WAIT_MS

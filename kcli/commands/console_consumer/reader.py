@@ -51,6 +51,7 @@ class ReadTask(NamedTuple):
     systest: bool
     group: GroupConfig | None
     warns_of_transactions: bool = False
+    from_beginning: bool = False
     presentation: Presentation = Presentation()
 
 

@@ -7,6 +7,8 @@ from kcli.records.plan import console as plan
 
 
 class ConsumerRequest(NamedTuple):
+    """`peek` is kcat's and rpk's way to count records (-n): it starts at the beginning, unless the line has a start."""
+
     topic: tuple[str, ...]
     include: str | None
     partition: int | None
@@ -33,9 +35,11 @@ class ConsumerRequest(NamedTuple):
     command_config: str | None
     consumer_config: str | None
     max_messages: int | None
+    peek: bool
     timeout_ms: int | None
     enable_systest_events: bool
     yes: bool
+    confirms_file_group: bool
     printing: PrintingOptions
 
     @property
@@ -53,9 +57,9 @@ class ConsumerRequest(NamedTuple):
 
     @property
     def selects_records(self) -> bool:
-        """Whether the line has a range or a filter."""
+        """Whether the line has a range, a filter or -n."""
         selectors = (self.offset, self.since, self.from_offset, self.key, self.key_regex, *self.grep, *self.header)
-        return self.has_end or any(selector is not None for selector in selectors)
+        return self.peek or self.has_end or any(selector is not None for selector in selectors)
 
     @property
     def until_time(self) -> str | None:

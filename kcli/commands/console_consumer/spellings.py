@@ -3,15 +3,13 @@
 from kcli.command_line.declaration import Spellings
 from kcli.command_line.guesses import KEY_SEPARATORS
 
-# In the other tools, a record count starts at the beginning of the topic, unless the line specifies another start.
-_COUNT = "--command-property=auto.offset.reset=earliest --max-messages={}"
 _PRINT = "--formatter-property=print.{}=true"
 
 SPELLINGS = Spellings(
     old={"--broker-list": "--bootstrap-server", "--whitelist": "--include", "--new-consumer": None},
     guessed={
         **dict.fromkeys(("-e", "--exit", "--exit-on-eof", "--to-end", "--until-end"), "--until=latest"),
-        **dict.fromkeys(("-n", "-c", "--num", "--count", "--limit", "--max-records"), _COUNT),
+        **dict.fromkeys(("-n", "-c", "--num", "--count", "--limit", "--max-records"), "--peek --max-messages={}"),
         **dict.fromkeys(("--first", "--head"), "--until=latest --max-messages={}"),
         **dict.fromkeys(("--beginning", "--earliest", "--from-start", "--from-earliest"), "--from-beginning"),
         **dict.fromkeys(("--from", "--start", "--from-time", "--from-timestamp", "--after"), "--since={}"),

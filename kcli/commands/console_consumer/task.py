@@ -3,7 +3,7 @@
 import re
 from collections.abc import Mapping
 
-from kcli.client.connection import Connection
+from kcli.client.connection import Connection, properties
 from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.topic_subscription import TopicSelection
 from kcli.client.pipeline.client_configs import FetchConfig, TypedConfigs
@@ -19,12 +19,12 @@ from kcli.records.plan import console as plan
 from kcli.records.plan.record_filter import record_filter
 from kcli.records.ranges import options as range_options
 from kcli.records.serialization import InvalidValue
-from kcli.records.serialization.formats import Format
+from kcli.records.serialization.formats import BINARY_TEXTS, Format
 from kcli.text.patterns import compile_pattern
 
 CLIENT_ID = "console-consumer"
 # The key formats for which the serialized bytes can be derived from --key.
-NUMBER_FORMATS = ("int", "long", "double")
+ENCODED_FORMATS = ("int", "long", "double", *BINARY_TEXTS)
 TEXT_FORMATS = (None, "auto", "text", "bytes", "uuid")
 GROUP_ADVICE = "A group consumer starts at its committed offsets. To stop at the end of its backlog: --until latest"
 
@@ -86,6 +86,10 @@ def plan_task(
         request.printing, connection, only_topic, presentation, starts_at_time=starts_at_time, is_search=any(conditions)
     )
     is_own_view = request.has_end or any(conditions) or not presentation.has_kafka_notices
+    key = _key_bytes(request)
+    selected = record_filter(*conditions, ignore_case=request.ignore_case, decoder=formatter.decoder)
+    if request.printing.formats.key_format in BINARY_TEXTS:  # the same bytes have several spellings, such as FF and ff
+        selected = selected._replace(key=key)
     return ReadTask(
         selection,
         config,
@@ -96,10 +100,11 @@ def plan_task(
             until_offset=request.until_offset,
             last=request.last,
             committed=config.committed,
-            key=_key_bytes(request),
+            key=key,
+            checks_offset=request.peek and request.offset is not None,
         ),
         formatter=formatter,
-        filter=record_filter(*conditions, ignore_case=request.ignore_case, decoder=formatter.decoder),
+        filter=selected,
         max_records=max_records,
         timeout_ms=timeout_ms,
         skip=request.skip_message_on_error,
@@ -107,6 +112,7 @@ def plan_task(
         until_end=until_end,
         systest=request.enable_systest_events,
         group=None if group is None else GroupConfig.of(connection.configs, group),
+        from_beginning=request.from_beginning,
         presentation=presentation,
     )
 
@@ -117,7 +123,7 @@ def _key_bytes(request: ConsumerRequest) -> bytes | None:
     named = request.printing.formats
     if typed is None or named.key_schema is not None:
         return None
-    if named.key_format is None or named.key_format not in NUMBER_FORMATS:
+    if named.key_format is None or named.key_format not in ENCODED_FORMATS:
         return typed.encode() if named.key_format in TEXT_FORMATS else None
     from kcli.records.serialization.encoder import format_encoder
 
@@ -136,6 +142,9 @@ def consumer_configs(configs: Mapping[str, str], request: ConsumerRequest) -> di
     if request.newest is not None:
         # The newest record of a key is its current value only if it is committed.
         merged.setdefault("isolation.level", "read_committed")
+    if request.peek and "auto.offset.reset" not in properties.parse_pairs(request.config_pairs):
+        has_exact_start = request.partition is not None and (request.offset or "").isdigit()
+        merged["auto.offset.reset"] = "none" if has_exact_start else "earliest"
     reset = merged.get("auto.offset.reset")
     if request.from_beginning and reset not in (None, "earliest"):
         raise ConfigurationError(

@@ -52,7 +52,9 @@ def check_options(given: GivenOptions) -> None:
             raise UsageError(f"Options --{new} and --{old} cannot be specified together.")
     if given.has("ignore-partitions") and given.values("input")[-1:] != ["json"]:
         raise UsageError("--ignore-partitions requires --input json")
-    given.exclude(("value", "file", "null"))
+    given.exclude(("value", "file", "null", "delimiter"))
+    if "" in given.values("delimiter"):
+        raise UsageError("--delimiter may not be empty", r"For a zero byte, write '\x00'.")
     given.forbid("partition", "ignore-partitions")
     if given.has("null") and not given.has("key"):
         raise UsageError("--null needs the key that the tombstone deletes", "Add --key KEY.")
@@ -64,9 +66,13 @@ def check_options(given: GivenOptions) -> None:
 
 
 def _explain_values(words: Sequence[str]) -> str:
-    if all(os.path.isfile(word) or word.endswith(FILE_ENDINGS) for word in words[1:]):
-        return f"For one record per line: cat {shlex.join(words[1:])} | kcli produce {shlex.quote(words[0])}"
-    return f"To send a record: --value {shlex.quote(' '.join(words[1:]))}"
+    topic, *values = words
+    if not all(os.path.isfile(value) or value.endswith(FILE_ENDINGS) for value in values):
+        return f"To send a record: --value {shlex.quote(' '.join(values))}"
+    # A JSON document may be indented, and so have several lines.
+    unit, reader = ("JSON document", "jq -c .") if all(name.endswith(".json") for name in values) else ("line", "cat")
+    whole_file = "" if values[1:] else f"\nFor the whole file as one record: --file {shlex.quote(values[0])}"
+    return f"For one record per {unit}: {reader} {shlex.join(values)} | kcli produce {shlex.quote(topic)}{whole_file}"
 
 
 @click.command(
@@ -94,6 +100,11 @@ def _explain_values(words: Sequence[str]) -> str:
 @click.option("--value", metavar="TEXT", help="Send one record with this value, instead of reading standard input.")
 @click.option("--file", metavar="FILE", help="Send one record whose value is this whole file.")
 @click.option("--null", is_flag=True, help="Send a tombstone (a null value) for --key, to the key's partition.")
+@click.option(
+    "--delimiter",
+    metavar="TEXT",
+    help=r"End each record at this string (-D) instead of a line end; \n, \r, \t and \xNN are escapes.",
+)
 @click.option("--sync", is_flag=True, help="Wait for each record to be acknowledged before sending the next.")
 @click.option(
     "--compression-codec",

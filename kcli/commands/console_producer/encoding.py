@@ -21,8 +21,8 @@ _NOT_PRINTED = PrintedPart(None, has_frame=False, message=None)
 class EncodingParser:
     """Wraps a line parser, and encodes its records' keys and values. `encoders` is keyed by KEY and VALUE."""
 
-    def __init__(self, parser: LineParser, encoders: Mapping[str, Encoder]) -> None:
-        self.splitter = parser.splitter
+    def __init__(self, parser: LineParser, encoders: Mapping[str, Encoder], *, keeps_empty_lines: bool = False) -> None:
+        self._keeps_empty_lines = keeps_empty_lines
         self._parser = parser
         self._encoders = encoders
         self._replaced_headers = {framing.HEADERS[part] for part in encoders}
@@ -31,7 +31,7 @@ class EncodingParser:
 
     def parse(self, line: bytes, number: int) -> ParsedRecord | None:
         """The record of a line, or None if the line is empty. Raises Failure if it is invalid."""
-        record = self._parser.parse(line, number) if line.strip() else None
+        record = self._parser.parse(line, number) if self._keeps_empty_lines or line.strip() else None
         if record is None:
             return None
         headers = [header for header in record.headers if header[0] not in self._replaced_headers]

@@ -4,13 +4,15 @@ from collections.abc import Collection, Mapping
 from typing import TYPE_CHECKING, NamedTuple
 
 from kcli.client.connection import Connection, properties
-from kcli.command_line import confluent_scripts
+from kcli.command_line import confluent_scripts, guesses
 from kcli.command_line.console_properties import PROPERTIES
 from kcli.commands.console_producer.request import ProducerRequest
 from kcli.errors import UsageError
 from kcli.printing import print_message
 from kcli.records.consoles import format_options
 from kcli.records.plan import console as plan
+from kcli.records.plan.line_splitter import LineSplitter
+from kcli.records.serialization.formats import BINARY_TEXTS
 
 if TYPE_CHECKING:
     from kcli.records.serialization.encoder import Encoder
@@ -20,6 +22,7 @@ class LineFormat(NamedTuple):
     """`topic` may come from a reader property, as in Kafka's tool. Schema ids may become invalid if it is recreated."""
 
     topic: str
+    splitter: LineSplitter
     parser: plan.LineParser
     has_schema_ids: bool
 
@@ -31,7 +34,9 @@ def read_line_format(request: ProducerRequest, connection: Connection) -> LineFo
     registry_connection = format_options.take_registry_configs(connection, texts)
     encoders = _encoders(request, texts, registry_connection)
     has_schema_ids = any(encoder.prefix or encoder.header for encoder in encoders.values())
-    return LineFormat(texts["topic"], _parser(request, texts, encoders, registry_connection), has_schema_ids)
+    delimiter = None if request.delimiter is None else guesses.expand_escapes(request.delimiter).encode()
+    splitter = LineSplitter(None if request.input == "json" else texts.get("line.ending"), delimiter)
+    return LineFormat(texts["topic"], splitter, _parser(request, texts, encoders, registry_connection), has_schema_ids)
 
 
 def _encoders(request: ProducerRequest, texts: Mapping[str, str], connection: Connection) -> "Mapping[str, Encoder]":
@@ -78,6 +83,9 @@ def _parser(
         from kcli.commands.console_producer.schema_check import SchemaCheck
         from kcli.records.plan.json_records import JsonRecordParser
 
+        # In the consumer's JSON output, the text of these formats is in the decoded field, beside the raw bytes.
+        binary = [part for part in encoders if request.formats.of(part)[0] in BINARY_TEXTS]
+        encoders = {**encoders, **{part: encoders[part]._replace(is_text=False) for part in binary}}
         as_json = [part for part, encoder in encoders.items() if not encoder.is_text]
         parser = JsonRecordParser(
             keeps_partitions=not request.ignore_partitions,
@@ -92,4 +100,5 @@ def _parser(
         return parser
     from kcli.commands.console_producer.encoding import EncodingParser
 
-    return EncodingParser(parser, encoders)
+    keeps_empty_lines = request.null or request.formats.value_format in BINARY_TEXTS
+    return EncodingParser(parser, encoders, keeps_empty_lines=keeps_empty_lines)

@@ -12,7 +12,7 @@ from kcli.commands.console_producer import render
 from kcli.commands.console_producer.line_format import read_line_format
 from kcli.commands.console_producer.request import LINE_READERS, ProducerRequest, adapts_to_link, producer_configs
 from kcli.commands.console_producer.sender import LineSender, SendTask
-from kcli.errors import ConfigurationError, Failure
+from kcli.errors import ConfigurationError, Failure, UsageError
 from kcli.presentation import Presentation
 from kcli.records.plan import console as plan
 from kcli.report import Report
@@ -32,7 +32,12 @@ def run(request: ProducerRequest, presentation: Presentation) -> Report:
     # This comes before the plan, which may register a schema.
     if not request.dry_run:
         _confirm(request, connection, presentation)
-    task = _plan(request, connection, value, reports_json=presentation.output == "json")
+    try:
+        task = _plan(request, connection, value, reports_json=presentation.output == "json")
+    except Failure as failure:
+        if request.dry_run or isinstance(failure, UsageError):
+            raise
+        return render.report(request.topic, render.Outcome(error=failure), presentation)
     sender = LineSender(task, partial(_failure_line, presentation))
     if request.dry_run:
         return dry_runs.report([f"write {count_of(sender.count_valid(), 'record')} to {task.topic}"])
@@ -64,9 +69,10 @@ def _confirm(request: ProducerRequest, connection: Connection, presentation: Pre
 
 
 def _plan(request: ProducerRequest, connection: Connection, value: bytes | None, *, reports_json: bool) -> SendTask:
-    topic, parser, has_schema_ids = read_line_format(request, connection)
+    topic, splitter, parser, has_schema_ids = read_line_format(request, connection)
     return SendTask(
         topic,
+        splitter,
         parser,
         sync=request.sync,
         single_value=value,

@@ -1,42 +1,77 @@
-"""What the console producer reports at its end."""
+"""What the console producer reports at its end: after a failure, what is stored and how to continue."""
 
+from collections.abc import Sequence
 from typing import NamedTuple
 
+from kcli.errors import Failure
 from kcli.presentation import Presentation
 from kcli.report import Report
 from kcli.text.units import count_of
 
-
-class RecordCounts(NamedTuple):
-    """How many records were acknowledged, are certainly not stored, and have an unknown outcome."""
-
-    sent: int
-    not_sent: int
-    unconfirmed: int
-
-    @property
-    def failed(self) -> int:
-        return self.not_sent + self.unconfirmed
+MAX_LINE_RANGES = 20  # in a suggested command
+CHECK_TOPIC = "To avoid duplicates, check the topic before you produce"
+LineRange = tuple[int, int | None]  # the first and the last line; None stands for the end of the input
 
 
-def report(topic: str, counts: RecordCounts, presentation: Presentation) -> Report:
-    data = {"topic": topic, "sent": counts.sent, "failed": counts.failed}
-    if counts.unconfirmed:
-        data["unconfirmed"] = counts.unconfirmed
-    is_announced = presentation.is_terminal_view and not counts.failed
-    text = f"Produced {count_of(counts.sent, 'record')} to {topic}.\n" if is_announced else ""
-    # The error of a single rejected record needs no summary.
-    summary = failure_summary(counts) if counts.unconfirmed or counts.not_sent > 1 else ()
-    return Report(text, data, summary, failed=counts.failed > 0)
+class Outcome(NamedTuple):
+    """How many records were acknowledged, are certainly not stored, and have an unknown outcome.
+
+    open_lines      the input lines without an acknowledgment, in order; empty if the input cannot be sent again
+    has_text_lines  whether tail and sed number the lines in the same way
+    has_acks        whether brokers acknowledge records; with acks=0, `sent` only counts what was written to them
+    error           the failure that has ended the run
+    exit_code       the exit code after a signal
+    """
+
+    sent: int = 0
+    not_sent: int = 0
+    unconfirmed: int = 0
+    open_lines: Sequence[LineRange] = ()
+    has_text_lines: bool = True
+    has_acks: bool = True
+    error: Failure | None = None
+    exit_code: int = 0
 
 
-def failure_summary(counts: RecordCounts) -> tuple[str, ...]:
-    total = count_of(counts.sent + counts.failed, "record")
-    lines = []
-    if counts.not_sent:
-        lines.append(f"{counts.not_sent} of {total} could not be sent.")
-    if counts.unconfirmed:
-        verb = "was" if counts.unconfirmed == 1 else "were"
-        lines.append(f"{counts.unconfirmed} of {total} {verb} not confirmed, and may or may not be stored.")
-        lines.append("To avoid duplicates, check the topic before you produce again.")
-    return tuple(lines)
+def report(topic: str, outcome: Outcome, presentation: Presentation) -> Report:
+    failed = outcome.not_sent + outcome.unconfirmed
+    data = {"topic": topic, "sent": outcome.sent, "failed": failed}
+    produced = f"Produced {count_of(outcome.sent, 'record')} to {topic}."
+    if not (failed or outcome.error or outcome.exit_code):
+        return Report(f"{produced}\n" if presentation.is_terminal_view else "", data)
+    summary = []
+    total = count_of(outcome.sent + failed, "record")
+    if outcome.not_sent > 1:  # the error of a single record says enough
+        summary.append(f"{outcome.not_sent} of {total} could not be sent.")
+    if outcome.unconfirmed:
+        data["unconfirmed"] = outcome.unconfirmed
+        verb = "was" if outcome.unconfirmed == 1 else "were"
+        summary.append(f"{outcome.unconfirmed} of {total} {verb} not confirmed, and may or may not be stored.")
+        produced = produced.replace("Produced", "Produced at least", 1) if outcome.sent else "No record was confirmed."
+    elif outcome.open_lines and outcome.open_lines[0][1] is None:
+        data["nextLine"] = outcome.open_lines[0][0]
+    if outcome.sent and not outcome.has_acks:
+        produced += " With acks=0, no broker has confirmed them."
+    summary += filter(None, (produced, _how_to_continue(outcome)))
+    if outcome.error is None:
+        return Report("", data, tuple(summary), exit_code=outcome.exit_code)
+    outcome.error.add_note("\n".join(summary))
+    return Report("", data, error=outcome.error)
+
+
+def _how_to_continue(outcome: Outcome) -> str | None:
+    lines = outcome.open_lines
+    if not (lines and outcome.sent):
+        return f"{CHECK_TOPIC} again." if outcome.unconfirmed else None
+    first, last = lines[0]
+    unit = "line" if outcome.has_text_lines else "record"
+    if outcome.unconfirmed or len(lines) > MAX_LINE_RANGES:
+        return f"{CHECK_TOPIC} the input again from {unit} {first}: some later records may be stored."
+    advice = "To continue without duplicates, send only"
+    if not outcome.has_text_lines:
+        ranges = (f"{start} to {end or 'the last'}" if end != start else str(start) for start, end in lines)
+        return f"{advice} these records of the input: {', '.join(ranges)}"
+    if last is None:
+        return f"{advice} the rest: tail -n +{first} FILE"
+    script = ";".join(f"{start},{end or '$'}p" if end != start else f"{start}p" for start, end in lines)
+    return f"{advice} the missing lines: sed -n '{script}' FILE"

@@ -44,6 +44,7 @@ class ProducerRequest(NamedTuple):
     value: str | None
     file: str | None
     null: bool
+    delimiter: str | None
     sync: bool
     input: str
     ignore_partitions: bool

@@ -6,9 +6,10 @@ the reason is printed. A second signal abandons the remaining records.
 
 import os
 import threading
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import nullcontext
-from typing import NamedTuple
+from itertools import chain
+from typing import NamedTuple, cast
 
 from kcli.client.connection import Connection
 from kcli.client.pipeline.client_configs import ProducerConfig
@@ -17,13 +18,14 @@ from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals
 from kcli.client.producer.producer import Producer
 from kcli.client.producer.sender import FailedRecords
-from kcli.client.producer.txn.periodic_transactions import PeriodicTransactions
+from kcli.client.producer.txn.periodic_transactions import ABORTED, COMMITTED, PeriodicTransactions
 from kcli.commands.console_producer import line_editor, standard_input
 from kcli.commands.console_producer.line_editor import Editor
-from kcli.commands.console_producer.render import RecordCounts, failure_summary
-from kcli.errors import FAILED, BrokerError, Failure
+from kcli.commands.console_producer.render import MAX_LINE_RANGES, LineRange, Outcome
+from kcli.errors import FAILED, Failure
 from kcli.printing import print_message
 from kcli.records.plan import console as plan
+from kcli.records.plan.line_splitter import LineSplitter
 from kcli.records.ranges.identity import Replaced, TopicIdentities
 from kcli.waits import Wait
 from kcli_protocol.messages.metadata import MetadataResponse
@@ -48,6 +50,7 @@ class SendTask(NamedTuple):
     """
 
     topic: str
+    splitter: LineSplitter
     parser: plan.LineParser
     sync: bool
     single_value: bytes | None
@@ -57,6 +60,19 @@ class SendTask(NamedTuple):
     prints_offsets: bool
     reports_json: bool
     has_schema_ids: bool
+
+
+class _SentLines:
+    """The line numbers of a chunk of records. The producer returns this object with each batch that it delivers."""
+
+    def __init__(self, numbers: Sequence[int]) -> None:
+        self.numbers = numbers
+        self.open_count = len(numbers)
+        self.delivered: list[Sequence[int]] = []  # indexes of `numbers`
+
+    def open_numbers(self) -> Iterator[int]:
+        delivered = set(chain.from_iterable(self.delivered))
+        return (number for index, number in enumerate(self.numbers) if index not in delivered)
 
 
 class LineSender:
@@ -69,6 +85,11 @@ class LineSender:
         self._topic_identity = TopicIdentities() if task.has_schema_ids else None
         self._read = self._sent = self._failed = self._invalid = self._line_number = 0
         self._unconfirmed = 0  # the failed records that may be stored nevertheless
+        self._open_chunks: dict[int, _SentLines] = {}  # those with unacknowledged records, by their first line
+        self._next_line = 1  # the first line that the producer has not got
+        self._has_read_all = False
+        # Whether a commit, or the lack of a transaction, lets consumers see the records; None if that is unknown.
+        self._is_committed: bool | None = True
         self._is_stopping = False
         self._is_typed = task.single_value is None and os.isatty(line_editor.STDIN)
         self._has_invalid_line = False  # whether an invalid line has ended the run
@@ -76,8 +97,11 @@ class LineSender:
         self._editor: Editor | None = None
         self._editor_error: BaseException | None = None
 
-    def run(self, connection: Connection, configs: ProducerConfig) -> RecordCounts:
-        """Send standard input, up to its end or to the first error that ends the run. Raises Failure, SystemExit."""
+    def run(self, connection: Connection, configs: ProducerConfig) -> Outcome:
+        """Send standard input, up to its end, a signal, or the first error that ends the run."""
+        error = None
+        exit_code = 0
+        self._is_committed = configs.transactional_id is None
         try:
             with stop_on_signals(), Network(connection, notice=self._warn, check_metadata=self._check_topic) as network:
                 self._editor = Editor() if self._is_typed and line_editor.is_supported() else None
@@ -101,9 +125,10 @@ class LineSender:
                     self._send_input(network, transactions)
         except Stopped as stopped:
             # The signal may have interrupted the producer anywhere, so no pending record is certainly unsent.
-            counts = self._counts(unconfirmed=self._pending)
-            _print_failures(counts)
-            raise SystemExit(FAILED if counts.failed else stopped.exit_code) from stopped
+            self._give_up(unconfirmed=self._pending)
+            exit_code = FAILED if self._failed else stopped.exit_code
+        except Failure as failure:
+            error = failure
         finally:
             if self._explain_timer:
                 self._explain_timer.cancel()
@@ -113,7 +138,32 @@ class LineSender:
         if self._editor_error:
             raise self._editor_error
         self._count_left_out()
-        return self._counts()
+        return self._outcome()._replace(has_acks=configs.acks != 0, error=error, exit_code=exit_code)
+
+    def _outcome(self) -> Outcome:
+        if self._is_committed is None:
+            return Outcome(unconfirmed=self._read)
+        if not self._is_committed:
+            return Outcome(not_sent=self._read)
+        has_input_file = self._task.single_value is None and not self._is_typed
+        return Outcome(
+            self._sent,
+            not_sent=self._failed - self._unconfirmed,
+            unconfirmed=self._unconfirmed,
+            open_lines=self._open_lines() if has_input_file else (),
+            has_text_lines=self._task.splitter.splits_at_line_feeds,
+        )
+
+    def _open_lines(self) -> list[LineRange]:
+        """Return the lines without an acknowledgment. The list ends early if it is too long to be shown."""
+        ranges: list[LineRange] = []
+        numbers = chain.from_iterable(chunk.open_numbers() for chunk in self._open_chunks.values())
+        for number in chain(numbers, [self._next_line]):
+            ranges.append((ranges.pop()[0] if ranges and ranges[-1][1] == number - 1 else number, number))
+            if len(ranges) > MAX_LINE_RANGES + 1:
+                return ranges
+        first, _ = ranges.pop()
+        return ranges if self._has_read_all and first == self._next_line else [*ranges, (first, None)]
 
     def _check_topic(self, metadata: MetadataResponse) -> None:
         try:
@@ -127,7 +177,7 @@ class LineSender:
         """Perform the dry run: parse standard input, and count its records. Raises Failure for an invalid line."""
         count = 0
         value = self._task.single_value
-        for line in standard_input.all_lines(self._task.parser.splitter, print_message) if value is None else [value]:
+        for line in standard_input.all_lines(self._task.splitter, print_message) if value is None else [value]:
             self._line_number += 1
             if record := self._parse(line):
                 count += 1
@@ -148,41 +198,46 @@ class LineSender:
                     self._send(producer, lines)
                 if self._task.sync and self._failed:
                     break
+            else:
+                self._has_read_all = not self._is_stopping
             self._close_editor()
             if self._is_stopping and (notice := transactions.abort()):
                 print_message(notice)
                 self._read = self._sent + self._failed
             else:
                 with Wait(ACKNOWLEDGEMENTS):
+                    if not self._is_committed:
+                        producer.flush()
+                        self._is_committed = False if self._failed else None
                     transactions.finish()
-        except Failure as failure:
+                self._is_committed = True
+        except Failure:
             self._close_editor()
             if notice := transactions.abort():
                 print_message(notice)
+                self._is_committed = {COMMITTED: True, ABORTED: False}.get(notice, self._is_committed)
             else:
-                self._flush_after(failure, producer)
+                self._flush_after_failure(producer)
             raise
 
-    def _flush_after(self, failure: Failure, producer: Producer) -> None:
-        """Send the lines before a failure, as Kafka's tool does, and report the records that remain."""
+    def _flush_after_failure(self, producer: Producer) -> None:
+        """Send the lines before a failure, as Kafka's tool does, and count the records that remain."""
         try:
             producer.flush()
         except Failure:
-            unconfirmed = producer.unconfirmed_count
-            _print_failures(self._counts(self._pending - unconfirmed, unconfirmed))
+            self._give_up(producer.unconfirmed_count)
             raise
-        is_explained = self._has_invalid_line or isinstance(failure, BrokerError)
-        if self._unconfirmed or not is_explained:
-            _print_failures(self._counts(not_sent=self._pending))
+        if self._has_invalid_line:  # the lines after it only happen to be read
+            self._read = self._sent + self._failed + 1
+        self._give_up()
 
     def _input_lines(self, network: Network, producer: Producer) -> Iterable[list[bytes]]:
         if self._task.single_value is not None:
             return [[self._task.single_value]]
-        splitter = self._task.parser.splitter
         return standard_input.lines(
             network,
             producer,
-            splitter=splitter,
+            splitter=self._task.splitter,
             stopped=lambda: self._is_stopping,
             notice=self._warn,
             editor=self._editor,
@@ -223,9 +278,10 @@ class LineSender:
         else:
             print_message(text)
 
-    def _counts(self, not_sent: int = 0, unconfirmed: int = 0) -> RecordCounts:
-        """Return the results so far, plus these numbers of abandoned records."""
-        return RecordCounts(self._sent, self._failed - self._unconfirmed + not_sent, self._unconfirmed + unconfirmed)
+    def _give_up(self, unconfirmed: int = 0) -> None:
+        """Count all pending records as failed. `unconfirmed` of them may be stored."""
+        self._unconfirmed += unconfirmed
+        self._failed += self._pending
 
     def _count_left_out(self) -> None:
         if self._invalid > MAX_REPORTED:
@@ -255,7 +311,7 @@ class LineSender:
                     return
         elif lines and (chunk := self._task.parser.parse_together(lines)) and self._has_partitions(producer, chunk):
             self._line_number += len(lines)
-            producer.send_chunk(self._topic, chunk)
+            self._send_chunk(producer, chunk, range(self._next_line, self._line_number + 1))
         else:
             for first in range(0, len(lines), MAX_PARSED):
                 self._send_parsed(producer, lines[first : first + MAX_PARSED])
@@ -263,6 +319,7 @@ class LineSender:
     def _send_parsed(self, producer: Producer, lines: list[bytes]) -> None:
         """Send the records of lines. Raises Failure for an invalid line, after sending those before it."""
         records: list[plan.ParsedRecord] = []
+        numbers: list[int] = []
         try:
             for line in lines:
                 self._line_number += 1
@@ -273,11 +330,20 @@ class LineSender:
                 for warning in record.warnings:
                     self._warn(warning)
                 records.append(record)
+                numbers.append(self._line_number)
         except Failure:
             if self._has_invalid_line:
-                producer.send_chunk(self._topic, plan.to_chunk(records))
+                self._line_number -= 1  # the input continues with the invalid line
+                self._send_chunk(producer, plan.to_chunk(records), numbers)
             raise
-        producer.send_chunk(self._topic, plan.to_chunk(records))
+        self._send_chunk(producer, plan.to_chunk(records), numbers)
+
+    def _send_chunk(self, producer: Producer, chunk: RecordChunk, numbers: Sequence[int]) -> None:
+        """Send the records of the lines that were parsed last. `numbers` has the line of each record."""
+        self._next_line = self._line_number + 1
+        if numbers:
+            self._open_chunks[numbers[0]] = lines = _SentLines(numbers)
+            producer.send_chunk(self._topic, chunk, mark=lines)
 
     def _has_partitions(self, producer: Producer, chunk: RecordChunk) -> bool:
         """Whether the topic has all partitions that the records specify."""
@@ -316,6 +382,12 @@ class LineSender:
 
     def _on_delivered(self, topic: str, partition: int, batch: Batch) -> None:
         self._sent += batch.count
+        for mark, indexes in batch.marks:
+            lines = cast("_SentLines", mark)
+            lines.delivered.append(indexes)
+            lines.open_count -= len(indexes)
+            if not lines.open_count:
+                del self._open_chunks[lines.numbers[0]]
         if self._task.prints_offsets:
             # With acks=0, or for a batch that was sent twice, the broker reports no offset.
             offsets = ["unknown"] * batch.count if batch.offset < 0 else range(batch.offset, batch.offset + batch.count)
@@ -328,11 +400,6 @@ class LineSender:
             self._failed += 1
             if self._failed <= MAX_REPORTED:
                 self._warn(self._failure_line(failed, f"key: {_size(key)}, value: {_size(value)}", reason))
-
-
-def _print_failures(counts: RecordCounts) -> None:
-    for line in failure_summary(counts):
-        print_message(line)
 
 
 def _size(field: bytes | None) -> str:

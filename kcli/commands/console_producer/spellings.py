@@ -12,6 +12,7 @@ SPELLINGS = Spellings(
         **dict.fromkeys(("-v", "-m", "--message"), "--value={}"),
         **dict.fromkeys(("--tombstone", "--null-value", "--delete"), "--null"),
         **dict.fromkeys(("-z", "--compression", "--codec"), "--compression-codec={}"),
+        "-D": "--delimiter={}",
         "--parse-key": _PARSE_KEY,
         "--headers": "--header={}",
         "--acks": "--request-required-acks={}",

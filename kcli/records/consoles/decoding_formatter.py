@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from kcli.records.consoles.schema_census import SchemaCensus
 from kcli.records.ranges.identity import TopicIdentities
-from kcli.records.render.console import SHARE_STATE, DecodedRecord, Formatter, Record, escape_controls
+from kcli.records.render.console import SHARE_STATE, DecodedRecord, Formatter, Record
 from kcli.records.serialization import KEY, VALUE, framing, other_frames
 from kcli.records.serialization.decoder import Decoded, RecordDecoder
 from kcli_protocol.messages.metadata import MetadataResponse
@@ -39,7 +39,7 @@ class DecodingFormatter(Formatter):
 
     Until a record has a schema ID, this costs almost nothing, and no schema registry is looked up.
 
-    escapes    whether control characters are printed as escapes
+    escape     replaces the control characters in the printed text
     has_hints  whether a person reads the output, and gets advice on decoding it
     """
 
@@ -49,10 +49,10 @@ class DecodingFormatter(Formatter):
         decoder: RecordDecoder,
         schema_ids: SchemaIds | None = None,
         *,
-        escapes: bool = False,
+        escape: Callable[[bytes], bytes] | None = None,
         has_hints: bool = False,
     ) -> None:
-        self._escapes = escapes
+        self._escape = escape
         self._formatter = formatter
         self.decoder = decoder
         self._schema_ids = schema_ids
@@ -73,7 +73,7 @@ class DecodingFormatter(Formatter):
 
     def records(self, topic: str, partition: int, append_time: bool, records: Sequence[Record]) -> bytes:
         text = self._formatter.records(topic, partition, append_time, records)
-        return escape_controls(text) if self._escapes else text
+        return self._escape(text) if self._escape else text
 
     def decoded(self, records: Sequence[Record], topic: str = "", partition: int = 0) -> Sequence[Record]:
         if topic in INTERNAL_FORMATTERS and self._parts and not self._decodes_all:

@@ -1,6 +1,6 @@
 """The formatter that the options of a console consumer select, with the decoding of keys and values."""
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 
 from kcli.client.connection import Connection, properties
 from kcli.command_line import confluent_scripts
@@ -69,10 +69,13 @@ def create_formatter(
             )
     schema_ids = SchemaIds(texts.get(ID_SEPARATOR, "\t").encode(), texts.get("null.literal", "null").encode())
     prints_ids = has_deserializers and plan.is_true(texts.get(PRINT_IDS, ""))
-    # A template may have control characters on purpose, such as colors.
-    escapes = presentation.is_terminal_view and printing.format is None
+    escape: Callable[[bytes], bytes] | None = None
+    if printing.prints_json and presentation.is_terminal:
+        escape = render.escape_json
+    elif presentation.is_terminal_view and printing.format is None:  # a template may have colors on purpose
+        escape = render.escape_controls
     return DecodingFormatter(
-        formatter, decoder, schema_ids if prints_ids else None, escapes=escapes, has_hints=presentation.is_terminal
+        formatter, decoder, schema_ids if prints_ids else None, escape=escape, has_hints=presentation.is_terminal
     )
 
 
@@ -106,7 +109,10 @@ def _formatter(
     if printing.format is not None:
         from kcli.records.render.record_template import Template  # few runs need it
 
-        return Template(printing.format)
+        template = Template(printing.format)
+        for warning in template.warnings:
+            print_message(warning)
+        return template
     if printing.verbose:
         texts = {**VERBOSE_PROPERTIES, **texts}
     formatter = render.formatter(class_name, texts, print_message, _read_coordinator, dates=dates)

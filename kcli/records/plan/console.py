@@ -9,7 +9,6 @@ from typing import NamedTuple, Protocol
 
 from kcli.client.pipeline.encoding import RecordChunk
 from kcli.errors import ConfigurationError, Failure
-from kcli.records.plan.line_splitter import LineSplitter
 from kcli.text.patterns import compile_pattern
 from kcli.text.spelling import did_you_mean
 
@@ -72,7 +71,6 @@ class RecordParser:
         self.parse_key = flag("parse.key")
         self.parse_headers = flag("parse.headers")
         self.ignore_error = flag("ignore.error")
-        self.splitter = LineSplitter(properties.get("line.ending"))
         self._key_separator = text("key.separator", "\t")
         self._delimiter = text("headers.delimiter", "\t")
         self._header_list_separator = text("headers.separator", ",")
@@ -193,9 +191,6 @@ def property_warnings(program: str, properties: Mapping[str, str], known: Collec
 class LineParser(Protocol):
     """The interface for turning the console producer's input lines into records."""
 
-    @property
-    def splitter(self) -> LineSplitter: ...
-
     def parse(self, line: bytes, number: int) -> ParsedRecord | None:
         """Parse one line; `number` counts from 1. Returns None if it has no record. Raises Failure."""
         ...
@@ -221,7 +216,6 @@ class FixedPartsParser:
         partition: int | None = None,
         is_null: bool = False,
     ) -> None:
-        self.splitter = parser.splitter
         self._parser = parser
         self._key = None if key is None else key.encode()
         self._headers = tuple(map(_typed_header, headers))

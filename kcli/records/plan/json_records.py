@@ -15,7 +15,6 @@ from typing import Any
 from kcli.client.pipeline.encoding import RecordChunk
 from kcli.errors import Failure
 from kcli.records.plan.console import Headers, ParsedRecord, PrintedPart
-from kcli.records.plan.line_splitter import LineSplitter
 from kcli.text import exact_json
 from kcli.text.json_value import JsonValue
 from kcli.text.parse_timestamps import LAST_LIKELY_MS, doubtful_number
@@ -57,7 +56,6 @@ class JsonRecordParser:
         self, *, keeps_partitions: bool = True, encoded: Collection[str] = (), check_schemas: CheckSchemas | None = None
     ) -> None:
         self._check_schemas = check_schemas
-        self.splitter = LineSplitter(None)
         self._keeps_partitions = keeps_partitions
         self._encoded = encoded
         self._has_doubted_timestamp = False

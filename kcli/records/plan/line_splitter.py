@@ -2,7 +2,8 @@
 
 Lines are bytes, and are only decoded if the input begins with a byte order mark. As in Java, a line ends at a line
 feed, a carriage return, or both. With `lf`, only a line feed ends a line, and byte order marks are data: for input that
-is not text. With `crlf`, a line ends at a line feed, with or without a carriage return before it.
+is not text. With `crlf`, a line ends at a line feed, with or without a carriage return before it. A delimiter
+takes the place of the line feed of `lf`.
 """
 
 import codecs
@@ -21,27 +22,37 @@ LONGEST_MARK = max(map(len, MARKS))
 class LineSplitter:
     """Splits input into lines.
 
-    ending  one of ENDINGS, or None to split as Java does
-    notice  a message for the user about the input
+    ending     one of ENDINGS, or None to split as Java does
+    delimiter  what ends a line instead
+    notice     a message for the user about the input
     """
 
-    def __init__(self, ending: str | None) -> None:
+    def __init__(self, ending: str | None, delimiter: bytes | None = None) -> None:
         if ending not in (None, *ENDINGS):
             raise ConfigurationError(f"Invalid value {ending} for line.ending: expected lf or crlf")
-        self._ending = ending
+        if ending and delimiter:
+            raise ConfigurationError("--delimiter and line.ending both specify a line end", "Use only one of them.")
+        self._ending = LF if delimiter else ending
+        self._delimiter = delimiter or b"\n"
         self.notice: str | None = None
         # The first bytes, while they may be part of a byte order mark.
-        self._start: bytes | None = b"" if ending != LF else None
+        self._start: bytes | None = b"" if self._ending != LF else None
         self._decoder: codecs.IncrementalDecoder | None = None
         self._has_notified = False  # whether the user was warned that a lone carriage return ends a line
         self._ended_with_return = False  # whether the last piece ended with a \r
         self._rest: list[bytes] = []  # the pieces of an incomplete line
         self._rest_size = 0
+        self._undecided = b""  # the last bytes of an incomplete line, which may be the beginning of a delimiter
+
+    @property
+    def splits_at_line_feeds(self) -> bool:
+        """Whether the lines so far are also those that tail and sed see."""
+        return self._delimiter == b"\n" and not (self._decoder or self._has_notified)
 
     @property
     def has_incomplete_line(self) -> bool:
         """Whether input has arrived after the end of the last line."""
-        return bool(self._rest or self._start)
+        return bool(self._rest or self._start or self._undecided)
 
     def feed(self, piece: bytes) -> list[bytes]:
         """Return the lines that this piece of input completes.
@@ -59,19 +70,20 @@ class LineSplitter:
             piece = self._decode(piece, final=False)
         if piece and self._ending != LF and (self._ended_with_return or b"\r" in piece):
             piece = self._unify_line_ends(piece)
-        if b"\n" not in piece:
-            self._keep(piece)
-            return []
-        *lines, last = piece.split(b"\n")
-        lines[0] = b"".join([*self._rest, lines[0]])
-        self._rest = []
-        self._rest_size = 0
-        self._keep(last)
+        lines = (self._undecided + piece).split(self._delimiter)
+        last = lines.pop()
+        if lines:
+            lines[0] = b"".join([*self._rest, lines[0]])
+            self._rest = []
+            self._rest_size = 0
+        decided_size = max(len(last) - len(self._delimiter) + 1, 0)
+        self._undecided = last[decided_size:]
+        self._keep(last[:decided_size])
         return lines
 
     def end(self) -> list[bytes]:
         """Finish the input, and return its last line if that has no line ending."""
-        piece = self._start or b""
+        piece = self._start or self._undecided
         self._start = None
         if self._decoder:
             piece += self._decode(b"", final=True)
@@ -110,10 +122,9 @@ class LineSplitter:
         if self._ending == CRLF:  # whether a \r at the end is data depends on the next piece
             piece = b"\r" * before + piece.removesuffix(b"\r")
             return piece.replace(b"\r\n", b"\n")
-        if before and piece.startswith(b"\n"):
-            piece = piece[1:]
-        piece = piece.replace(b"\r\n", b"\n")
-        if not self._has_notified and b"\r" in piece[:-1]:
+        follows_lone_return = before and not piece.startswith(b"\n")
+        piece = (piece.removeprefix(b"\n") if before else piece).replace(b"\r\n", b"\n")
+        if not self._has_notified and (follows_lone_return or b"\r" in piece[:-1]):
             self._has_notified = True
             self.notice = f"A carriage return alone also ends a line, as in Kafka's tool. {KEEP}"
         return piece.replace(b"\r", b"\n")

@@ -12,7 +12,7 @@ from typing import NamedTuple, Protocol
 from uuid import UUID
 
 from kcli.errors import Failure, UsageError
-from kcli.report import printable
+from kcli.report import printable, printable_json
 from kcli.text import java, utf8
 from kcli.text.format_timestamps import format_utc
 
@@ -96,8 +96,8 @@ class CoordinatorRecord(Protocol):
 
 Decode = Callable[[bytes], bytes]
 ReadCoordinator = Callable[[str, bytes, bytes | None], CoordinatorRecord | None]  # takes the name of the schema
-# All control characters but the tab and the line ends LF and CRLF.
-_CONTROL = re.compile(r"(?!\r\n)[\x00-\x08\x0b-\x1f\x7f-\x9f]")
+# All control characters but the tab and the line ends LF and CRLF, and the characters that reorder text.
+_CONTROL = re.compile(r"(?!\r\n)[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]")
 _UNPRINTABLE = re.compile(rb"[^ -\[\]-~]")
 
 
@@ -316,6 +316,11 @@ def formatter(
 def escape_controls(text: bytes) -> bytes:
     """Escape control characters and invalid UTF-8, so that the text cannot clear a terminal or move its cursor."""
     return _CONTROL.sub(lambda match: printable(match[0]), text.decode(errors="backslashreplace")).encode()
+
+
+def escape_json(lines: bytes) -> bytes:
+    """Like `escape_controls`, but with the escapes of JSON, so that the lines keep their meaning."""
+    return printable_json(lines.decode()).encode()
 
 
 def summary(count: int) -> str:

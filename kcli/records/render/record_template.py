@@ -35,6 +35,7 @@ PLACEHOLDERS = {
 _PARTS = re.compile(r"%(.?)|\\(x[0-9a-fA-F]{1,2}|0[0-7]{0,3}|[1-9][0-9]{0,2}|[^%])", re.DOTALL)
 # An option, or the name of a format. A single character is a template, which counts records.
 _WORD = re.compile(r"-+[A-Za-z][^%]*|[A-Za-z][\w-]+")
+_ENCODING = re.compile(r"\{(hex|base64)\w*\}")  # rpk encodes a placeholder that has this after it
 _ESCAPES = {"n": b"\n", "t": b"\t", "r": b"\r"}
 _DECODED = {"k": "key", "s": "value", "v": "value"}
 Part = Callable[[str, int, Record], bytes]
@@ -60,6 +61,12 @@ class Template(Formatter):
         self._pieces.append(text[end:].encode())
         self.parts = {_DECODED[match[1]] for match in _PARTS.finditer(text) if match[1] in _DECODED}
         self.prints_headers = any(match[1] == "h" for match in _PARTS.finditer(text))
+        self.warnings = [
+            f"Warning: {match[0]} prints the {part} unchanged, followed by the text {encoding[0]}. "
+            f"To encode it, write {match[0]} alone, and add --{part}-format {encoding[1]}."
+            for match in _PARTS.finditer(text)
+            if (part := _DECODED.get(match[1])) and (encoding := _ENCODING.match(text, match.end()))
+        ]
 
     def records(self, topic: str, partition: int, append_time: bool, records: Sequence[Record]) -> bytes:
         return b"".join(

@@ -33,7 +33,7 @@ _AUTOMATIC = Format()
 class Decoded(NamedTuple):
     """A decoded key or value.
 
-    text    what is printed and searched: compact JSON, or for the formats text and uuid the text itself
+    text    what is printed and searched: compact JSON, or for the formats in TEXTS the text itself
     schema  its type, and id or guid; for Protobuf also the message. Empty if the user specified the format
     """
 

@@ -1,5 +1,7 @@
 """The formats that a user can specify for keys and values, and the codecs of schemas in files and in a registry."""
 
+import base64
+import binascii
 import os
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
@@ -17,8 +19,9 @@ if TYPE_CHECKING:
 
 AUTOMATIC, BYTES = "auto", "bytes"
 SCHEMA_TYPES = {"avro": AVRO, "protobuf": PROTOBUF, "json": JSON}
-TEXTS = ("text", "uuid")  # their values are printed and typed without quotes
-NAMES = (AUTOMATIC, *SCHEMA_TYPES, "text", BYTES, "int", "long", "double", "uuid", "msgpack")
+BINARY_TEXTS = ("hex", "base64")  # they show any bytes as text
+TEXTS = ("text", "uuid", *BINARY_TEXTS)  # their values are printed and typed without quotes
+NAMES = (AUTOMATIC, *SCHEMA_TYPES, "text", BYTES, "int", "long", "double", "uuid", "msgpack", *BINARY_TEXTS)
 DESCRIPTOR_SET_ENDINGS = (".desc", ".protoset", ".binpb")
 BY_FILE_ENDING = {".avsc": "avro", ".json": "json", **dict.fromkeys((".proto", *DESCRIPTOR_SET_ENDINGS), "protobuf")}
 
@@ -124,6 +127,8 @@ def _plain_codec(name: str) -> Codec:
         "double": plain_codecs.NumberCodec(">d", json_values.from_double, json_values.to_double),
         "uuid": plain_codecs.UuidCodec(),
         "msgpack": plain_codecs.MessagePackCodec(),
+        "hex": plain_codecs.BinaryCodec("hex", binascii.b2a_hex, binascii.a2b_hex),
+        "base64": plain_codecs.BinaryCodec("base64", base64.b64encode, partial(binascii.a2b_base64, strict_mode=True)),
     }
     return codecs[name]
 

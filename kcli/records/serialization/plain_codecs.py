@@ -1,4 +1,4 @@
-"""Formats without a schema: text, numbers and UUIDs as Kafka's serializers write them, and MessagePack."""
+"""Formats without a schema: text, numbers and UUIDs as Kafka's serializers write them, hex, base64, MessagePack."""
 
 import struct
 import uuid
@@ -26,6 +26,26 @@ class TextCodec:
 
     def encode(self, value: JsonValue) -> bytes:
         return value.encode() if isinstance(value, str) else exact_json.dumps(value)
+
+
+class BinaryCodec:
+    """The codec for any bytes as hex or base64. It ignores white space, since xxd and base64 wrap lines."""
+
+    def __init__(self, name: str, to_text: Callable[[bytes], bytes], from_text: Callable[[str], bytes]) -> None:
+        self._name = name
+        self._to_text = to_text
+        self._from_text = from_text
+
+    def decode(self, payload: bytes, remark: Remark = ignore_remark) -> JsonValue:
+        return self._to_text(payload).decode()
+
+    def encode(self, value: JsonValue) -> bytes:
+        if not isinstance(value, str):
+            raise InvalidValue(f"it is not a string in {self._name}")
+        try:
+            return self._from_text("".join(value.split()))
+        except ValueError as error:
+            raise InvalidValue(f"it is not {self._name}: {error}") from error
 
 
 class NumberCodec:

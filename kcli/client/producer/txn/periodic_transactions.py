@@ -13,6 +13,7 @@ from kcli.clock import wall_clock_ms
 from kcli.errors import Failure
 
 ABORTED = "The open transaction was aborted: read_committed consumers will not see its records."
+COMMITTED = "The open transaction was committed: its commit had already begun."
 
 
 class PeriodicTransactions:
@@ -86,4 +87,4 @@ def _complete_commit(producer: TransactionalProducer) -> str:
         producer.wait_for_commit()
     except Failure as failure:
         return f"The commit was not confirmed, so the transaction may or may not be committed: {failure.message}"
-    return "The open transaction was committed: its commit had already begun."
+    return COMMITTED

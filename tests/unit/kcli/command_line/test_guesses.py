@@ -9,14 +9,13 @@ import shlex
 import pytest
 
 from kcli import cli
-from kcli.command_line import conventions, guesses, help_page
+from kcli.command_line import conventions, guesses, jopt_simple
 from tests.support.running.parsing import parse
 from tests.support.running.terminal import TerminalText
 from tools.reference import command_contexts
 
 CONTEXTS = dict(command_contexts())
 NO_UNIT = "Add one, as in 500ms, 12h or 7d. For no limit, write -1."
-EARLIEST = "--command-property auto.offset.reset=earliest"
 
 
 @pytest.mark.parametrize(
@@ -37,7 +36,7 @@ EARLIEST = "--command-property auto.offset.reset=earliest"
         ("topic rm orders -y", "topics --delete --topic orders --yes"),
         ("config set orders a=1 b=2", "configs --alter --topic orders --add-config a=1,b=2"),
         ("topic alter-config orders --set a=1", "configs --alter --topic orders --add-config a=1"),
-        ("topic consume orders -n 2", f"console-consumer --topic orders {EARLIEST} --max-messages 2"),
+        ("topic consume orders -n 2", "consume orders --peek --max-messages 2"),
         (
             "-C -t orders -e --json -o start",
             "console-consumer --topic orders --until latest --output json --offset start "
@@ -166,7 +165,7 @@ def test_unknown_option_error_shows_an_example_if_there_is_no_specific_hint(gues
 def test_unofficial_spellings_map_to_real_commands_and_options_and_shadow_none():
     for name, context in CONTEXTS.items():
         if guessed := context.command.spellings.guessed:
-            options = help_page.options_by_spelling(context)
+            options = jopt_simple.options_by_spelling(context)
             meant = {word.partition("=")[0] for words in guessed.values() for word in words.split()}
             taken = {*guessed, *context.command.spellings.hints} & options.keys()
             assert (meant - options.keys(), taken) == (set(), set()), name

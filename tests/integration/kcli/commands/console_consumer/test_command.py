@@ -362,7 +362,8 @@ def test_reading_without_a_broker_fails(kcli: Kcli, command: str) -> None:
         pass
     kcli.cluster = gone
     out, err, code = kcli(f"{command} --topic t", b"x\n")
-    first, advice = err.splitlines()
+    first, advice, *summary = err.splitlines()
+    assert summary == (["Produced 0 records to t."] if command == "console-producer" else [])
     assert (out, first, code) == (b"", f"No broker answers at {gone.bootstrap}", 1)
     assert "kcli cluster up" in advice
 
@@ -373,8 +374,69 @@ def test_control_characters_are_escaped_on_a_terminal_but_not_in_a_pipe(kcli: Kc
     assert kcli("consume t -e")[0] == b"\x1b[2J\xff\tgr\xc3\xbcn\rover\n"
 
 
+def test_characters_that_reorder_text_are_escaped_on_a_terminal_also_in_json(kcli: Kcli) -> None:
+    fill(kcli.cluster, (None, "a\u202eb\x9b".encode()))
+    assert kcli.on_terminal("consume t -e") == ([r"a\u202eb\x9b"], 0)
+    assert kcli.on_terminal("consume t -e --json")[0][0].endswith(r'"value":"a\u202eb\u009b"}')
+
+
 @pytest.mark.parametrize(
-    "options", ["-e", "--last 1", "--newest 1", "--from-beginning --grep 0 --max 1", "-o 0 --max 1"]
+    ("options", "expected"),
+    [
+        ("t", b"5\n"),
+        ("t -o 0", b"5\n"),
+        ("t -p 0 -o 12", b"12\n"),
+        ("t -p 0 -o 20 -e", b""),
+        ("t -X auto.offset.reset=latest --timeout-ms 50", b""),
+    ],
+)
+def test_a_count_starts_at_the_beginning_unless_the_line_has_a_start(kcli: Kcli, options: str, expected: bytes) -> None:
+    fill(kcli.cluster, *numbers(20))
+    kcli.cluster.log_start[TopicPartition("t", 0)] = 5
+    assert kcli(f"consume {options} -n 1")[::2] == (expected, 0)
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        ("t -p 0 -o 21", "There is no offset 21: t-0 has the offsets 5 to 19"),
+        ("t -p 0 -o 4", "There is no offset 4: t-0 has the offsets 5 to 19"),
+        ("two -p 0 -o 1", "There is no offset 1: two-0 is empty, and continues at 0"),
+        ("t two -o 21", "No partition has the offset 21: the longest, t-0, has the offsets 5 to 19"),
+    ],
+)
+def test_a_count_fails_at_an_offset_that_does_not_exist(kcli: Kcli, options: str, message: str) -> None:
+    fill(kcli.cluster, *numbers(20))
+    kcli.cluster.log_start[TopicPartition("t", 0)] = 5
+    out, err, code = kcli(f"consume {options} -n 1")
+    assert (out, err.splitlines()[0], code) == (b"", message, 1)
+
+
+@pytest.mark.parametrize(
+    ("word", "advice"),
+    [
+        ("a,b", "For several topics: kcli consume a b"),
+        ("a.*", "For all topics that match a regular expression: --include 'a.*'"),
+    ],
+)
+def test_a_list_or_pattern_in_the_place_of_a_topic_is_explained(kcli: Kcli, word: str, advice: str) -> None:
+    assert kcli(f"consume {word}") == (b"", f"Invalid topics: [{word}]\n{advice}\n", 1)
+
+
+def test_an_encoding_in_a_template_gets_advice_about_the_format(kcli: Kcli) -> None:
+    fill(kcli.cluster, (None, b"a"))
+    out, err, _ = kcli("consume t -e -f %v{hex}%%k{hex}")
+    assert (out, err.splitlines()[:-1]) == (
+        b"a{hex}%k{hex}",
+        [
+            "Warning: %v prints the value unchanged, followed by the text {hex}. "
+            "To encode it, write %v alone, and add --value-format hex."
+        ],
+    )
+
+
+@pytest.mark.parametrize(
+    "options", ["-e", "--last 1", "--newest 1", "--from-beginning --grep 0 --max 1", "-o 0 --max 1", "-n 1"]
 )
 def test_a_range_or_filter_ignores_the_group_of_a_properties_file(kcli: Kcli, tmp_path: Path, options: str) -> None:
     fill(kcli.cluster, *numbers(1))

@@ -7,6 +7,7 @@ import json
 import os
 import pty
 import signal
+import subprocess
 from pathlib import Path
 
 import jsonschema
@@ -18,6 +19,8 @@ from kcli_protocol.errors import ErrorCode
 from tests.support.fake_brokers.log_broker import DROP, LOSE, MESSAGE_TOO_LARGE
 from tests.support.running.consoles import SCHEMAS, SECONDS, Kcli, fill
 from tests.support.waiting import until
+
+CONTINUE = "To continue without duplicates, send only"
 
 
 @pytest.mark.parametrize(
@@ -93,7 +96,7 @@ def test_invalid_json_line_ends_the_run_or_is_skipped(kcli: Kcli) -> None:
     lines = b'{"value":"a"}\n{"vlaue":"b"}\n{"value":"c"}\n'
     problem = "Line 2 has the unknown field 'vlaue'"
     _, err, code = kcli.produce("--input json", lines)
-    assert (err.splitlines(), code) == ([problem, "--skip-message-on-error skips invalid lines."], 1)
+    assert (err.splitlines()[:2], code) == ([problem, "--skip-message-on-error skips invalid lines."], 1)
     _, err, code = kcli.produce("--input json --skip-message-on-error", lines)
     assert (err, code) == (f"{problem} (skipped)\n", 0)
     assert kcli.cluster.values() == [b"a", b"a", b"c"]
@@ -124,15 +127,16 @@ def test_a_failed_send_is_reported_with_exit_code_1(kcli: Kcli) -> None:
     assert err == (
         "Error when sending message to topic t with key: null, value: 3 bytes with error: "
         "The request included a message larger than the max message size the server will accept.\n"
+        "Produced 0 records to t.\n"
     )
-    assert (json.loads(out), code) == ({"topic": "t", "sent": 0, "failed": 1}, 1)
+    assert (json.loads(out), code) == ({"topic": "t", "sent": 0, "failed": 1, "nextLine": 1}, 1)
 
 
 def test_many_failures_are_summarized(kcli: Kcli) -> None:
     kcli.cluster.troubles = [87]
     out, err, code = kcli.produce("--output json", b"".join(b"%d\n" % number for number in range(100)))
-    *notices, last = err.splitlines()
-    assert (len(notices), last, code) == (MAX_REPORTED, "100 of 100 records could not be sent.", 1)
+    summary = ["100 of 100 records could not be sent.", "Produced 0 records to t."]
+    assert (err.splitlines()[MAX_REPORTED:], code) == (summary, 1)
     data = json.loads(out)
     jsonschema.Draft202012Validator(json.loads((SCHEMAS / "console-producer.schema.json").read_text())).validate(data)
 
@@ -140,7 +144,7 @@ def test_many_failures_are_summarized(kcli: Kcli) -> None:
 def test_sync_stops_at_the_first_failure(kcli: Kcli) -> None:
     kcli.cluster.troubles = [None, 87]
     _, err, code = kcli.produce("--sync", b"a\nb\nc\n")
-    assert (err.count("\n"), code) == (1, 1)
+    assert (err.splitlines()[1:], code) == (["Produced 1 record to t.", f"{CONTINUE} the rest: tail -n +2 FILE"], 1)
     assert kcli.cluster.values() == [b"a"]
 
 
@@ -189,7 +193,7 @@ def test_producer_detects_consumer_json_output_that_would_be_sent_as_plain_value
     fill(kcli.cluster, (b"k", b"a"), (None, None))
     printed, _, _ = kcli.consume("--from-beginning --until latest --output json")
     out, err, code = kcli.produce("--output json", printed)
-    assert (out, code) == (b"", 1)
+    assert (json.loads(out)["sent"], code) == (0, 1)
     assert "not of its input. Nothing was sent." in err
     assert len(kcli.cluster.logs["t", 0].values()) == 2
     _, err, code = kcli.produce("", printed)
@@ -220,6 +224,8 @@ def test_ctrl_c_sends_the_lines_that_were_read(kcli: Kcli) -> None:
         until(lambda: any(name == "InitProducerId" for name, *_ in requests), SECONDS, "the line to be read")
         process.send_signal(signal.SIGINT)
         assert process.wait(SECONDS) == 130
+        assert process.stderr
+        assert process.stderr.read().decode() == f"Produced 1 record to t.\n{CONTINUE} the rest: tail -n +2 FILE\n"
     assert kcli.cluster.values() == [b"a"]
 
 
@@ -335,7 +341,8 @@ def test_one_record_can_come_from_an_option_or_a_whole_file(kcli: Kcli, tmp_path
 def test_partition_option_sends_records_to_that_partition(kcli: Kcli) -> None:
     assert kcli("produce two -k a -H env:prod -p 1", b"one\ntwo\n") == (b"", "", 0)
     assert kcli("consume two --last 9 -f %p,%k,%h,%s;")[0] == b"1,a,env=prod,one;1,a,env=prod,two;"
-    assert kcli("produce two -p 2", b"one\n") == (b"", "Topic two has no partition 2: its last partition is 1\n", 1)
+    message = "Topic two has no partition 2: its last partition is 1\nProduced 0 records to two.\n"
+    assert kcli("produce two -p 2", b"one\n") == (b"", message, 1)
 
 
 @pytest.mark.parametrize(
@@ -428,3 +435,93 @@ def test_producer_without_idempotence_keeps_kafkas_three_retries(kcli: Kcli) -> 
 def test_file_names_after_the_topic_get_advice_about_standard_input(kcli: Kcli) -> None:
     _, err, code = kcli("produce t a.txt b.json")
     assert ("cat a.txt b.json | kcli produce t" in err, code) == (True, 1)
+
+
+def test_a_json_file_after_the_topic_is_not_split_into_lines(kcli: Kcli) -> None:
+    assert kcli("produce t one.json")[1].splitlines()[1:] == [
+        "'t' is the value of --topic, which takes only one. "
+        "For one record per JSON document: jq -c . one.json | kcli produce t",
+        "For the whole file as one record: --file one.json",
+    ]
+
+
+def remaining_input(err: str, text: bytes) -> bytes:
+    """Run the command that a failed run suggests on its input."""
+    command = err.splitlines()[-1].rpartition(": ")[2].removesuffix(" FILE")
+    return subprocess.run(command, shell=True, input=text, capture_output=True, check=True).stdout
+
+
+@pytest.mark.parametrize(
+    ("options", "line"),
+    [("-K:", b"k:%d\n"), ("--input json", b'{"value": %d}\n'), ("--value-format json", b"%d\n")],
+)
+def test_an_import_continues_after_an_invalid_line(kcli: Kcli, options: str, line: bytes) -> None:
+    text = b"".join(b"oops\n" if number == 50 else line % number for number in range(60))
+    out, err, code = kcli(f"produce t --json {options}", text)
+    assert (json.loads(out), code) == ({"topic": "t", "sent": 50, "failed": 1, "nextLine": 51}, 1)
+    jsonschema.validate(json.loads(out), json.loads((SCHEMAS / "console-producer.schema.json").read_text()))
+    assert err.splitlines()[-2:] == ["Produced 50 records to t.", f"{CONTINUE} the rest: tail -n +51 FILE"]
+    assert kcli(f"produce t {options}", remaining_input(err, text.replace(b"oops\n", line % 50)))[2] == 0
+    assert kcli.cluster.values() == [b"%d" % number for number in range(60)]
+
+
+@pytest.mark.parametrize("options", ["", "-K:", "-H a=b"])
+def test_the_lines_of_rejected_batches_can_be_sent_again(kcli: Kcli, options: str) -> None:
+    kcli.cluster.troubles = [None, ErrorCode.INVALID_RECORD, None, None, ErrorCode.INVALID_RECORD]
+    text = b"".join(b"k:%d\n" % number for number in range(600))
+    out, err, code = kcli(f"produce t --json --acks 1 --batch-size 500 {options}", text)
+    assert (json.loads(out)["sent"], "nextLine" in json.loads(out), code) == (len(kcli.cluster.values()), False, 1)
+    assert f"{CONTINUE} the missing lines: sed -n" in err
+    assert kcli(f"produce t {options}", remaining_input(err, text))[2] == 0
+    assert sorted(int(value.removeprefix(b"k:")) for value in kcli.cluster.values() if value) == [*range(600)]
+
+
+def test_unconfirmed_records_get_no_line_to_continue_at(kcli: Kcli) -> None:
+    kcli.cluster.troubles = [None, ErrorCode.UNKNOWN_SERVER_ERROR]
+    out, err, _ = kcli("produce t --sync --json", b"a\nb\nc\n")
+    assert json.loads(out) == {"topic": "t", "sent": 1, "failed": 1, "unconfirmed": 1}
+    assert err.splitlines()[1:] == [
+        "1 of 2 records was not confirmed, and may or may not be stored.",
+        "Produced at least 1 record to t.",
+        "To avoid duplicates, check the topic before you produce the input again from line 2: "
+        "some later records may be stored.",
+    ]
+
+
+@pytest.mark.parametrize(("options", "text"), [("-D#", b"k:a\nb#oops#k:c"), ("", b"k:a\roops\rk:c")])
+def test_tail_is_not_suggested_if_it_counts_other_lines(kcli: Kcli, options: str, text: bytes) -> None:
+    _, err, _ = kcli(f"produce t -K: {options}", text)
+    assert err.splitlines()[-1] == f"{CONTINUE} these records of the input: 2 to the last"
+
+
+@pytest.mark.parametrize(
+    ("options", "text", "values"),
+    [
+        ("-D #", b"a\nb#c\r\n##d#", [b"a\nb", b"c\r\n", b"", b"d"]),
+        (r"--delimiter \n---\n -K:", b"k:a\n-\n---\nk:b", [b"a\n-", b"b"]),
+        (r"-D \x00 --input json", b'{\n  "value": "a"\n}\0{"value": "b"}\n', [b"a", b"b"]),
+    ],
+)
+def test_a_delimiter_ends_each_record(kcli: Kcli, options: str, text: bytes, values: list[bytes]) -> None:
+    assert kcli(f"produce t {options}", text) == (b"", "", 0)
+    assert kcli.cluster.values() == values
+
+
+@pytest.mark.parametrize(
+    ("name", "text"), [("hex", b"00ff\t0a0d\n31323334\t\n"), ("base64", b"AP8=\tCg0=\nMTIzNA==\t\n")]
+)
+def test_binary_records_are_typed_and_printed_as_text(kcli: Kcli, name: str, text: bytes) -> None:
+    formats = f"--key-format {name} --value-format {name}"
+    assert kcli(f"produce t {formats}", text) == (b"", "", 0)
+    assert kcli("consume t -e -f %k=%s;")[0] == b"\0\xff=\n\r;1234=;"
+    assert kcli(f"consume t -e --keys {formats}")[0] == text
+    kcli(f"produce two -p 0 --input json {formats}", kcli(f"consume t -e --json {formats}")[0])
+    assert kcli(f"consume two -e --keys {formats}")[0] == text
+
+
+def test_hex_keeps_empty_values_and_tombstones_and_rejects_other_text(kcli: Kcli) -> None:
+    _, err, code = kcli("produce t --value-format hex -k k", b"0A ff\n\nxy\n")
+    assert (err.splitlines()[0], code) == ("Line 3: value: it is not hex: Non-hexadecimal digit found", 1)
+    assert kcli("produce t --key-format hex -k FF --null") == (b"", "", 0)
+    assert kcli.cluster.values() == [b"\n\xff", b"", None]
+    assert kcli("consume t -e --key-format hex --key FF -f %o")[0] == b"2"

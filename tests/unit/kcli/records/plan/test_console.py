@@ -140,7 +140,6 @@ def test_a_value_without_a_key_may_be_null() -> None:
         ({"null.marker": "|", "headers.delimiter": "|"}, "null.marker and headers.delimiter may not be equal"),
         ({"null.marker": ":"}, "null.marker and headers.key.separator may not be equal"),
         ({"key.separator": ""}, "key.separator may not be empty"),
-        ({"line.ending": "cr"}, "Invalid value cr for line.ending: expected lf or crlf"),
     ],
 )
 def test_contradictory_reader_properties_are_rejected(properties: dict[str, str], words: str) -> None:

@@ -10,8 +10,8 @@ from kcli.records.plan.line_splitter import CRLF, LF, LineSplitter
 from tests.support.thorough import seeds
 
 
-def split(text: bytes, ending: str | None = None, size: int = 1 << 20) -> list[bytes]:
-    splitter = LineSplitter(ending)
+def split(text: bytes, ending: str | None = None, size: int = 1 << 20, delimiter: bytes | None = None) -> list[bytes]:
+    splitter = LineSplitter(ending, delimiter)
     pieces = [text[at : at + size] for at in range(0, len(text), size)]
     return [line for piece in pieces for line in splitter.feed(piece)] + splitter.end()
 
@@ -24,6 +24,15 @@ def test_lines_end_as_java_reads_them(seed: int, size: int) -> None:
     text = bytes(rng.choices(b"ab\r\n\xff", k=rng.randint(0, 60)))
     expected = io.TextIOWrapper(io.BytesIO(text), "latin-1", newline=None).read().encode("latin-1").split(b"\n")
     assert split(text, size=size) == (expected if expected[-1] else expected[:-1])
+
+
+@pytest.mark.parametrize("delimiter", [b"a", b"aa", b"aba", b"\r\n", b"abaab"])
+@pytest.mark.parametrize("seed", seeds(4, thorough=50))
+def test_a_delimiter_is_found_wherever_the_pieces_end(seed: int, delimiter: bytes) -> None:
+    text = b"\xef\xbb\xbf" + bytes(random.Random(seed).choices(b"aaabb\r\n", k=200))
+    expected = text.split(delimiter)
+    for size in (1, 2, 3, 7, 1000):
+        assert split(text, size=size, delimiter=delimiter) == (expected if expected[-1] else expected[:-1])
 
 
 @pytest.mark.parametrize("size", [1, 2, 100])
