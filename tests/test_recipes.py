@@ -14,7 +14,7 @@ from tests.support.project.schemas import format_schema
 
 pytestmark = pytest.mark.long
 
-GUIDE = (ROOT / "docs/internals/development.md").read_text()
+GUIDE = "".join((ROOT / "docs/internals" / page).read_text() for page in ("development.md", "tests.md"))
 SCHEMA = {
     "$schema": "https://json-schema.org/draft/2020-12/schema",
     "title": "kcli brokers-count --output json",
@@ -73,6 +73,7 @@ exit 1
 TESTS_OF_ALL_COMMANDS = (
     "tests/unit/kcli/command_line/test_actions.py",
     "tests/unit/kcli/command_line/test_help.py",
+    "tests/campaigns/degraded_cluster/test_campaign.py::test_every_action_has_a_case_in_the_permission_tests",
     "tests/unit/kcli/test_cli.py::test_the_readme_lists_every_command_once",
     "tests/unit/kcli/commands/doctor/test_command.py::test_doctor_checks_reference_lists_every_check_once",
 )
@@ -80,7 +81,7 @@ TESTS_OF_ALL_COMMANDS = (
 
 def recipe(heading: str, language: str = "python") -> list[str]:
     """The code blocks below a heading of the guide."""
-    (section,) = re.findall(rf"^### {re.escape(heading)}\n(.*?)^##", GUIDE, re.MULTILINE | re.DOTALL)
+    (section,) = re.findall(rf"^###? {re.escape(heading)}\n(.*?)^##", GUIDE, re.MULTILINE | re.DOTALL)
     return code_blocks(section, language)
 
 

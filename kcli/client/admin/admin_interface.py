@@ -76,6 +76,9 @@ class TopicCalls(Protocol):
     ) -> Mapping[str, BrokerError | None]:
         """Add partitions up to `counts`. `assignments` has the replicas of the new partitions."""
 
+    def list_partition_reassignments(self) -> tuple[Reassignment, ...]:
+        """The reassignments in progress, by topic and partition."""
+
 
 class ConfigCalls(Protocol):
     def describe_configs(
@@ -157,9 +160,6 @@ class FeatureCalls(Protocol):
 
 
 class MoveCalls(Protocol):
-    def list_partition_reassignments(self) -> tuple[Reassignment, ...]:
-        """The reassignments in progress, by topic and partition."""
-
     def alter_partition_reassignments(
         self, targets: Mapping[TopicPartition, Sequence[int] | None], *, allow_factor_change: bool = True
     ) -> Mapping[TopicPartition, BrokerError | None]:

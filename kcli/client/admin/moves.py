@@ -1,12 +1,12 @@
-"""Admin calls about leader elections, reassignments and log directories."""
+"""Admin calls that elect leaders and reassign partitions, and those about log directories."""
 
 from collections.abc import Collection, Mapping, Sequence
 
 from kcli.client.admin import response_values
 from kcli.client.admin.retries import chunks
 from kcli.client.admin.routing import MAX_PARTITIONS, Routing, partitions_by_topic
-from kcli.client.admin.topics import describe_topics
-from kcli.client.model import Reassignment, TopicPartition
+from kcli.client.admin.topics import describe_topics, list_partition_reassignments
+from kcli.client.model import TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
 from kcli.client.model.results import ByBroker
 from kcli.errors import BrokerError
@@ -61,33 +61,6 @@ def _partitions_to_elect(kafka: Routing, kind: str) -> list[TopicPartition]:
         for partition in topic.partitions
         if partition.leader is None or (kind == "PREFERRED" and partition.leader != partition.replicas[0])
     ]
-
-
-def list_partition_reassignments(kafka: Routing) -> tuple[Reassignment, ...]:
-    from kcli_protocol.messages.list_partition_reassignments import (
-        ListPartitionReassignmentsRequest,
-        ListPartitionReassignmentsResponse,
-    )
-
-    def send(broker: int) -> tuple[Reassignment, ...]:
-        request = ListPartitionReassignmentsRequest(kafka.request_ms, None)
-        response: ListPartitionReassignmentsResponse = kafka.request_from(broker, request)
-        response_values.raise_error(response)
-        return tuple(
-            sorted(
-                Reassignment(
-                    topic.name,
-                    partition.partition_index,
-                    tuple(partition.replicas),
-                    tuple(partition.adding_replicas),
-                    tuple(partition.removing_replicas),
-                )
-                for topic in response.topics
-                for partition in topic.partitions
-            )
-        )
-
-    return kafka.request_at_controller(send)
 
 
 def alter_partition_reassignments(

@@ -1,4 +1,4 @@
-"""Admin calls about topics."""
+"""Admin calls about topics, and about the reassignments that explain their replicas."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
@@ -8,7 +8,7 @@ from kcli.client.admin.admin_interface import PAGE
 from kcli.client.admin.broker_connections import ANY
 from kcli.client.admin.retries import chunks
 from kcli.client.admin.routing import MAX_NAMES, Routing
-from kcli.client.model import CreatedTopic, NewTopic, Topic, TopicListing
+from kcli.client.model import CreatedTopic, NewTopic, Reassignment, Topic, TopicListing
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import uuid_of, uuid_text
@@ -238,3 +238,30 @@ def _created(result: Any, topic: NewTopic) -> CreatedTopic:
         result.replication_factor if result.replication_factor > 0 else factor or -1,
         {config.name: config.value for config in result.configs or ()},
     )
+
+
+def list_partition_reassignments(kafka: Routing) -> tuple[Reassignment, ...]:
+    from kcli_protocol.messages.list_partition_reassignments import (
+        ListPartitionReassignmentsRequest,
+        ListPartitionReassignmentsResponse,
+    )
+
+    def send(broker: int) -> tuple[Reassignment, ...]:
+        request = ListPartitionReassignmentsRequest(kafka.request_ms, None)
+        response: ListPartitionReassignmentsResponse = kafka.request_from(broker, request)
+        response_values.raise_error(response)
+        return tuple(
+            sorted(
+                Reassignment(
+                    topic.name,
+                    partition.partition_index,
+                    tuple(partition.replicas),
+                    tuple(partition.adding_replicas),
+                    tuple(partition.removing_replicas),
+                )
+                for topic in response.topics
+                for partition in topic.partitions
+            )
+        )
+
+    return kafka.request_at_controller(send)

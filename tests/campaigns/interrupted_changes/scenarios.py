@@ -1,4 +1,4 @@
-"""A scenario for each command that changes a cluster: a command line, a cluster, and a colleague's change.
+"""A scenario for each command and action that changes a cluster: a command line, a cluster, and a colleague's change.
 
 The colleague's change is concurrent with the command.
 """
@@ -41,7 +41,6 @@ class Colleague(NamedTuple):
 class Scenario(NamedTuple):
     """One call of a command.
 
-    command        the command's name in the table of conventions
     given          the command lines that set up the cluster
     prepare        further setup that needs raw requests of other clients
     before         the user's own earlier changes, which an undo reverts
@@ -50,7 +49,6 @@ class Scenario(NamedTuple):
     ignored        kinds of facts that a repeated request may change
     """
 
-    command: str
     line: str
     colleague: Colleague | None = None
     given: tuple[str, ...] = ()
@@ -181,176 +179,142 @@ def _group_scenarios(tool, group, seen_by):
     other = Colleague(seen_by, reset(tool, group, 3))
     change = reset(tool, group, "--to-latest")
     return [
-        Scenario(tool, change, other, setup),
-        Scenario(tool, f"{tool} --delete-offsets --group {group} --topic orders", other, setup),
-        Scenario(tool, f"{tool} --delete --all-groups", other, setup, topic=None),
-        Scenario(f"{tool} undo", f"{tool} undo", other, setup, before=(change,)),
+        Scenario(change, other, setup),
+        Scenario(f"{tool} --delete-offsets --group {group} --topic orders", other, setup),
+        Scenario(f"{tool} --delete --all-groups", other, setup, topic=None),
+        Scenario(f"{tool} undo", other, setup, before=(change,)),
     ]
 
 
 def _of_any_group(subcommand, arguments):
     setup = (*ORDERS, reset("consumer-groups", "billing", 1))
     other = Colleague("OffsetFetch", reset("consumer-groups", "billing", 3))
-    return Scenario(f"groups {subcommand}", f"groups {subcommand} {arguments}", other, setup)
+    return Scenario(f"groups {subcommand} {arguments}", other, setup)
 
 
-def _streams_scenario(command, line):
+def _streams_scenario(line):
     setup = (*ORDERS, reset("consumer-groups", "app", 1))
     other = Colleague("OffsetFetch", reset("consumer-groups", "app", 3))
-    return Scenario(command, line, other, setup, start_streams_group)
+    return Scenario(line, other, setup, start_streams_group)
 
 
 def _reassignment(subcommand, arguments, other=OTHER_MOVE, given=SPREAD, before=()):
     command = f"reassign-partitions {subcommand}".strip()
-    return Scenario(command, f"{command} {arguments}", other, given, before=before, layout=THREE)
+    return Scenario(f"{command} {arguments}", other, given, before=before, layout=THREE)
 
 
-def _of_registry(subcommand, line, other):
+def _of_registry(line, other):
     setup = ("schemas register orders-value a.avsc",)
-    return Scenario(f"schemas {subcommand}", line, other, setup, topic=None, layout=Layout(has_registry=True))
+    return Scenario(line, other, setup, topic=None, layout=Layout(has_registry=True))
 
 
 def _of_tokens(line, given=(CREATE_TOKEN,)):
-    return Scenario("delegation-tokens", line, None, given, topic=None, layout=Layout(has_authentication=True))
+    return Scenario(line, None, given, topic=None, layout=Layout(has_authentication=True))
 
 
-def _of_quorum(command, line, given=(), prepare=None):
-    return Scenario(command, line, None, given, prepare, topic=None, layout=Layout(observers=1))
+def _of_quorum(line, given=(), prepare=None):
+    return Scenario(line, None, given, prepare, topic=None, layout=Layout(observers=1))
 
 
 ADD_CONTROLLER = "metadata-quorum --command-config {cluster}/node1.properties add-controller"
 SCENARIOS = [
     Scenario(
-        "topics",
         "topics create refunds --partitions 2 --config retention.ms=1d",
         Colleague("DescribeTopicPartitions", "topics create refunds --partitions 3 --if-not-exists"),
         ORDERS,
         topic=None,
     ),
     Scenario(
-        "topics",
         "topics alter orders --partitions 4",
         Colleague("DescribeTopicPartitions", "topics alter orders --partitions 5"),
         ORDERS,
     ),
-    Scenario("topics", "topics delete orders", OTHER_RETENTION, ORDERS),
-    Scenario("topics", "topics --delete --topic 'orders|byst.*'", OTHER_RETENTION, ORDERS),
-    Scenario("topics undo", "topics undo", None, ORDERS, before=("topics delete orders",), topic=None),
+    Scenario("topics delete orders", OTHER_RETENTION, ORDERS),
+    Scenario("topics --delete --topic 'orders|byst.*'", OTHER_RETENTION, ORDERS),
+    Scenario("topics undo", None, ORDERS, before=("topics delete orders",), topic=None),
+    Scenario("topics undo", Colleague("ListOffsets", FILL), before=("topics create orders --partitions 2",)),
+    Scenario(SET_RETENTION, OTHER_RETENTION, ORDERS),
+    Scenario("configs alter orders --add-config cleanup.policy=compact,retention.ms=8d", OTHER_RETENTION, ORDERS),
+    Scenario(SET_QUOTA, OTHER_QUOTA, topic=None),
+    Scenario("configs alter --user bob --add-config 'SCRAM-SHA-256=[password=secret]'", topic=None),
     Scenario(
-        "topics undo",
-        "topics undo",
-        Colleague("ListOffsets", FILL),
-        before=("topics create orders --partitions 2",),
-    ),
-    Scenario("configs", SET_RETENTION, OTHER_RETENTION, ORDERS),
-    Scenario(
-        "configs", "configs alter orders --add-config cleanup.policy=compact,retention.ms=8d", OTHER_RETENTION, ORDERS
-    ),
-    Scenario("configs", SET_QUOTA, OTHER_QUOTA, topic=None),
-    Scenario("configs", "configs alter --user bob --add-config 'SCRAM-SHA-256=[password=secret]'", topic=None),
-    Scenario(
-        "configs",
         "configs alter --broker 0 --add-config log.cleaner.threads=2",
         Colleague("DescribeConfigs", "configs alter --broker 0 --add-config log.cleaner.threads=1"),
         topic=None,
     ),
-    Scenario("configs copy", "configs copy bystander orders", OTHER_RETENTION, ORDERS),
-    Scenario("configs undo", "configs undo", OTHER_QUOTA, before=(SET_QUOTA,), topic=None),
-    Scenario("undo", "undo", OTHER_RETENTION, ORDERS, before=(SET_RETENTION,)),
+    Scenario("configs copy bystander orders", OTHER_RETENTION, ORDERS),
+    Scenario("configs undo", OTHER_QUOTA, before=(SET_QUOTA,), topic=None),
+    Scenario("undo", OTHER_RETENTION, ORDERS, before=(SET_RETENTION,)),
     Scenario(
-        "acls",
         ADD_ACL,
         Colleague("DescribeAcls", "acls add --allow-principal User:bob --operation Read --topic orders"),
         topic=None,
     ),
-    Scenario(
-        "acls", "acls remove --topic orders --force", Colleague("DescribeAcls", REMOVE_ACL), (ADD_ACL,), topic=None
-    ),
-    Scenario("acls undo", "acls undo", Colleague("DescribeAcls", REMOVE_ACL), before=(ADD_ACL,), topic=None),
-    Scenario("delete-records", "delete-records orders --before latest", None, ORDERS),
+    Scenario("acls remove --topic orders --force", Colleague("DescribeAcls", REMOVE_ACL), (ADD_ACL,), topic=None),
+    Scenario("acls undo", Colleague("DescribeAcls", REMOVE_ACL), before=(ADD_ACL,), topic=None),
+    Scenario("delete-records orders --before latest", None, ORDERS),
     *_group_scenarios("consumer-groups", "billing", "OffsetFetch"),
     *_group_scenarios("share-groups", "jobs", "DescribeShareGroupOffsets"),
     Scenario(
-        "consumer-groups",
         reset("consumer-groups", "billing", "--shift-by 1"),
         Colleague("OffsetFetch", reset("consumer-groups", "billing", 3)),
         (*ORDERS, reset("consumer-groups", "billing", 1)),
         is_repeatable=False,
     ),
     Scenario(
-        "consumer-groups copy",
         "consumer-groups copy billing twin",
         Colleague("OffsetFetch", reset("consumer-groups", "twin", 3)),
         (*ORDERS, reset("consumer-groups", "billing", 1)),
     ),
     _of_any_group("reset", "billing --to latest"),
     _of_any_group("delete", "billing")._replace(topic=None),
-    _streams_scenario("streams-groups", reset("streams-groups", "app", "--to-latest")),
-    _streams_scenario("streams-groups", "streams-groups --delete-offsets --group app --input-topic orders"),
-    _streams_scenario("streams-groups", "streams-groups --delete --group app --delete-all-internal-topics")._replace(
+    _streams_scenario(reset("streams-groups", "app", "--to-latest")),
+    _streams_scenario("streams-groups --delete-offsets --group app --input-topic orders"),
+    _streams_scenario("streams-groups --delete --group app --delete-all-internal-topics")._replace(
         topic="app-totals-changelog", is_repeatable=False
     ),
     Scenario(
-        "streams-application-reset",
         "streams-application-reset --application-id app --input-topics orders --to-latest",
         Colleague("OffsetFetch", reset("consumer-groups", "app", 3)),
         (*ORDERS, "topics create app-totals-changelog", reset("consumer-groups", "app", 1)),
     ),
-    Scenario("features downgrade", DOWNGRADE, OTHER_LEVEL, topic=None),
-    Scenario(
-        "features upgrade", "features upgrade --feature transaction.version=2", OTHER_LEVEL, (DOWNGRADE,), topic=None
-    ),
-    Scenario(
-        "features disable",
-        "features disable --feature transaction.version",
-        Colleague("ApiVersions", DOWNGRADE),
-        topic=None,
-    ),
-    Scenario("features undo", "features undo", OTHER_LEVEL, before=(DOWNGRADE,), topic=None),
-    _of_registry("register", "schemas register orders-value b.avsc", None),
+    Scenario(DOWNGRADE, OTHER_LEVEL, topic=None),
+    Scenario("features upgrade --feature transaction.version=2", OTHER_LEVEL, (DOWNGRADE,), topic=None),
+    Scenario("features disable --feature transaction.version", Colleague("ApiVersions", DOWNGRADE), topic=None),
+    Scenario("features undo", OTHER_LEVEL, before=(DOWNGRADE,), topic=None),
+    _of_registry("schemas register orders-value b.avsc", None),
     _of_registry(
-        "compatibility",
         "schemas compatibility orders-value --set FULL",
         Colleague("GET /config", "schemas compatibility orders-value --set NONE"),
     ),
     _of_registry(
-        "delete",
-        DELETE_SUBJECT,
-        Colleague("GET /subjects/orders-value/versions", "schemas register orders-value c.avsc"),
+        DELETE_SUBJECT, Colleague("GET /subjects/orders-value/versions", "schemas register orders-value c.avsc")
     ),
-    Scenario("manifest apply", "manifest apply kafka.yaml --yes", OTHER_RETENTION, ORDERS),
+    Scenario("manifest apply kafka.yaml --yes", OTHER_RETENTION, ORDERS),
+    Scenario("manifest undo --yes", OTHER_RETENTION, ORDERS, before=("manifest apply kafka.yaml --yes",)),
+    Scenario(FILL, None, ORDERS, is_repeatable=False),
+    Scenario("copy orders --to-topic bystander", None, ORDERS, topic="bystander"),
     Scenario(
-        "manifest undo", "manifest undo --yes", OTHER_RETENTION, ORDERS, before=("manifest apply kafka.yaml --yes",)
-    ),
-    Scenario("console-producer", FILL, None, ORDERS, is_repeatable=False),
-    Scenario("copy", "copy orders --to-topic bystander", None, ORDERS, topic="bystander"),
-    Scenario(
-        "dead-letters replay",
         "dead-letters replay orders.DLT",
         None,
         (*ORDERS, "topics create orders.DLT", "produce orders.DLT --input json < dead-letters.json"),
     ),
     Scenario(
-        "client-metrics",
         "client-metrics alter all --interval 5000 --metrics '*'",
         Colleague("DescribeConfigs", "client-metrics alter all --interval 7000"),
         topic=None,
     ),
     Scenario(
-        "client-metrics",
         "client-metrics delete all",
         Colleague("DescribeConfigs", "client-metrics alter all --interval 7000"),
         ("client-metrics alter all --interval 5000 --metrics '*'",),
         topic=None,
     ),
-    Scenario(
-        "connect-internal-topics create", "connect-internal-topics create --worker-config worker.properties", topic=None
-    ),
+    Scenario("connect-internal-topics create --worker-config worker.properties", topic=None),
     _of_tokens(CREATE_TOKEN, given=())._replace(is_repeatable=False),
     _of_tokens(RENEW_TOKEN),
     _of_tokens(EXPIRE_TOKEN),
     Scenario(
-        "transactions abort",
         "transactions abort --topic orders --partition 0 --start-offset 5",
         None,
         ORDERS,
@@ -358,32 +322,21 @@ SCENARIOS = [
         ignored=("records",),  # a second marker takes an offset, and ends nothing
     ),
     Scenario(
-        "transactions forceTerminateTransaction",
-        "transactions forceTerminateTransaction --transactionalId shop",
-        None,
-        ORDERS,
-        _open_transaction,
-        topic=None,
+        "transactions forceTerminateTransaction --transactionalId shop", None, ORDERS, _open_transaction, topic=None
     ),
-    _of_quorum("metadata-quorum add-controller", ADD_CONTROLLER),
+    _of_quorum(ADD_CONTROLLER),
     _of_quorum(
-        "metadata-quorum remove-controller",
-        "metadata-quorum remove-controller --controller-id 1 --controller-directory-id {observer}",
-        (ADD_CONTROLLER,),
+        "metadata-quorum remove-controller --controller-id 1 --controller-directory-id {observer}", (ADD_CONTROLLER,)
     ),
-    _of_quorum("cluster unregister-controller", "cluster unregister-controller --id 1", prepare=_stop_last_node),
+    _of_quorum("cluster unregister-controller --id 1", prepare=_stop_last_node),
+    Scenario("cluster unregister --id 1", None, (), _stop_last_node, topic=None, layout=Layout(2)),
     Scenario(
-        "cluster unregister", "cluster unregister --id 1", None, (), _stop_last_node, topic=None, layout=Layout(2)
-    ),
-    Scenario(
-        "leader-election",
         "leader-election --election-type preferred --topic orders --partition 0",
         None,
         (*SPREAD, "reassign --execute --reassignment-json-file reordered.json"),
         layout=THREE,
     ),
     Scenario(
-        "doctor",
         "doctor leaders --fix --yes",
         None,
         (*SPREAD, "reassign --execute --reassignment-json-file reordered.json"),
