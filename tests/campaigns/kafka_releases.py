@@ -2,7 +2,8 @@
 
 On each release, kcli applies a plan while the receiving broker restarts, drains that broker, and rolls the drain back.
 The throttle is measured on the brokers' segment files, so the result depends on nothing that kcli reports.
-On the KRaft releases, it then plays the maintenance guides (`maintenance_guides`).
+On the KRaft releases, it then plays the maintenance guides (`maintenance_guides`), and on the newest one the table of
+states (`cluster_states`), whose drains need cordons.
 """
 
 import argparse
@@ -24,6 +25,7 @@ from kcli.client.model import ConfigResource
 from kcli.printing import print_result
 from kcli.text.units import format_size
 from tests.campaigns import maintenance_guides
+from tests.campaigns.cluster_states import apache_kafka
 from tests.support.apache_kafka.kafka_releases import RELEASES, ZOOKEEPER_RELEASE, ReleaseCluster
 from tests.support.servers.broker import RunningKcli
 from tests.support.waiting import SLOW_STEP_S, until
@@ -222,18 +224,20 @@ def play_guides(version: str, directory: Path, *, keeps_home: bool) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("versions", nargs="*", metavar="VERSION", default=RELEASES)
-    parser.add_argument("--only", choices=["throttle", "guides"])
+    parser.add_argument("--only", choices=["throttle", "guides", "states"])
     options = parser.parse_args()
     failed_versions = []
     for version in options.versions:
         with tempfile.TemporaryDirectory(prefix="kcli-releases-") as name:
             try:
-                if options.only != "guides":
+                if options.only in (None, "throttle"):
                     with ReleaseCluster(version, Path(name), brokers=3, properties=BROKER_CONFIGS) as cluster:
                         Campaign(cluster, Path(name)).run()
-                if options.only != "throttle" and version != ZOOKEEPER_RELEASE:
+                if options.only in (None, "guides") and version != ZOOKEEPER_RELEASE:
                     play_guides(version, Path(name, "one-home"), keeps_home=True)
                     play_guides(version, Path(name, "new-homes"), keeps_home=False)
+                if options.only in (None, "states") and version == RELEASES[-1]:
+                    assert not apache_kafka.play(version, Path(name, "states")), "the readers disagree"
             except (AssertionError, TimeoutError):
                 traceback.print_exc()
                 failed_versions.append(version)

@@ -59,7 +59,7 @@ class Observer:
 class Site:
     """Local ports in front of simulated clusters.
 
-    `cluster` is the one of `clusters` that currently serves the ports.
+    `cluster` is the one of `clusters` that currently serves the ports. Commands cannot reach the `unplugged` nodes.
     """
 
     def __init__(self, layout, directory, cluster_class=Cluster, cluster_ids=CLUSTER_IDS):
@@ -76,6 +76,7 @@ class Site:
             self.wait(_start(cluster_class, cluster_id, layout, ports, directory)) for cluster_id in cluster_ids
         ]
         self.cluster = self.clusters[0]
+        self.unplugged = set()
         self._running = []
 
     def close(self):
@@ -222,6 +223,8 @@ class _Command:
     async def _forward(self, connection, request):
         await asyncio.sleep(min(CLOCK.skipped_s - self._skipped_s, MAX_CATCH_UP_S))
         self._skipped_s = CLOCK.skipped_s
+        if connection.node in self._site.unplugged:
+            return None
         if connection.upstream is None:
             host = self._site.cluster.network.host("client")
             try:
