@@ -38,6 +38,7 @@ OWN_BEHAVIORS = (
     "confirms_warnings",  # reassign execute
     "respects_cordons",  # reassign generate and execute
     "keeps_replica_counts",  # reassign generate
+    "keeps_used_throttles",  # reassign execute, verify and cancel: they do not raise or clear those of other copies
     "previews_losses",  # leader-election unclean
     "requires_visible_offsets",  # a reset of all topics fails if ACLs may hide the group's offsets
     "rejects_mistyped_topic",  # produce, on a terminal

@@ -31,7 +31,11 @@ def unread_configs(errors: Mapping[str, BrokerError]) -> tuple[str, ...]:
 
 def short_reason(message: str) -> str:
     """An error's message for the end of a line: without its period, and without a Java object."""
-    return JAVA_REQUEST.sub("The request ", message).rstrip(".")
+    return without_java_object(message).rstrip(".")
+
+
+def without_java_object(message: str) -> str:
+    return JAVA_REQUEST.sub("The request ", message)
 
 
 def lines_by_reason(names: Mapping[str, Collection[str]]) -> tuple[str, ...]:

@@ -220,6 +220,7 @@ class Snapshot(NamedTuple):
     share_version          the level of the feature share.version, if there are such groups
     faults                 the active fault rules, if this is a local cluster
     throttle_owners        the entries of this machine's journal of reassignments that have not restored their throttles
+    has_active_run         whether a process on this machine is running one of them
     policy                 the placement rules of the context, and the demotions and drains of this machine
     not_offered            the parts of the snapshot that this cluster does not offer, as managed services do not
     start_commands         for each node of a local cluster that has no process, the command that starts it
@@ -261,6 +262,7 @@ class Snapshot(NamedTuple):
     faults: tuple[ActiveFault, ...] = ()
     start_commands: Mapping[int, tuple[str, ...]] = {}
     throttle_owners: tuple[RecordedReassignment, ...] = ()
+    has_active_run: bool = False
     not_offered: tuple[str, ...] = ()
     policy: Policy = Policy()
     unknown: Mapping[str, Sequence[str]] = {}

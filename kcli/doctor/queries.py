@@ -25,7 +25,7 @@ from kcli.errors import BrokerError, Failure, Unreachable
 from kcli.reassignments.layout import query_release
 from kcli.reassignments.model import Release
 from kcli.reassignments.rates import write_rates
-from kcli.reassignments.runs import journal
+from kcli.reassignments.runs import journal, live_entry
 from kcli.reassignments.throttles import throttle_configs
 from kcli.topics.plan import transactions
 from kcli.topics.plan.selection import MIN_ISR, combine_descriptions
@@ -114,9 +114,10 @@ def configs(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
     results = admin.describe_configs([ConfigResource("broker", str(broker)) for broker in snapshot.reachable], names)
     configs = _successful({int(resource.name): result for resource, result in results.items()}, failed)
     owners = tuple(entry for entry in journal.recent_entries(admin.cluster_id()) if entry.claims)
+    is_active = any(live_entry.is_running(entry.id) for entry in owners)
     failed |= _unreachable_broker_errors(snapshot)
     by_name = {broker: {config.name: config for config in configs} for broker, configs in configs.items()}
-    return lambda snapshot: snapshot._replace(throttle_owners=owners, broker_configs=by_name)
+    return lambda snapshot: snapshot._replace(throttle_owners=owners, has_active_run=is_active, broker_configs=by_name)
 
 
 def quorum(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:

@@ -10,6 +10,7 @@ from kcli.brokers.plan.features import METADATA_VERSION
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigChange, ConfigResource, TopicPartition
 from kcli.client.model.moves import ALL_LOG_DIRS, CORDONED_LOG_DIRS, Cordons
+from kcli.command_line.unknown import without_java_object
 from kcli.errors import BrokerError, Failure, Unreachable, few_of
 from kcli.polling import Polling
 from kcli.printing import print_message
@@ -116,9 +117,8 @@ def add_cordons(admin: Admin, changes: Iterable[CordonChange]) -> Cordons:
             _set_cordons(admin, change)
         except (BrokerError, Unreachable) as failure:
             state = "may not be" if queries.is_transient(failure) else "is not"
-            print_message(
-                f"Warning: broker {change.broker} {state} cordoned and may receive new partitions: {failure.message}"
-            )
+            reason = without_java_object(failure.message)
+            print_message(f"Warning: broker {change.broker} {state} cordoned and may receive new partitions: {reason}")
             if not queries.is_transient(failure):
                 continue
         else:
@@ -137,7 +137,7 @@ def restore_cordons(admin: Admin, changes: Iterable[CordonChange]) -> list[str]:
         try:
             _lift(admin, change)
         except (BrokerError, Unreachable) as failure:
-            failures.append(f"The cordon of {change.name} may still be set: {failure.message}")
+            failures.append(f"The cordon of {change.name} may still be set: {without_java_object(failure.message)}")
         else:
             print_message(f"Removed the cordon of {change.name}.")
     return failures

@@ -41,7 +41,7 @@ def query_layout(
         partitions, log_dirs = before_moves(partitions, log_dirs, before)
     leaders = {tp: partition.leader for tp, partition in partitions.items()}
     responsive = {tp: leader for tp, leader in leaders.items() if leader is not None and log_dirs.get(leader)}
-    layout = _with_confirmed_health(admin, build_layout(cluster.brokers, partitions, log_dirs))
+    layout = with_confirmed_health(admin, build_layout(cluster.brokers, partitions, log_dirs))
     release = query_release(admin)
     rates = WriteRates() if window_ms is None else write_rates(admin, responsive, window_ms)
     layout = layout._replace(
@@ -56,7 +56,7 @@ def query_layout(
     return ClusterLayout(cluster.id, layout, leaderless, topic_ids, has_hidden_topics(admin, directories, topic_ids))
 
 
-def _with_confirmed_health(admin: Admin, layout: ReplicaLayout) -> ReplicaLayout:
+def with_confirmed_health(admin: Admin, layout: ReplicaLayout) -> ReplicaLayout:
     """Do not blame a broker for omitting a replica that was reassigned or deleted between two requests."""
     if not broker_health.brokers_with_unlisted_replicas(layout):
         return layout

@@ -4,13 +4,13 @@ from collections.abc import Collection, Iterable, Mapping
 
 from kcli.brokers.offered import real_failures
 from kcli.client.admin import Admin
-from kcli.client.model import ConfigChange, ConfigResource, Reassignment, Topic, TopicPartition
-from kcli.client.model.moves import CopyProgress, ReassignmentPlan
+from kcli.client.model import ConfigChange, ConfigResource, Topic, TopicPartition
+from kcli.client.model.moves import ReassignmentPlan
 from kcli.client.model.results import require_all, successes
 from kcli.client.model.uncertain_errors import UNCERTAIN
 from kcli.errors import AuthenticationUnavailable, BrokerError, Failure, Unreachable, few_of
 from kcli.reassignments.model import Replicas
-from kcli.reassignments.rules.partition_status import LogDirs, copy_progress, replicas_by_partition
+from kcli.reassignments.rules.partition_status import LogDirs, replicas_by_partition
 from kcli.text import spelling
 from kcli.topics.plan.selection import MIN_ISR
 from kcli_protocol.errors import ErrorCode
@@ -92,12 +92,3 @@ def min_in_sync_replicas(admin: Admin, topics: Collection[str]) -> dict[str, int
         for config in configs
         if config.name == MIN_ISR and config.value is not None
     }
-
-
-def measure_copies(
-    admin: Admin, moves: Collection[Reassignment], leaders: Mapping[TopicPartition, int | None]
-) -> CopyProgress:
-    """Measure the bytes that `moves` have copied, by comparing the log sizes of leaders and new replicas."""
-    brokers = {broker for move in moves for broker in move.adding}
-    brokers |= {leader for move in moves if (leader := leaders.get(move.topic_partition)) is not None}
-    return copy_progress(moves, leaders, describe_log_dirs(admin, brokers))

@@ -235,7 +235,7 @@ def uncleared_throttle(place: str, reason: str, unthrottle_command: str) -> str:
 
 
 def throttle_in_use(places: LeftoverThrottles, unthrottle_command: str) -> str:
-    return f"The throttle on {_places(places)} remains for other reassignments. Afterward, run: {unthrottle_command}"
+    return f"The throttle on {_places(places)} remains for other copies. Afterward, run: {unthrottle_command}"
 
 
 def planned_cancellations(moves: Iterable[Reassignment], relocating: Iterable[ReplicaKey]) -> list[str]:

@@ -204,6 +204,10 @@ class LeftoverThrottles(NamedTuple):
     brokers: tuple[int, ...]
     topics: tuple[str, ...]
 
+    def without(self, other: "LeftoverThrottles") -> "LeftoverThrottles":
+        brokers = {*self.brokers}.difference(other.brokers)
+        return LeftoverThrottles(tuple(sorted(brokers)), tuple(sorted({*self.topics}.difference(other.topics))))
+
 
 class ConfigKey(NamedTuple):
     """A config of a broker or of a topic."""

@@ -77,7 +77,7 @@ def _cancel(
         outcome = outcome._replace(log_dir_moves=ended.started)
         if request.preserve_throttles:
             return outcome
-        clearing = _clear_throttles(admin, plan, moves, controllers=request.controllers)
+        clearing = _clear_throttles(admin, plan, moves, request)
     except Failure as failure:
         return outcome._replace(failure=failure)
     return outcome._replace(clearing=clearing, failure=clearing.failure)
@@ -91,12 +91,14 @@ def _cancel_reassignments(admin: Admin, moves: Sequence[Reassignment]) -> Outcom
 
 
 def _clear_throttles(
-    admin: Admin, plan: ReassignmentPlan, moves: Sequence[Reassignment], *, controllers: bool
+    admin: Admin, plan: ReassignmentPlan, moves: Sequence[Reassignment], request: CancelRequest
 ) -> Clearing:
-    sources = {broker for move in moves for broker in move.replicas}
-    planned = (
-        plan_throttles.read_at_controllers(admin, plan, sources) if controllers else plan_throttles.read(admin, plan)
-    )
+    if request.controllers:
+        planned = plan_throttles.read_at_controllers(
+            admin, plan, {broker for move in moves for broker in move.replicas}
+        )
+    else:
+        planned = plan_throttles.read(admin, plan, keeps_used=request.keeps_used_throttles)
     return plan_throttles.clear(admin, planned)
 
 

@@ -113,7 +113,8 @@ def end_drains(admin: Admin | None, places: Cordons, plan_options: PlanOptions) 
     if failures:
         raise Failure(failures[0], "Repeat the command.")
     guard.approve_change()
-    balance = suggestions.suggest_command("reassign", "balance", *plan_options.apply_options.limit_arguments)
+    disks = () if any(ALL_LOG_DIRS in paths for paths in places.values()) else ("--disks",)
+    balance = suggestions.suggest_command("reassign", "balance", *disks, *plan_options.apply_options.limit_arguments)
     for broker, entry in drains:
         journal.record_end(entry.id, broker)
     return Report(

@@ -101,7 +101,14 @@ def _prepare(
         if observed.controller.cordoned and (request.respects_cordons or request.dry_run):
             planning.check_cordons(plan, observed, query_release(admin))
     checks.check_log_dirs(plan, observed.log_dirs)
-    return planning.plan_execution(plan, cluster, observed, preflight.with_default_throttle(limits, request, observed))
+    execution = planning.plan_execution(
+        plan, cluster, observed, preflight.with_default_throttle(limits, request, observed)
+    )
+    replaced = [key for key in execution.throttles if observed.configs.get(key)]
+    if replaced and request.keeps_used_throttles:
+        own = {target.topic_partition for target in plan.targets}
+        return execution.keeping(throttles.used_by_others(admin, throttle_claims.places(replaced), own))
+    return execution
 
 
 def _others_in_progress(moves: Sequence[Reassignment]) -> Failure:
@@ -139,7 +146,7 @@ def _start(admin: Admin, execution: Execution, request: ExecuteRequest, timeout_
     plan = execution.plan
     observed = execution.observed
     history = journal.recent_entries(execution.cluster.id)
-    others = throttle_claims.other_throttles(observed.moves.values(), observed.configs)
+    others = throttle_claims.throttles_in_use(observed.configs, observed.moves.values())
     claims = throttle_claims.claim_values(execution.throttles, observed.configs, unreleased_claims(history), others)
     entry = journal.new_entry(
         "execute", execution.cluster.id, plan.targets, execution.rollback_targets, observed.topic_ids

@@ -7,8 +7,10 @@ from kcli.access.hidden import HIDDEN_TOPICS
 from kcli.brokers.offered import is_not_offered
 from kcli.client.admin import Admin
 from kcli.client.model import Reassignment, TopicPartition
+from kcli.client.model.moves import RecordedReassignment
 from kcli.command_line.progress import ProgressLine
 from kcli.commands.reassign_partitions.placement import snapshots
+from kcli.commands.reassign_partitions.progress import StatusWatch
 from kcli.errors import BrokerError, Failure
 from kcli.files import documents
 from kcli.printing import print_message
@@ -56,12 +58,31 @@ def query_cluster(admin: Admin, window_ms: int | None, *, only_reorders: bool = 
 
 def moves_in_progress(admin: Admin, moving: Collection[TopicPartition]) -> Failure:
     message = f"{count_of(len(moving), 'reassignment')} in progress: a plan made now would soon be outdated"
-    if entry := journal.unfinished_entry(admin.cluster_id(), moving):
+    if (entry := journal.unfinished_entry(admin.cluster_id(), moving)) and entry.action != "execute":
         if live_entry.is_running(entry.id):
             return Failure(message, f"Wait for the run {entry.id}:", command=("reassign", "status", "--watch"))
         advice = f"The run {entry.id} is no longer active. To resume it:"
         return Failure(message, advice, command=("reassign", "apply", entry.id))
-    return Failure(message, "Wait for them:", command=("reassign", "status", "--watch"))
+    return Failure(
+        message, "Wait for them, or end them with 'stop'. To wait:", command=("reassign", "status", "--watch")
+    )
+
+
+def are_own_moves(entry: RecordedReassignment | None, moves: Mapping[TopicPartition, Reassignment]) -> bool:
+    """Whether an interrupted `balance` or `apply` of this machine, which has this entry, has started all the moves."""
+    if entry is None or entry.action != "apply" or entry.planner not in ("balance", None):
+        return False
+    targets = {target.topic_partition: {*target.replicas} for target in entry.plan}
+    is_planned = all(targets.get(partition) == {*move.target} for partition, move in moves.items())
+    return is_planned and not live_entry.is_running(entry.id)
+
+
+def wait_for_other_moves(admin: Admin) -> None:
+    """Wait until no reassignment is left, unless all are this machine's own. Gives up if they cannot proceed."""
+    moves = _list_moves(admin)
+    if moves and not are_own_moves(journal.unfinished_entry(admin.cluster_id(), moves), moves):
+        print_message(f"Waiting for {count_of(len(moves), 'reassignment')} in progress, and any further batches.")
+        StatusWatch(admin).wait_while(lambda current: bool(current.moving or current.is_running))
 
 
 def _list_moves(admin: Admin) -> dict[TopicPartition, Reassignment]:

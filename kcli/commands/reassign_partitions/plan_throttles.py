@@ -10,7 +10,7 @@ from kcli.presentation import Presentation
 from kcli.reassignments import queries, render
 from kcli.reassignments.runs import throttles
 from kcli.reassignments.runs.throttles import ClearedThrottles
-from kcli.reassignments.throttles import throttle_configs
+from kcli.reassignments.throttles import throttle_claims, throttle_configs
 from kcli.report import Report
 
 
@@ -20,6 +20,7 @@ class PlanThrottles(NamedTuple):
     brokers   the live brokers and those of the plan
     dead      the brokers that may have a throttle, which will be in force again when they are back
     in_force  where a throttle is set; None if that is not known everywhere
+    in_use    where a throttle stays, because other copies use it
     """
 
     cluster_id: str | None
@@ -27,6 +28,7 @@ class PlanThrottles(NamedTuple):
     topics: Collection[str]
     dead: Collection[int] = ()
     in_force: LeftoverThrottles | None = None
+    in_use: LeftoverThrottles = throttles.NOWHERE
 
 
 class Clearing(NamedTuple):
@@ -37,7 +39,7 @@ class Clearing(NamedTuple):
     failure: Failure | None = None
 
 
-def read(admin: Admin, plan: ReassignmentPlan) -> PlanThrottles:
+def read(admin: Admin, plan: ReassignmentPlan, *, keeps_used: bool) -> PlanThrottles:
     cluster = admin.describe_cluster()
     alive = {broker.id for broker in cluster.brokers}
     brokers = alive.union(*(target.replicas for target in plan.targets))
@@ -45,8 +47,18 @@ def read(admin: Admin, plan: ReassignmentPlan) -> PlanThrottles:
     described = throttles.describe_throttles(admin, alive, topics)
     dead = sorted((brokers | throttle_configs.throttled_brokers(described)) - alive)
     is_known = not any(isinstance(configs, Failure) for configs in described.values())
+    in_force = throttle_configs.find_leftover(described)
+    in_use = throttles.NOWHERE
+    if keeps_used and in_force != throttles.NOWHERE:
+        own = {target.topic_partition for target in plan.targets}
+        in_use = throttle_claims.places(throttles.used_by_others(admin, in_force, own))
     return PlanThrottles(
-        cluster.id, brokers, topics, dead, throttle_configs.find_leftover(described) if is_known else None
+        cluster.id,
+        brokers.difference(in_use.brokers),
+        [topic for topic in topics if topic not in in_use.topics],
+        dead,
+        in_force.without(in_use) if is_known else None,
+        in_use,
     )
 
 
@@ -76,11 +88,13 @@ def add_to_report(report: Report, clearing: Clearing | None, presentation: Prese
     planned, cleared, failure = clearing
     if not presentation.is_terminal_view:
         text = render.clearing_brokers(planned.brokers) + render.clearing_topics(planned.topics)
-    elif failure or cleared.remaining or planned.in_force == throttles.NOWHERE:
+    elif failure or cleared.remaining or planned.in_force == throttles.NOWHERE or any(planned.in_use):
         text = ""
     else:
         text = "The throttles have been cleared.\n"
     notes = [render.throttle_of_dead_broker(broker, throttles.unthrottle_command()) for broker in planned.dead]
+    if any(planned.in_use):
+        notes.append(render.throttle_in_use(planned.in_use, throttles.unthrottle_command()))
     return report._replace(
         text=report.text + text, failures=(*report.failures, *cleared.remaining), advice="\n".join(notes)
     )

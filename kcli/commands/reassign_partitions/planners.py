@@ -14,11 +14,12 @@ from kcli.commands.reassign_partitions import disks
 from kcli.commands.reassign_partitions.end_maintenance import end_drains
 from kcli.commands.reassign_partitions.placement import equal_counts
 from kcli.commands.reassign_partitions.placement.balance_scope import BalanceScope
+from kcli.commands.reassign_partitions.plan_input import wait_for_other_moves
 from kcli.commands.reassign_partitions.planning import Planner, PlanOptions, planner_options, show_and_execute
 from kcli.errors import UsageError
 from kcli.printing import print_message
 from kcli.reassignments.model import TOLERANCE, Moves, ReplicaLayout
-from kcli.reassignments.planner import adoption, balancing, obstacles, replica_placement
+from kcli.reassignments.planner import balancing, obstacles, replica_placement
 from kcli.reassignments.planner.comparison import Comparison
 from kcli.reassignments.runs import journal
 from kcli.reassignments.runs.options import number_callback
@@ -307,8 +308,11 @@ def balance(admin: Admin | None, request: BalanceRequest, plan_options: PlanOpti
 
     Also repairs partitions that violate rack awareness or a placement rule. The most useful reassignments come first.
     No data is copied for gains that are within measurement noise, or to or from a broker that is not healthy.
+    Before it saves or applies a plan, it waits for the reassignments of others.
     """
     request.check()
+    if admin and (plan_options.is_carried_out or plan_options.plan_file):
+        wait_for_other_moves(admin)
     if request.disks:
         return disks.balance_disks(admin, request.scope, plan_options)
     planner = Planner(
@@ -319,7 +323,7 @@ def balance(admin: Admin | None, request: BalanceRequest, plan_options: PlanOpti
         restrict=request.scope.restrict,
         must_lead=request.must_lead,
         serves_goal=request.serves_goal,
-        is_progress=adoption.improves_balance,
+        has_exact_goal=False,
     )
     return show_and_execute(admin, planner, plan_options)
 

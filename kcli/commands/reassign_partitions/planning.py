@@ -16,7 +16,13 @@ from kcli.command_line.progress import ProgressLine
 from kcli.command_line.prompts import can_prompt
 from kcli.commands.reassign_partitions.placement import snapshots
 from kcli.commands.reassign_partitions.plan_files import write_plan
-from kcli.commands.reassign_partitions.plan_input import PlanInput, moves_in_progress, query_cluster, read_snapshot
+from kcli.commands.reassign_partitions.plan_input import (
+    PlanInput,
+    are_own_moves,
+    moves_in_progress,
+    query_cluster,
+    read_snapshot,
+)
 from kcli.errors import Failure, UsageError
 from kcli.presentation import Presentation
 from kcli.printing import print_result
@@ -149,7 +155,7 @@ class Planner(NamedTuple):
     on_success       called when the plan has been applied and its goal is reached
     restrict         adds the command's options to the policy of a layout
     serves_goal      whether the plan adopts a move in progress; any other move keeps it from being made
-    is_progress      a further condition for all of those moves together
+    has_exact_goal   whether it also adopts moves that are not in this machine's journal
     arguments        the options that a suggested command needs to make the same plan
     """
 
@@ -166,7 +172,7 @@ class Planner(NamedTuple):
     on_success: Callable[[], None] = lambda: None
     restrict: Callable[[ReplicaLayout], ReplicaLayout] = lambda layout: layout
     serves_goal: Callable[[ReplicaLayout, Reassignment], bool] = lambda layout, move: False
-    is_progress: Callable[[ReplicaLayout, Moves], bool] = lambda layout, moves: True
+    has_exact_goal: bool = True
     arguments: tuple[str, ...] = ()
 
 
@@ -318,9 +324,8 @@ def _adopt(
         if layout.partitions.get(partition, move.target) != move.target
     }
     entry = journal.unfinished_entry(admin.cluster_id(), moves)
-    is_same_command = entry is not None and entry.planner == planner.action
-    is_progress = is_same_command or not targets or planner.is_progress(layout, targets)
-    serve_goal = is_progress and all(planner.serves_goal(layout, move) for move in moves.values())
+    may_adopt = planner.has_exact_goal or are_own_moves(entry, moves)
+    serve_goal = may_adopt and all(planner.serves_goal(layout, move) for move in moves.values())
     if not serve_goal or (entry and live_entry.is_running(entry.id)):
         raise moves_in_progress(admin, moves)
     return targets

@@ -48,6 +48,7 @@ class ExecuteRequest(NamedTuple):
     is_repeatable: bool
     confirms_warnings: bool
     respects_cordons: bool
+    keeps_used_throttles: bool
 
 
 class VerifyRequest(NamedTuple):
@@ -59,6 +60,7 @@ class VerifyRequest(NamedTuple):
     timeout: str | None
     dry_run: bool
     yes: bool
+    keeps_used_throttles: bool
 
     @property
     def waits(self) -> bool:
@@ -70,6 +72,7 @@ class CancelRequest(NamedTuple):
     preserve_throttles: bool
     timeout: str | None
     dry_run: bool
+    keeps_used_throttles: bool
     controllers: bool
 
 

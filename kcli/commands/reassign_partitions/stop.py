@@ -33,7 +33,7 @@ from kcli.text.units import count_of
 def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
     """Cancel all reassignments in progress, whoever started them. Partitions keep their original replicas.
 
-    A run of 'apply' on this machine ends first, so that it starts no further batch.
+    A run of 'apply' on this machine ends first, so that it starts no further batch. So does an interrupted run.
     """
     runs = live_entry.running_entries(admin.cluster_id())
     moves = stopping.active_moves(admin)
@@ -43,17 +43,19 @@ def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
     changes += render.planned_cancellations(moves, relocating)
     changes += [f"restore the order of the replicas of {partition}" for partition in half_stopped]
     _warn_of_min_isr(admin, moves)
+    history = recent_entries(admin.cluster_id())
     if dry_run:
-        return dry_runs.report([*changes, "clear the throttles"] if changes else [])
+        ends = [f"end the run {entry.id}" for entry in stopping.unfinished_job(history)]
+        return dry_runs.report([*changes, "clear the throttles"] if changes else ends)
     if not changes:
         lists = dict.fromkeys(("cancelled", "failed", "logDirMoves"), ())
         # The moves of an interrupted run may have ended by themselves.
-        cleared = release_entries(admin, recent_entries(admin.cluster_id()))
+        cleared = release_entries(admin, history)
+        stopping.end_job(history)
         text = "No partition is moving.\n" + (render.unthrottled(cleared.places) if cleared.data else "")
+        text += "".join(f"Ended the run {entry.id}.\n" for entry in stopping.unfinished_job(history))
         return Report(text, {"action": "cancel", **lists, "clearedThrottles": cleared.data}, cleared.remaining)
-    orders = previous_orders(
-        recent_entries(admin.cluster_id()), {move.topic_partition: replicas_if_cancelled(move) for move in moves}
-    )
+    orders = previous_orders(history, {move.topic_partition: replicas_if_cancelled(move) for move in moves})
     lines = [f"  the run {run.id} ends" for run in runs]
     lines += [f"  {move.topic_partition} stays on {','.join(map(str, orders[move.topic_partition]))}" for move in moves]
     lines += [

@@ -16,7 +16,7 @@ from kcli.reassignments.runs.apply_options import RATE_ADVICE
 from kcli.reassignments.runs.decisions.entries import unreleased_claims
 from kcli.reassignments.runs.log_dir_moves import log_dir_moves_in_progress
 from kcli.reassignments.throttles import throttle_claims
-from kcli.reassignments.throttles.throttle_claims import OtherThrottles, claim_values
+from kcli.reassignments.throttles.throttle_claims import ThrottlesInUse, claim_values
 from kcli.reassignments.throttles.throttle_configs import (
     DIRECTORY_RATE,
     ThrottleConfigs,
@@ -85,7 +85,7 @@ def _record_throttle(
     for entry in entries:
         guard.approve_change()
         earlier = unreleased_claims(journal.recent_entries(entry.cluster_id))
-        claims = {**entry.claims, **claim_values(values, configs, earlier, OtherThrottles())}
+        claims = {**entry.claims, **claim_values(values, configs, earlier, ThrottlesInUse())}
         journal.record_throttle(entry.id, bytes_per_s, claims)
 
 

@@ -18,11 +18,11 @@ from kcli.commands.reassign_partitions.request import VerifyRequest, parse_timeo
 from kcli.errors import FAILED, SUCCESS, few_of
 from kcli.polling import Polling
 from kcli.presentation import Presentation
-from kcli.printing import print_result
+from kcli.printing import print_message, print_result
 from kcli.reassignments import queries, render
 from kcli.reassignments.rules.partition_status import (
+    copy_progress,
     electable_partitions,
-    leaders_by_partition,
     log_dir_statuses,
     partition_statuses,
     replicas_by_partition,
@@ -75,7 +75,9 @@ def verify(admin: Admin, request: VerifyRequest, presentation: Presentation) -> 
     )
     _show_status(status, presentation)
     progress = _read_progress(admin, status) if status.state == "in progress" else None
-    planned = None if status.needs_throttles or request.preserve_throttles else plan_throttles.read(admin, plan)
+    planned = None
+    if not (status.needs_throttles or request.preserve_throttles):
+        planned = plan_throttles.read(admin, plan, keeps_used=request.keeps_used_throttles)
     if request.dry_run:
         return _report(status, progress, None, request, presentation)._replace(advice=_planned_clearing(planned))
     if status.state == "done":
@@ -115,9 +117,13 @@ def _wait(admin: Admin, plan: ReassignmentPlan, timeout_ms: float) -> PlanStatus
 
 
 def _read_progress(admin: Admin, status: PlanStatus) -> CopyProgress:
-    moves = status.own_moves
-    topics = admin.describe_topics(sorted({move.topic for move in moves})) if moves else ()
-    return queries.measure_copies(admin, moves, leaders_by_partition(topics))
+    """Measure the plan's moves, and say what keeps them from proceeding."""
+    if not (moves := status.own_moves):
+        return CopyProgress(0, 0, 0)
+    reading, current = MovesProgress(admin).measure(moves)
+    if current.obstacles:
+        print_message(render_runs.blocked(current.obstacles))
+    return copy_progress(moves, {partition: reading.leader(partition) for partition in reading.moves}, reading.log_dirs)
 
 
 def _confirm_clearing(planned: PlanThrottles, request: VerifyRequest) -> bool:

@@ -103,7 +103,7 @@ CHECKS = {
     "reassignments": Check("Reassignments that cannot finish.", (TOPICS, REASSIGNMENTS), unfinished_work.reassignments),
     "throttles": Check(
         "Throttles left over from a finished reassignment.",
-        (TOPICS, REASSIGNMENTS, CONFIGS),
+        (TOPICS, REASSIGNMENTS, CONFIGS, DIRECTORIES),
         unfinished_work.throttles,
     ),
     "quotas": Check("Very low client quotas.", (QUOTAS,), quotas.quotas),

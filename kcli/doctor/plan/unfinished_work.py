@@ -2,14 +2,16 @@
 
 from collections import defaultdict
 from collections.abc import Iterator
+from itertools import chain
 
 from kcli.client.model import ConfigResource, TopicPartition
 from kcli.client.model.moves import LeftoverThrottles
 from kcli.client.model.transactions import BlockingTransaction
 from kcli.doctor.model import CRITICAL, NOTE, WARNING, Duration, Fact, Finding, Name, Snapshot
 from kcli.doctor.plan.naming import names, partition_names
+from kcli.reassignments.rules.broker_health import refill_copies
 from kcli.reassignments.rules.controller_rules import awaited_replicas
-from kcli.reassignments.rules.partition_status import replicas_if_cancelled
+from kcli.reassignments.rules.partition_status import future_replica_sizes, replicas_if_cancelled
 from kcli.reassignments.throttles import throttle_claims
 from kcli.reassignments.throttles.throttle_configs import throttle_configs
 from kcli.topics.plan.transactions import MINUTE_MS
@@ -57,17 +59,25 @@ def reassignments(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def throttles(snapshot: Snapshot) -> Iterator[Finding]:
-    if not snapshot.reassignments_known or any(topic.moves for topic in snapshot.topics or ()):
+    may_hide_moves = not snapshot.reassignments_known or snapshot.has_hidden_topics
+    if may_hide_moves or snapshot.has_active_run or any(topic.moves for topic in snapshot.topics or ()):
         return  # the throttles may still be needed
     config_values = {ConfigResource("topic", topic.topic.name): topic.configs for topic in snapshot.topics or ()}
     for broker, broker_configs in snapshot.broker_configs.items():
         config_values[ConfigResource("broker", str(broker))] = tuple(broker_configs.values())
     configs = throttle_configs(config_values)
+    refills = refill_copies(dict(snapshot.partitions), (), snapshot.alive)
+    relocating = {replica.broker for replica in future_replica_sizes(snapshot.directories)}
+    if any(map(configs.get, throttle_claims.throttles_in_use(configs, (), refills, relocating).keys)):
+        return
     if own := throttle_claims.left_behind(snapshot.throttle_owners, configs):
         message = "A finished reassignment left throttles behind, which slow down replication "
         yield _throttles(message, throttle_claims.places(own), None, (*UNTHROTTLE, "--leftovers"))._replace(
             fixable=True
         )
+    directories = chain(*snapshot.directories.values())
+    if any(directory.is_cordoned and directory.replicas for directory in directories):
+        return  # a drain on another machine may be between two batches
     if others := [key for key in configs.keys() - {*own} if configs[key]]:
         message = "No reassignment is in progress, but replication is throttled "
         advice = "These throttles are not in the local journal, so they may be intentional. To clear them all:"

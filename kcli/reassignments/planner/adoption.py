@@ -1,6 +1,9 @@
-"""Plan while moves are in progress. A repeated command adopts those that serve its goal, whoever has started them."""
+"""Plan while moves are in progress.
 
-from collections import Counter
+A planner with an exact goal adopts the moves that serve it, whoever has started them. `balance` has no such goal, so it
+adopts only the moves in its own journal.
+"""
+
 from collections.abc import Callable, Iterable, Mapping
 
 from kcli.client.model import Partition, Reassignment, TopicPartition
@@ -46,24 +49,3 @@ def plan_around(layout: ReplicaLayout, adopted: Moves, make_moves: Callable[[Rep
         for partition, replicas in further.items()
         if {*replicas} == {*adopted.get(partition, replicas)}
     }
-
-
-def improves_balance(layout: ReplicaLayout, moves: Moves) -> bool:
-    """Whether the moves together spread bytes, replicas, or the replicas of topics or racks more evenly."""
-    before = _concentrations(layout)
-    return any(value < before[measure] for measure, value in _concentrations(layout.after(moves)).items())
-
-
-def _concentrations(layout: ReplicaLayout) -> Counter[str]:
-    """Return the sum of the squared loads for each measure, which is lowest if the loads are equal."""
-    loads = Counter[tuple[str, object]]()
-    for partition, replicas in layout.partitions.items():
-        for broker in replicas:
-            loads["bytes", broker] += layout.sizes.get(partition, 0)
-            loads["replicas", broker] += 1
-            loads["topics", (partition.topic, broker)] += 1
-            loads["racks", (partition, layout.rack(broker))] += 1
-    sums = Counter[str]()
-    for (measure, _), load in loads.items():
-        sums[measure] += load**2
-    return sums

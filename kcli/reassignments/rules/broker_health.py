@@ -7,10 +7,11 @@ that replica.
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
-from kcli.client.model import TopicPartition
+from kcli.client.model import Partition, Reassignment, TopicPartition
 from kcli.client.model.moves import LogDirectory, ReplicaKey
 from kcli.errors import few_of
 from kcli.reassignments.model import BrokerProblem, ReplicaLayout
+from kcli.reassignments.rules.copies import Copy
 from kcli.reassignments.rules.partition_status import LogDirs
 
 _MAX_EXPLAINED = 10
@@ -69,6 +70,20 @@ def lagging_replicas(layout: ReplicaLayout) -> list[ReplicaKey]:
         for partition, isr in layout.isr.items()
         for broker in layout.partitions[partition]
         if broker not in isr
+    ]
+
+
+def refill_copies(
+    partitions: Mapping[TopicPartition, Partition], moves: Iterable[Reassignment], alive: Collection[int]
+) -> list[Copy]:
+    """Return a copy for each replica that is catching up with its leader, apart from those that `moves` are adding."""
+    added = {(move.topic_partition, broker) for move in moves for broker in move.adding}
+    return [
+        Copy(partition, state.leader, frozenset({broker}))
+        for partition, state in partitions.items()
+        if len(state.isr) < len(state.replicas) and state.leader is not None
+        for broker in state.replicas
+        if broker in alive and broker not in state.isr and (partition, broker) not in added
     ]
 
 

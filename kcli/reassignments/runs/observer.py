@@ -6,14 +6,15 @@ from contextlib import suppress
 
 from kcli.brokers.offered import real_failures
 from kcli.client.admin import Admin
-from kcli.client.model import Partition, Reassignment, Topic, TopicPartition
+from kcli.client.model import Reassignment, Topic, TopicPartition
 from kcli.client.model.moves import LogDirectory, ReplicaKey, TargetReplicas
 from kcli.client.model.results import require_all, successes
 from kcli.errors import BrokerError, Unreachable
 from kcli.reassignments import queries
 from kcli.reassignments.layout import query_release, unregistered_brokers
-from kcli.reassignments.rules.broker_health import after_catching_up
+from kcli.reassignments.rules.broker_health import after_catching_up, refill_copies
 from kcli.reassignments.rules.controller_rules import Controller
+from kcli.reassignments.rules.copies import Copy
 from kcli.reassignments.rules.directories import cordoned_brokers
 from kcli.reassignments.rules.disk_order import replica_places
 from kcli.reassignments.rules.partition_status import (
@@ -52,7 +53,7 @@ class Observer:
         # For each broker with several log directories, the replicas that it was last seen to move between them.
         self._relocating = dict[int, set[TopicPartition]]()
         self._paths = defaultdict[int, set[str]](set)  # all log directories that each broker has ever described
-        self._surveyed_lagging = dict[ReplicaKey, int]()  # outside the plan
+        self._surveyed_refills = list[Copy]()  # outside the plan
         self.surveyed_topics: tuple[Topic, ...] = ()
 
     def observe(
@@ -82,12 +83,10 @@ class Observer:
         if missing := sorted({*self._topic_names}.difference(topic.name for topic in topics)):
             topics += self._admin.describe_topics(missing)
         partitions = partitions_of(topics)
+        refills = refill_copies(partitions, moves.values(), alive)
         if is_survey:
-            self._surveyed_lagging = {
-                replica: leader
-                for replica, leader in _lagging_replicas(partitions, moves).items()
-                if replica.topic_partition not in self._topic_partitions
-            }
+            self._surveyed_refills = [copy for copy in refills if copy.topic_partition not in self._topic_partitions]
+        refills = self._surveyed_refills + [copy for copy in refills if copy.topic_partition in self._topic_partitions]
         cluster = Observation(
             Controller(self._release, alive),
             partitions={tp: partitions[tp] for tp in self._topic_partitions & partitions.keys()},
@@ -95,6 +94,7 @@ class Observer:
             moves=moves,
             log_dirs={},
             configs={},
+            refills=refills,
             under_replicated=frozenset(_under_replicated(topics, moves) - self._topic_partitions)
             if is_survey
             else None,
@@ -108,8 +108,9 @@ class Observer:
         log_dirs = self._read_log_dirs_after_catching_up(replicas, unfinished, cluster)
         # A rate that is set for a move just before its end is meant for the following ones.
         brokers = {broker for target in targets for broker in target.replicas} | replicas.keys()
+        copying = (*moves, *(copy.topic_partition for copy in refills))
         configs, unresponsive = throttles.read_throttles(
-            self._admin, brokers & alive, {*self._topic_names, *(topic for topic, _ in moves)}
+            self._admin, brokers & alive, {*self._topic_names, *(topic for topic, _ in copying)}
         )
         dead = {broker for target in unfinished for broker in target.replicas} - alive
         unregistered = unregistered_brokers(self._admin, self._release, dead)
@@ -139,8 +140,12 @@ class Observer:
     ) -> LogDirs:
         """Read the log directories, counting lagging replicas on the receiving brokers at their leaders' sizes."""
         receivers = _receivers(targets, cluster)
-        lagging = self._surveyed_lagging | _lagging_replicas(cluster.partitions, cluster.moves)
-        lagging = {replica: leader for replica, leader in lagging.items() if replica.broker in receivers}
+        lagging = {
+            ReplicaKey(*copy.topic_partition, broker): copy.leader
+            for copy in cluster.refills
+            for broker in copy.destinations & receivers
+            if copy.leader is not None
+        }
         if not lagging:
             return self._read_log_dirs(replicas, targets, cluster)
         measured = defaultdict(set, {broker: {*partitions} for broker, partitions in replicas.items()})
@@ -232,18 +237,6 @@ def _receivers(targets: Iterable[TargetReplicas], cluster: Observation) -> set[i
         for target in targets
         for broker in target.replicas
         if broker in target.directories or broker not in cluster.replicas(target.topic_partition)
-    }
-
-
-def _lagging_replicas(
-    partitions: Mapping[TopicPartition, Partition], moves: Mapping[TopicPartition, Reassignment]
-) -> dict[ReplicaKey, int]:
-    """Return the out-of-sync replicas, except replicas being added by a reassignment, each with its leader."""
-    return {
-        ReplicaKey(*tp, broker): partition.leader
-        for tp, partition in partitions.items()
-        if len(partition.isr) < len(partition.replicas) and partition.leader is not None
-        for broker in {*partition.replicas}.difference(partition.isr, moves[tp].adding if tp in moves else ())
     }
 
 

@@ -11,7 +11,8 @@ from kcli.reassignments import queries
 from kcli.reassignments.rules import checks
 from kcli.reassignments.rules.copies import Copy
 from kcli.reassignments.rules.end_state import EndState
-from kcli.reassignments.runs import journal
+from kcli.reassignments.rules.partition_status import replicas_by_partition
+from kcli.reassignments.runs import journal, live_entry
 from kcli.reassignments.runs.apply_options import ApplyOptions, Task
 from kcli.reassignments.runs.decisions import entries, first_look, reconcile
 from kcli.reassignments.runs.decisions.observation import Observation, partition_sizes
@@ -29,7 +30,7 @@ class PreparedRun(NamedTuple):
 
     options     with the limits that the run inherits
     history     the recent entries of the cluster, the newest first
-    earlier     the entry that the run continues: of the same plan, or of the same drain
+    earlier     the entry that the run continues: of the same plan, or of the same job
     is_resumed  whether `earlier` is of the same plan
     first       the cluster before the run
     preview     what the first round would decide
@@ -91,7 +92,6 @@ def prepare(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task: T
         checks.check_cluster(plan, cluster.id)
     history = journal.recent_entries(cluster.id)
     resumed = entries.resumed_entry(history, plan, task.undone.id if task.undone else None)
-    drain = entries.continued_drain(history, plan)
     targets = entries.with_entry(plan, resumed).targets if resumed else plan.targets
     observer = Observer(admin, [target.topic_partition for target in targets], surveys=True)
     first = observer.observe(targets)
@@ -101,7 +101,12 @@ def prepare(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task: T
     if resumed and not first_look.can_resume(plan, resumed, first):
         resumed = None
     plan = entries.with_entry(plan, resumed) if resumed else plan
-    earlier = resumed or drain
+    earlier = resumed
+    if not (resumed or task.undone or task.of_manifest) and (plan.former or plan.cordons):
+        present = replicas_by_partition(observer.surveyed_topics) | {tp: first.replicas(tp) for tp in first.moves}
+        earlier = entries.continued_entry(history, plan, task.planner, present)
+        if earlier and not plan.cordons and live_entry.is_running(earlier.id):
+            earlier = None
     options = options._replace(disk_limit=options.disk_limit or plan.max_disk)
     options = options.inheriting(earlier).inheriting(task.undone)
     goal = _checked_goal(admin, plan, first, options=options, task=task, resumed=resumed)

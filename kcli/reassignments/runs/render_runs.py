@@ -4,9 +4,11 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import PlanProgress
+from kcli.command_line.unknown import without_java_object
 from kcli.errors import few_of
 from kcli.reassignments.model import ReplicaMove
 from kcli.reassignments.render import amount_to_copy
+from kcli.reassignments.rules.broker_health import brokers_text
 from kcli.reassignments.runs.decisions.waits import Wait
 from kcli.text.tables import is_on_terminal, table_lines
 from kcli.text.units import count_of, format_bar, format_duration, format_size
@@ -117,6 +119,10 @@ def bar(current: PlanProgress, columns: int = 120) -> str:
     return f"{format_bar(done, total, width)} {text}"[:columns]
 
 
+def blocked(obstacles: Iterable[str]) -> str:
+    return " ".join(("Not all moves can proceed.", *obstacles))
+
+
 def falling_behind(partitions: Sequence[TopicPartition]) -> str:
     return f"the new replicas of {names(partitions)} are falling behind: data is produced faster than it is copied."
 
@@ -143,8 +149,17 @@ def throttle_restored(rate: int, command: str) -> str:
 
 
 def lower_throttles(rates: Mapping[int, int], command: str) -> str:
-    brokers = f"broker{'s' if len(rates) > 1 else ''} {few_of(sorted(rates))}"
-    return f"A lower throttle of {format_size(min(rates.values()))}/s stays on {brokers}. To raise it: {command}"
+    lowest = format_size(min(rates.values()))
+    return f"A lower throttle of {lowest}/s stays on {brokers_text(rates)}. To raise it: {command}"
+
+
+def throttles_restored(rates: Mapping[int, int]) -> str:
+    """Name the rates that brokers had before a run, and have again."""
+    return "".join(
+        f"The earlier throttle of {format_size(rate)}/s is in force again on "
+        f"{brokers_text([broker for broker in rates if rates[broker] == rate])}.\n"
+        for rate in sorted({*rates.values()})
+    )
 
 
 def unhealthy(under_replicated: Sequence[TopicPartition], dead: Sequence[int], *, is_stopping: bool) -> str:
@@ -196,7 +211,7 @@ def _by_reason(reasons: Mapping[TopicPartition, str]) -> list[tuple[str, str]]:
     """Group partitions by reason, as (reason, formatted partition list) pairs."""
     partitions: dict[str, list[TopicPartition]] = {}
     for partition in sorted(reasons):
-        partitions.setdefault(reasons[partition], []).append(partition)
+        partitions.setdefault(without_java_object(reasons[partition]), []).append(partition)
     return [(reason, names(partitions[reason])) for reason in partitions]
 
 

@@ -58,8 +58,10 @@ def run_report(
     }
     text = ""
     if outcome == "done":
-        are_throttles_cleared = cleared.data is not None and not cleared.claims
+        restored = {int(key.name): int(rate) for key, rate in cleared.rates.items() if rate}
+        are_throttles_cleared = cleared.data is not None and not (cleared.claims or restored)
         text = render_runs.done(len(done), len(run.elected), throttles_cleared=are_throttles_cleared)
+        text += render_runs.throttles_restored(restored)
         if not (text or targets or prepared.task.planner or prepared.task.undone):
             text = "The plan has nothing to move.\n"
     # A partition that the plan knew, and that was deleted since, has nothing left to move.

@@ -38,9 +38,20 @@ class Stop(NamedTuple):
         for entry in self.history:
             partitions = {target.topic_partition for target in entry.plan}
             if entry.outcome != "done" and not cancelled.isdisjoint(partitions):
-                JOURNAL.complete(entry.id, outcome="stopped")
+                JOURNAL.complete(entry.id, outcome="stopped", stop_requested=True)
             cancelled -= partitions
+        end_job(self.history)
         return self.run.cleared.together_with(throttles.release_entries(admin, self.history))
+
+
+def unfinished_job(history: Sequence[RecordedReassignment]) -> list[RecordedReassignment]:
+    """Return the newest entry if its job may have more batches, although nothing of it is moving."""
+    return [entry for entry in history[:1] if entries.is_unfinished(entry) and entry.action != "execute"]
+
+
+def end_job(history: Sequence[RecordedReassignment]) -> None:
+    for entry in unfinished_job(history):
+        JOURNAL.complete(entry.id, outcome="failed" if entry.outcome == "failed" else "stopped", stop_requested=True)
 
 
 def half_stopped_partitions(admin: Admin) -> list[TopicPartition]:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from kcli import guard
 from kcli.brokers.offered import NOT_OFFERED, is_not_offered
 from kcli.client.admin import Admin
-from kcli.client.model import ConfigChange, ConfigEntry, ConfigResource, TopicPartition
+from kcli.client.model import ConfigChange, ConfigEntry, ConfigResource, Reassignment, TopicPartition
 from kcli.client.model.moves import ConfigKey, LeftoverThrottles, RecordedReassignment
 from kcli.command_line import dry_runs, suggestions
 from kcli.errors import BrokerError, Failure, Unreachable, few_lines
@@ -15,13 +15,14 @@ from kcli.printing import print_message
 from kcli.reassignments import render
 from kcli.reassignments.queries import QUERY_TIMEOUT_MS, is_transient
 from kcli.reassignments.rates import current_write_rates
+from kcli.reassignments.rules.broker_health import refill_copies
 from kcli.reassignments.rules.copies import Copy, joint_throttle_warnings
-from kcli.reassignments.rules.partition_status import leaders_by_partition
+from kcli.reassignments.rules.partition_status import leaders_by_partition, partitions_of
 from kcli.reassignments.rules.rates import MIN_SAMPLED_BYTES
 from kcli.reassignments.runs import journal, live_entry
 from kcli.reassignments.runs.log_dir_moves import log_dir_moves_in_progress
 from kcli.reassignments.throttles import throttle_claims, throttle_configs
-from kcli.reassignments.throttles.throttle_claims import NO_CLAIMS, Claims, ConfigChanges
+from kcli.reassignments.throttles.throttle_claims import NO_CLAIMS, Claims, ConfigChanges, ThrottlesInUse
 from kcli.reassignments.throttles.throttle_configs import Routes, ThrottleConfigs
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
@@ -44,6 +45,35 @@ def read_throttles(admin: Admin, brokers: Collection[int], topics: Collection[st
                 raise rejection
             unresponsive.add(int(resource.name))
     return throttle_configs.throttle_configs(configs), unresponsive
+
+
+def _read_use(
+    admin: Admin, moves: Collection[Reassignment], places: LeftoverThrottles, own: Collection[TopicPartition]
+) -> tuple[ThrottleConfigs, ThrottlesInUse, dict[int, Failure]]:
+    """Read the throttles of `places` and of all copies, which of them are in use, and why some brokers are unread.
+
+    The replicas of the `own` partitions do not count as catching up: a broker may still show their finished moves.
+    """
+    alive = {broker.id for broker in admin.describe_cluster().brokers}
+    refills = refill_copies(partitions_of(admin.describe_topics()), moves, alive)
+    refills = [copy for copy in refills if copy.topic_partition not in own]
+    brokers = {*places.brokers, *(broker for move in moves for broker in move.replicas)}
+    topics = {*places.topics, *(move.topic for move in moves), *(copy.topic_partition.topic for copy in refills)}
+    configs, unresponsive = read_throttles(admin, brokers & alive, topics)
+    has_directory_rate = any(map(configs.get, throttle_configs.rate_keys(brokers, [throttle_configs.DIRECTORY_RATE])))
+    relocating = {replica.broker for replica in log_dir_moves_in_progress(admin)} if has_directory_rate else set()
+    unread = dict.fromkeys(brokers - alive, Failure("it is not alive"))
+    unread |= dict.fromkeys(unresponsive, Unreachable("it does not respond"))
+    return configs, throttle_claims.throttles_in_use(configs, moves, refills, relocating), unread
+
+
+def used_by_others(
+    admin: Admin, places: LeftoverThrottles, own: Collection[TopicPartition] = ()
+) -> dict[ConfigKey, str]:
+    """Return the throttles that are set, and limit the copy of a partition other than `own`. `places` are all read."""
+    moves = [move for move in admin.list_partition_reassignments() if move.topic_partition not in own]
+    configs, in_use, _ = _read_use(admin, moves, places, own)
+    return {key: value for key in in_use.keys if (value := configs.get(key))}
 
 
 def describe_throttles(
@@ -163,6 +193,7 @@ class ClearedThrottles(NamedTuple):
     remaining          a line for each throttle that could not be cleared
     notes              a line about the throttles that are kept because reassignments need them
     claims             the claims on all throttles that remain, for either reason
+    rates              the rates of brokers that were restored; None for those that were deleted
     transient_failure  a retriable error among the failures, if any
     """
 
@@ -170,6 +201,7 @@ class ClearedThrottles(NamedTuple):
     remaining: tuple[str, ...] = ()
     notes: tuple[str, ...] = ()
     claims: Claims = NO_CLAIMS
+    rates: Mapping[ConfigKey, str | None] = {}
     transient_failure: Failure | None = None
 
     def together_with(self, other: "ClearedThrottles") -> "ClearedThrottles":
@@ -180,6 +212,7 @@ class ClearedThrottles(NamedTuple):
             remaining=tuple(dict.fromkeys((*self.remaining, *other.remaining))),
             notes=tuple(dict.fromkeys((*self.notes, *other.notes))),
             claims={**self.claims, **other.claims},
+            rates={**self.rates, **other.rates},
             transient_failure=self.transient_failure or other.transient_failure,
         )
 
@@ -195,19 +228,14 @@ def release(
 ) -> ClearedThrottles:
     """Restore the throttle configs that a reassignment of `partitions` changed to their previous values.
 
-    Throttles that an ongoing move still needs are kept. Raises Failure.
+    Throttles that a copy still needs are kept. Raises Failure.
 
     is_late  whether that reassignment ended earlier; values that another client has set since then are kept
     """
     moves = admin.list_partition_reassignments()
-    alive = {broker.id for broker in admin.describe_cluster().brokers}
-    claimed = throttle_claims.places(claims)
-    brokers = {*claimed.brokers, *(broker for move in moves for broker in move.replicas)} & alive
-    configs, unresponsive = read_throttles(admin, brokers, {*claimed.topics, *(move.topic for move in moves)})
-    has_directory_rate = any(key.config == throttle_configs.DIRECTORY_RATE for key in claims)
-    relocating = {broker for _, _, broker in log_dir_moves_in_progress(admin)} if has_directory_rate else set()
+    configs, others, unread = _read_use(admin, moves, throttle_claims.places(claims), partitions)
     changes, in_use = throttle_claims.release_claims(
-        claims, partitions, configs, moves=moves, relocating=relocating, is_late=is_late
+        claims, partitions, configs, moves=moves, others=others, is_late=is_late
     )
     # A service that has rejected a throttle also rejects its deletion. Then nothing is left to clear.
     failures: dict[ConfigKey, Failure] = {
@@ -216,13 +244,8 @@ def release(
         if configs.get(key) is not None or is_transient(rejection)
     }
     for key in claims.keys() - configs.keys():
-        is_broker = key.kind == "broker"
-        if is_broker and int(key.name) in unresponsive:
-            failures[key] = Unreachable("it does not respond")
-        else:
-            failures[key] = Failure(
-                "it is not alive" if is_broker and int(key.name) not in alive else "it cannot be read"
-            )
+        failure = unread.get(int(key.name)) if key.kind == "broker" else None
+        failures[key] = failure or Failure("it cannot be read")
     command = unthrottle_command("--leftovers")
     reasons = {f"{key.kind} {key.name}": failures[key].message for key in sorted(failures)}
     needed = in_use.keys() - failures.keys()
@@ -231,6 +254,7 @@ def release(
         remaining=tuple(render.uncleared_throttle(place, reason, command) for place, reason in reasons.items()),
         notes=(render.throttle_in_use(throttle_claims.places(needed), command),) if needed else (),
         claims={key: claims[key] for key in in_use.keys() | failures.keys()},
+        rates={key: changes[key].value for key in changes.keys() - failures.keys() - needed if key.kind == "broker"},
         transient_failure=next(filter(is_transient, failures.values()), None),
     )
 
@@ -299,20 +323,19 @@ def listed_brokers(admin: Admin) -> set[int]:
 
 
 def warn_of_throttles(admin: Admin, cleared: LeftoverThrottles = NOWHERE) -> None:
-    """Print the throttles that are set while no reassignment runs. Suggest clearing only those that kcli left behind.
+    """Print the throttles that are set while nothing uses them. Suggest clearing only those that kcli left behind.
 
     cleared  brokers and topics that were just cleared, which a broker may not know yet
     """
     described = _all_throttles(admin)
-    brokers, topics = throttle_configs.find_leftover(described)
-    places = LeftoverThrottles(
-        tuple(sorted({*brokers} - {*cleared.brokers})), tuple(sorted({*topics} - {*cleared.topics}))
-    )
-    if places == NOWHERE or admin.list_partition_reassignments():
+    places = throttle_configs.find_leftover(described).without(cleared)
+    if places == NOWHERE or admin.list_partition_reassignments() or used_by_others(admin, places):
+        return
+    entries = journal.recent_entries(admin.cluster_id())
+    if any(live_entry.is_running(entry.id) for entry in entries):  # it is between two batches
         return
     print_message(render.idle_throttles(places))
-    ended = [entry for entry in journal.recent_entries(admin.cluster_id()) if not live_entry.is_running(entry.id)]
-    if throttle_claims.left_behind(ended, throttle_configs.throttle_configs(described)):
+    if throttle_claims.left_behind(entries, throttle_configs.throttle_configs(described)):
         print_message(f"To clear those that kcli has left behind: {unthrottle_command('--leftovers')}")
 
 

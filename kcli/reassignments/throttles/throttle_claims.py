@@ -2,12 +2,13 @@
 
 While a partition moves, the run's rate is the upper limit on its brokers, and its replicas are in its topic's lists of
 throttled replicas. Every round restores that, even if another client has changed it. A lower rate stays only while
-another move uses it, or if somebody has set it during the run.
+another copy uses it, or if somebody has set it during the run.
 
 The lists are shared, so a run adds and removes only the replicas of its own partitions, and only while they move:
 Apache Kafka counts all replication of a listed partition, so writes to a waiting partition would use up the rate.
 
-A broker has one rate for all moves. A release leaves the rate in place while another throttled move needs it.
+A broker has one rate for all copies. A release leaves the rate in place while another throttled copy needs it.
+`throttles_in_use` decides that, for runs and for every command that reports or clears throttles.
 """
 
 from collections.abc import Collection, Iterable, Mapping
@@ -15,6 +16,7 @@ from typing import NamedTuple
 
 from kcli.client.model import ConfigChange, Reassignment, TopicPartition
 from kcli.client.model.moves import ConfigKey, LeftoverThrottles, RecordedReassignment, ThrottleClaim
+from kcli.reassignments.rules.copies import Copy
 from kcli.reassignments.throttles import throttle_configs
 from kcli.reassignments.throttles.auto_throttle import AutoThrottle
 from kcli.reassignments.throttles.throttle_configs import (
@@ -82,33 +84,51 @@ class Throttle(NamedTuple):
         return self._replace(rate=auto.rate, auto=auto)
 
 
-class OtherThrottles(NamedTuple):
-    """The replication throttles that belong to ongoing reassignments started by other users or tools.
+class ThrottlesInUse(NamedTuple):
+    """The throttle configs that limit copies in progress.
 
-    keys   the rates that limit those moves
-    rates  the values that were set for those moves, and are not a permanent throttle
+    of_moves    those of reassignments, and of moves between log directories
+    of_refills  those of replicas that are catching up
+    rates       the values that were set for the reassignments, and are not a permanent throttle
     """
 
-    keys: frozenset[ConfigKey] = frozenset()
+    of_moves: frozenset[ConfigKey] = frozenset()
+    of_refills: frozenset[ConfigKey] = frozenset()
     rates: frozenset[str] = frozenset()
 
+    @property
+    def keys(self) -> frozenset[ConfigKey]:
+        return self.of_moves | self.of_refills
 
-def other_throttles(
-    moves: Iterable[Reassignment], configs: ThrottleConfigs, relocating: Collection[int] = ()
-) -> OtherThrottles:
-    """Return the throttles of other operators' moves. `relocating` has the brokers with their log directory moves."""
+
+def throttles_in_use(
+    configs: ThrottleConfigs,
+    moves: Iterable[Reassignment],
+    refills: Iterable[Copy] = (),
+    relocating: Collection[int] = (),
+) -> ThrottlesInUse:
+    """Return the throttles of these copies. `relocating` has the brokers that copy between their log directories."""
     routes = throttle_configs.replication_routes(moves, (), {})
     listed = throttle_configs.listed_routes(routes, configs)
-    throttled = throttle_configs.listed_routes(routes, configs, wildcard=True)
     rates = {value for key in ThrottleUse(listed).rate_keys if (value := configs.get(key))}
-    return OtherThrottles(frozenset(ThrottleUse(throttled, frozenset(relocating)).rate_keys), frozenset(rates))
+    # The move of a topic whose configs cannot be read may be throttled.
+    readable = {key.name for key in configs if key.kind == "topic"}
+    throttled = {partition: route for partition, route in routes.items() if partition.topic not in readable}
+    throttled |= throttle_configs.listed_routes(routes, configs, wildcard=True)
+    of_refills = set[ConfigKey]()
+    for copy, limiting in throttle_configs.limiting_rates(refills, configs).items():
+        if limiting:
+            lists = (ConfigKey("topic", copy.topic_partition.topic, name) for name in throttle_configs.TOPIC_CONFIGS)
+            of_refills.update(filter(configs.get, (*limiting.values(), *lists)))
+    of_moves = ThrottleUse(throttled, frozenset(relocating)).config_keys
+    return ThrottlesInUse(frozenset(of_moves), frozenset(of_refills), frozenset(rates))
 
 
 def claim_throttles(
     throttle: Throttle,
     use: ThrottleUse,
     configs: ThrottleConfigs,
-    others: OtherThrottles,
+    others: ThrottlesInUse,
     idle: Collection[TopicPartition],
 ) -> tuple[Throttle, tuple[ConfigChanges, ConfigChanges]]:
     """Compute the config changes that throttle the transfers in `use` and unthrottle the plan's `idle` partitions.
@@ -121,6 +141,7 @@ def claim_throttles(
     removals = ConfigChanges()
     changes = ConfigChanges()
     needed = throttle_configs.replica_lists(use.routes)
+    keys_in_use = others.keys
     previously_needed = throttle.use.config_keys
     for key in sorted((needed.keys() | {key for key in claims if key.kind == "topic"}) & configs.keys()):
         listed = throttle_configs.parse_list(configs[key])
@@ -148,7 +169,7 @@ def claim_throttles(
         value = configs[key]
         claim = claims[key] = _rate_claim(throttle, key, value)
         is_own = value in (claim.value, claim.stale_value)
-        is_in_use = value != claim.value and (key in others.keys or value in others.rates)
+        is_in_use = value != claim.value and (key in keys_in_use or value in others.rates)
         is_set_since = claim.value is not None and not is_own
         if value is not None and int(value) < (throttle.rate or 0) and (is_in_use or is_set_since):
             continue
@@ -214,15 +235,13 @@ def release_claims(
     configs: ThrottleConfigs,
     *,
     moves: Collection[Reassignment],
-    relocating: Collection[int] = (),
+    others: ThrottlesInUse,
     is_late: bool,
 ) -> Release:
-    """Return the changes that restore throttle configs, except those that an ongoing reassignment still needs.
+    """Return the changes that restore throttle configs, except those that a copy in progress still needs.
 
-    relocating  the brokers that are copying between their log directories
-    is_late     whether the run ended earlier, in which case values that others have set since then are kept
+    is_late  whether the run ended earlier, in which case values that others have set since then are kept
     """
-    others = other_throttles(moves, configs, relocating)
     idle = {*partitions} - {move.topic_partition for move in moves}
     changes = ConfigChanges()
     remaining = {key: claim for key, claim in claims.items() if key not in configs}
@@ -232,7 +251,9 @@ def release_claims(
         if claim.foreign_rate and claim.value is None:  # the run has never changed this rate of another operator
             continue
         if key.kind == "broker":
-            is_needed = key in others.keys
+            # A refill gets back the rate that it had before the run.
+            is_restorable = claim.original is not None and value in (claim.original, claim.value)
+            is_needed = key in others.of_moves or (key in others.of_refills and not is_restorable)
             change = _release_rate(key, claim, value, is_needed=is_needed, is_late=is_late)
         elif claim.value is not None and value == claim.value:  # the whole list was replaced
             is_needed = any(move.topic == key.name for move in moves)
@@ -304,18 +325,23 @@ def places(keys: Collection[ConfigKey]) -> LeftoverThrottles:
 
 
 def left_behind(entries: Iterable[RecordedReassignment], configs: ThrottleConfigs) -> list[ConfigKey]:
-    """Return the throttle configs that these entries have changed and not restored, on a cluster without moves."""
+    """Return the throttle configs that these entries have changed and not restored, on a cluster without copies."""
     return [
         key
         for entry in entries
         for key, change in release_claims(
-            entry.claims, {target.topic_partition for target in entry.plan}, configs, moves=(), is_late=True
+            entry.claims,
+            {target.topic_partition for target in entry.plan},
+            configs,
+            moves=(),
+            others=ThrottlesInUse(),
+            is_late=True,
         ).changes.items()
         if change.operation == "subtract" or change.value != configs[key]
     ]
 
 
-def claim_values(values: ThrottleConfigs, configs: ThrottleConfigs, earlier: Claims, others: OtherThrottles) -> Claims:
+def claim_values(values: ThrottleConfigs, configs: ThrottleConfigs, earlier: Claims, others: ThrottlesInUse) -> Claims:
     """Record, for each throttle config about to be set to `values`, the previous value to restore later.
 
     Used by --execute and `throttle`, which set throttles directly.

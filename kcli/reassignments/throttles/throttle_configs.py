@@ -14,6 +14,7 @@ from typing import NamedTuple
 from kcli.client.model import ConfigChange, ConfigEntry, ConfigResource, Partition, Reassignment, TopicPartition
 from kcli.client.model.moves import ConfigKey, LeftoverThrottles, TargetReplicas
 from kcli.errors import BrokerError
+from kcli.reassignments.rules.copies import Copy, Link
 
 LEADER_RATE = "leader.replication.throttled.rate"
 FOLLOWER_RATE = "follower.replication.throttled.rate"
@@ -23,6 +24,8 @@ FOLLOWERS = "follower.replication.throttled.replicas"
 RATE_CONFIGS = (LEADER_RATE, FOLLOWER_RATE)
 BROKER_CONFIGS = (*RATE_CONFIGS, DIRECTORY_RATE)
 TOPIC_CONFIGS = (LEADERS, FOLLOWERS)
+RATE_OF_DIRECTION = {"sends": LEADER_RATE, "receives": FOLLOWER_RATE, "relocates": DIRECTORY_RATE}
+LIST_OF_DIRECTION = {"sends": LEADERS, "receives": FOLLOWERS}
 DYNAMIC_SOURCES = frozenset({"DYNAMIC_TOPIC_CONFIG", "DYNAMIC_BROKER_CONFIG"})
 ALL_REPLICAS = "*"
 # The controller rejects a longer value. A list that would be longer is replaced by ALL_REPLICAS.
@@ -77,12 +80,13 @@ def replica_lists(routes: Routes) -> dict[ConfigKey, set[str]]:
 
 def extended_lists(routes: Routes, configs: ThrottleConfigs) -> dict[ConfigKey, str]:
     """Return the throttled replicas lists in `configs`, with the replicas of these routes added."""
-    values = {}
-    for key, items in sorted(replica_lists(routes).items()):
-        items |= parse_list(configs.get(key))
-        text = list_text(items) or ""
-        values[key] = ALL_REPLICAS if ALL_REPLICAS in items or len(text) > MAX_LIST_BYTES else text
-    return values
+    return {key: joined_list(items, configs.get(key)) for key, items in sorted(replica_lists(routes).items())}
+
+
+def joined_list(items: set[str], present: str | None) -> str:
+    items = items | parse_list(present)
+    text = list_text(items) or ""
+    return ALL_REPLICAS if ALL_REPLICAS in items or len(text) > MAX_LIST_BYTES else text
 
 
 def parse_list(text: str | None) -> set[str]:
@@ -112,6 +116,24 @@ def listed_routes(routes: Routes, configs: ThrottleConfigs, *, wildcard: bool = 
         for partition, route in routes.items()
         if any(f"{partition.partition}:{broker}" in lists[partition.topic][1] for broker in route.destinations)
         or (wildcard and route.destinations and any(ALL_REPLICAS in items for items in lists[partition.topic]))
+    }
+
+
+def limiting_rates(copies: Iterable[Copy], configs: ThrottleConfigs) -> dict[Copy, dict[Link, ConfigKey]]:
+    """Return the broker configs that limit each copy if they are set: between brokers, only for listed replicas."""
+    lists = {(key.name, key.config): parse_list(text) for key, text in configs.items() if key.kind == "topic" and text}
+
+    def is_listed(partition: TopicPartition, broker: int, way: str) -> bool:
+        listed = lists.get((partition.topic, LIST_OF_DIRECTION[way]), ())
+        return ALL_REPLICAS in listed or f"{partition.partition}:{broker}" in listed
+
+    return {
+        copy: {
+            (broker, way): ConfigKey("broker", str(broker), RATE_OF_DIRECTION[way])
+            for broker, way in copy.links
+            if way == "relocates" or is_listed(copy.topic_partition, broker, way)
+        }
+        for copy in copies
     }
 
 

@@ -2,6 +2,7 @@
 
 import contextlib
 import functools
+import time
 
 from kcli.client.model import Broker, Cluster, ConfigEntry, Partition, Reassignment, Topic, TopicListing
 from kcli.client.model.moves import LogDirectory, StoredReplica
@@ -50,6 +51,9 @@ class ModelAdmin:
 
     def within(self, timeout_ms, *, limits_calls=False):
         return contextlib.nullcontext()
+
+    def pause(self, seconds):
+        time.sleep(seconds)  # the maintenance campaign lets the model's time pass instead
 
     def cluster_id(self):
         return "model"

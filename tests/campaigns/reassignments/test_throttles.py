@@ -56,7 +56,7 @@ def test_a_lower_throttle_yields_when_its_reassignment_has_finished(story):
     story.play(1, story.ann)
     story.bob.apply(plan(long=[(1,)]), options(4))
     story.finish(story.ann, story.bob)
-    assert story.ann.output[-1].startswith("The throttle on brokers 0,1 remains for other reassignments.")
+    assert story.ann.output[-1].startswith("The throttle on brokers 0,1 remains for other copies.")
     story.play(1, story.bob)
     assert rate(story, "long", 1) == 4
     story.finish(story.bob)
@@ -166,3 +166,23 @@ def test_reassignment_does_not_start_if_the_cluster_rejects_throttles(story):
     assert story.finish(story.ann).failed
     assert story.ann.output == ["This cluster does not support throttles: Not here."]
     assert (story.replicas("t"), story.ann.entries()) == ([(0,)], [])
+
+
+@pytest.mark.parametrize("is_set_during_the_run", [False, True])
+def test_a_run_neither_raises_nor_clears_the_rate_of_a_refill(is_set_during_the_run, story):
+    story.topic("refilled", (0, 1), megabytes=500)
+    story.topic("t", (0,), megabytes=20)
+    story.cluster.kill_broker(1)
+    story.cluster.start_broker(1, has_lost_logs=True)
+    story.cluster.configs["topic", "refilled"][LEADERS] = "*"
+    if not is_set_during_the_run:
+        story.cluster.configs["broker", "0"][LEADER_RATE] = str(2 * MB)
+    story.ann.apply(plan(t=[(2,)]), options(5))
+    story.play(2, story.ann)
+    if is_set_during_the_run:
+        story.cluster.configs["broker", "0"][LEADER_RATE] = str(2 * MB)
+    story.play(2, story.ann)
+    assert story.configs()["0"][LEADER_RATE] == str(2 * MB)
+
+    story.finish(story.ann)
+    assert story.configs() == {"refilled": {LEADERS: "*"}, "0": {LEADER_RATE: str(2 * MB)}}

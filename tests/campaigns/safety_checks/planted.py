@@ -576,8 +576,8 @@ MOVING = (
     GuardBug(
         name="rates-are-cleared-under-other-moves",
         file="kcli/reassignments/throttles/throttle_claims.py",
-        old="is_needed = key in others.keys",
-        new="is_needed = False",
+        old="is_needed = key in others.of_moves or",
+        new="is_needed = False or",
         harm="apply clears the throttle of somebody else's moves",
         tests=(THROTTLE_TESTS,),
     ),

@@ -81,14 +81,40 @@ def with_entry(plan: ReassignmentPlan, entry: RecordedReassignment) -> Reassignm
     )
 
 
-def continued_drain(entries: Entries, plan: ReassignmentPlan) -> RecordedReassignment | None:
-    """Return the entry of an unfinished drain that the user has rerun.
+def is_unfinished(entry: RecordedReassignment) -> bool:
+    """Whether the job of an entry still waits for its next attempt. A rollback is a newer entry, which hides it."""
+    return entry.outcome != "done" and not (entry.stop_requested or entry.ended)
 
-    The new plan has only the remaining partitions.
+
+def continued_entry(
+    entries: Entries, plan: ReassignmentPlan, planner: str | None, present: Mapping[TopicPartition, Replicas]
+) -> RecordedReassignment | None:
+    """Return the unfinished entry of the job that has made this plan again, without the moves that it never began.
+
+    planner  None for a plan file, which does not name its planner
+    present  the replicas of all partitions, without those that are being added
     """
-    entry = _last_related_entry(entries, plan)
-    is_same_drain = entry and plan.cordons and entry.cordons == plan.cordons and entry.outcome != "done"
-    return entry if is_same_drain else None
+    entry = _last_related_entry(entries, plan) if plan.cordons else next(iter(entries), None)
+    if entry is None or not is_unfinished(entry) or entry.cordons != plan.cordons:
+        return None
+    if plan.cordons:  # they identify a drain, whatever has happened since
+        return entry
+    is_same_job = (entry.action, entry.planner, entry.demoted) == ("apply", planner, plan.demoted)
+    if not is_same_job or entry.of_manifest or plan.topic_ids.items().isdisjoint((entry.topic_ids or {}).items()):
+        return None
+    previous = plan_of(entry).former
+    outstanding = {
+        target.topic_partition
+        for target in entry.plan
+        if present.get(target.topic_partition, target.replicas) != target.replicas
+    }
+    if not outstanding and not any(target.directories for target in entry.plan):
+        return None  # the cluster has finished the job by itself
+    unbegun = {partition for partition in outstanding if present[partition] == previous.get(partition)}
+    return entry._replace(
+        plan=tuple(target for target in entry.plan if target.topic_partition not in unbegun),
+        former=tuple(target for target in entry.former if target.topic_partition not in unbegun),
+    )
 
 
 def is_purpose_recorded(entries: Entries, plan: ReassignmentPlan) -> bool:

@@ -41,6 +41,18 @@ class Execution(NamedTuple):
             for target in self.current
         ]
 
+    def keeping(self, in_use: Mapping[ConfigKey, str]) -> "Execution":
+        """Return the execution with no higher rate, and no shorter list of replicas, than other copies are using."""
+        throttles = dict(self.throttles)
+        lower_rates = {}
+        for key in in_use.keys() & throttles.keys():
+            if key.kind == "topic":
+                throttles[key] = throttle_configs.joined_list(throttle_configs.parse_list(throttles[key]), in_use[key])
+            elif int(in_use[key]) < int(throttles[key]):
+                lower_rates[int(key.name)] = int(in_use[key])
+                del throttles[key]
+        return self._replace(throttles=throttles, limits=self.limits._replace(lower_rates=lower_rates))
+
     def has_same_effects(self, other: "Execution") -> bool:
         return (self.current, self.limits, self.observed.topic_ids) == (
             other.current,

@@ -12,6 +12,7 @@ from kcli.client.model import Partition, Reassignment, TopicPartition
 from kcli.client.model.moves import ReplicaKey
 from kcli.reassignments.model import Replicas
 from kcli.reassignments.rules.controller_rules import Controller
+from kcli.reassignments.rules.copies import Copy
 from kcli.reassignments.rules.disk_order import Directory, DiskSpace, FullDisk, disk_spaces, open_paths, replica_places
 from kcli.reassignments.rules.partition_status import LogDirs, replicas_if_cancelled
 from kcli.reassignments.throttles.throttle_configs import ThrottleConfigs
@@ -26,6 +27,7 @@ class Observation(NamedTuple):
                       for a broker that did not respond, and empty if the cluster does not describe them. On a broker
                       that gets new replicas, lagging replicas count with the size that they will have in sync
     configs           the throttles of the brokers and topics that may be copying; those that are unknown are absent
+    refills           the replicas that are catching up; those outside the plan are as of the last survey
     silent            the brokers that count as alive, but did not respond
     under_replicated  partitions outside the plan; None if this round has not checked the whole cluster
     """
@@ -36,6 +38,7 @@ class Observation(NamedTuple):
     moves: Mapping[TopicPartition, Reassignment]
     log_dirs: LogDirs
     configs: ThrottleConfigs
+    refills: Collection[Copy] = ()
     silent: frozenset[int] = frozenset()
     under_replicated: frozenset[TopicPartition] | None = None
 

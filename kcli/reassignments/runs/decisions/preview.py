@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.client.model import Broker, TopicPartition
-from kcli.client.model.moves import ConfigKey, ReplicaKey, TargetReplicas
+from kcli.client.model.moves import ReplicaKey, TargetReplicas
 from kcli.errors import few_of
 from kcli.reassignments.model import MAX_DISK, ReplicaLayout, ReplicaMove
 from kcli.reassignments.planner.effects import copy_warnings, factor_warnings, placement_warnings
@@ -183,8 +183,8 @@ def _throttle(copies: Sequence[Copy], configs: ThrottleConfigs, limits: PlanLimi
 
 def _existing_throttle(copies: Collection[Copy], configs: ThrottleConfigs) -> _Throttle:
     """Find the throttle that limits a command which sets none: a permanent one, or one that was left behind."""
-    lists = {key: throttle_configs.parse_list(text) for key, text in configs.items() if key.kind == "topic"}
-    rate_keys = {copy: [*_limiting_rates(copy, lists)] for copy in copies}
+    limiting = throttle_configs.limiting_rates(copies, configs)
+    rate_keys = {copy: [key for (_, way), key in limiting[copy].items() if way != "relocates"] for copy in copies}
     if rates := [int(rate) for keys in rate_keys.values() for key in keys if (rate := configs.get(key))]:
         lowest = min(rates)
         throttled = [copy for copy, keys in rate_keys.items() if str(lowest) in map(configs.get, keys)]
@@ -193,26 +193,14 @@ def _existing_throttle(copies: Collection[Copy], configs: ThrottleConfigs) -> _T
         return _Throttle(
             [f"Throttle: {_per_second(lowest)}, which is already set for {names}.{rest}"], lowest, throttled
         )
-    is_unread = not {copy.topic_partition.topic for copy in copies} <= {key.name for key in lists}
+    is_unread = not {copy.topic_partition.topic for copy in copies} <= {
+        key.name for key in configs if key.kind == "topic"
+    }
     if is_unread or any(key not in configs for keys in rate_keys.values() for key in keys):
         return _Throttle(["Throttle: none from this command; those of the cluster could not be read."])
     if any(rate_keys.values()):
         return _Throttle(["Throttle: none, unless the cluster has a default rate for throttled replicas."])
     return _Throttle(["Throttle: none. To limit the copying, run the plan with --throttle 50MB."])
-
-
-def _limiting_rates(copy: Copy, lists: Mapping[ConfigKey, set[str]]) -> Iterator[ConfigKey]:
-    """Yield the broker configs that apply to a copy because its topic lists the replicas as throttled."""
-    topic, partition = copy.topic_partition
-    senders = () if copy.leader is None else (copy.leader,)
-    for brokers, list_config, rate_config in (
-        (senders, throttle_configs.LEADERS, throttle_configs.LEADER_RATE),
-        (copy.destinations, throttle_configs.FOLLOWERS, throttle_configs.FOLLOWER_RATE),
-    ):
-        if listed := lists.get(ConfigKey("topic", topic, list_config)):
-            for broker in brokers:
-                if throttle_configs.ALL_REPLICAS in listed or f"{partition}:{broker}" in listed:
-                    yield ConfigKey("broker", str(broker), rate_config)
 
 
 def _log_dir_throttle(copies: Sequence[Copy], configs: ThrottleConfigs, rate: int | None) -> _Throttle:

@@ -11,7 +11,7 @@ round decides again, from what the cluster shows then.
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from kcli.client.model import TopicPartition
-from kcli.client.model.moves import TargetReplicas
+from kcli.client.model.moves import ReplicaKey, TargetReplicas
 from kcli.reassignments.rules import disk_order
 from kcli.reassignments.rules.copies import Copy
 from kcli.reassignments.runs.decisions.cancellations import decide_cancellations
@@ -31,7 +31,7 @@ from kcli.reassignments.runs.decisions.stages import (
 from kcli.reassignments.runs.decisions.starts import Starts, decide_starts, wait_for_recovery
 from kcli.reassignments.runs.decisions.waits import Waits
 from kcli.reassignments.throttles import throttle_claims
-from kcli.reassignments.throttles.throttle_claims import ConfigChanges, Throttle, ThrottleUse
+from kcli.reassignments.throttles.throttle_claims import ConfigChanges, Throttle, ThrottlesInUse, ThrottleUse
 from kcli.reassignments.throttles.throttle_configs import ReplicationRoute
 
 Stages = Mapping[Stage, list[TargetReplicas]]
@@ -160,10 +160,7 @@ def _is_own_move(target: TargetReplicas, view: RoundView) -> bool:
 
 def _throttle(moving: Collection[Copy], starts: Starts, view: RoundView) -> tuple[Throttle, tuple[ConfigChanges, ...]]:
     cluster = view.cluster
-    own = {copy.topic_partition for copy in moving}
-    other_moves = [move for partition, move in cluster.moves.items() if partition not in own]
-    relocating = {replica.broker for replica in view.futures if replica.topic_partition not in own}
-    others = throttle_claims.other_throttles(other_moves, cluster.configs, relocating)
+    others = _other_throttles({copy.topic_partition for copy in moving}, view.futures, cluster)
     use = _throttle_use((*moving, *(start.copy for start in starts.moves)), cluster)
     idle = {target.topic_partition for target in view.state.targets} - cluster.moves.keys()
     return throttle_claims.claim_throttles(view.state.throttle, use, cluster.configs, others, idle)
@@ -173,11 +170,21 @@ def lower_rates_at_start(
     throttle: Throttle, copies: Mapping[TopicPartition, Copy], cluster: Observation
 ) -> dict[int, int]:
     """Return the brokers that would keep a lower rate if these copies started now, with that rate."""
-    other_moves = [move for partition, move in cluster.moves.items() if partition not in copies]
-    others = throttle_claims.other_throttles(other_moves, cluster.configs)
+    others = _other_throttles(copies, disk_order.replica_places(cluster.log_dirs, future=True), cluster)
     use = _throttle_use(copies.values(), cluster)
     claimed, _ = throttle_claims.claim_throttles(throttle, use, cluster.configs, others, ())
     return throttle_claims.lower_rates(claimed, cluster.configs)
+
+
+def _other_throttles(
+    own: Collection[TopicPartition], futures: Iterable[ReplicaKey], cluster: Observation
+) -> ThrottlesInUse:
+    return throttle_claims.throttles_in_use(
+        cluster.configs,
+        moves=[move for partition, move in cluster.moves.items() if partition not in own],
+        refills=[copy for copy in cluster.refills if copy.topic_partition not in own],
+        relocating={replica.broker for replica in futures if replica.topic_partition not in own},
+    )
 
 
 def _throttle_use(copies: Iterable[Copy], cluster: Observation) -> ThrottleUse:

@@ -1,27 +1,35 @@
-"""What is going on in a cluster, from repeated readings: its moves, its throttles, and its brokers in maintenance."""
+"""What is going on in a cluster, from repeated readings: its moves, its throttles, and its brokers in maintenance.
+
+A cluster is at rest only with evidence: every broker has responded, no disk or replica is unhealthy, and nothing is
+draining.
+"""
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from enum import StrEnum
 from typing import NamedTuple
 
-from kcli.client.model import Reassignment, TopicPartition
-from kcli.client.model.moves import ConfigKey, LeftoverThrottles, PlanProgress, RecordedReassignment, ReplicaKey
-from kcli.reassignments.model import ReplicaLayout
-from kcli.reassignments.rules.broker_health import lagging_replicas
+from kcli.client.model import Partition, Reassignment, TopicPartition
+from kcli.client.model.moves import (
+    ALL_LOG_DIRS,
+    ConfigKey,
+    Cordons,
+    LeftoverThrottles,
+    PlanProgress,
+    RecordedReassignment,
+    ReplicaKey,
+)
+from kcli.errors import few_of
+from kcli.reassignments.model import BrokerProblem, ReplicaLayout
+from kcli.reassignments.rules.broker_health import problem_sentences, refill_copies
 from kcli.reassignments.rules.copies import Copy, Link
 from kcli.reassignments.rules.disk_order import replica_places
 from kcli.reassignments.rules.partition_status import LogDirs, future_replica_sizes
 from kcli.reassignments.runs.decisions.progress import ProgressMeter, sizes_at
 from kcli.reassignments.throttles import throttle_claims, throttle_configs
-from kcli.reassignments.throttles.throttle_configs import ReplicationRoute, ThrottleConfigs
+from kcli.reassignments.throttles.throttle_configs import ThrottleConfigs
 
 MAX_SLOWEST = 5
-RATE_OF_DIRECTION = {
-    "sends": throttle_configs.LEADER_RATE,
-    "receives": throttle_configs.FOLLOWER_RATE,
-    "relocates": throttle_configs.DIRECTORY_RATE,
-}
 
 
 class State(StrEnum):
@@ -30,22 +38,34 @@ class State(StrEnum):
     IDLE = "idle"
     IN_PROGRESS = "in progress"
     BROKER_DOWN = "broker down"
+    FAILED = "failed"
     INTERRUPTED = "interrupted"
     UNKNOWN = "unknown"
 
 
 class ClusterReading(NamedTuple):
-    """The cluster at `time_ms`, and the unfinished run of this machine, if any."""
+    """The cluster at `time_ms`, and the unfinished run of this machine, if any.
+
+    layout  its brokers are those that have responded
+    silent  the brokers that count as alive, but have not responded
+    """
 
     time_ms: int
     layout: ReplicaLayout
-    leaders: Mapping[TopicPartition, int | None]
+    partitions: Mapping[TopicPartition, Partition]
     log_dirs: LogDirs
     moves: Mapping[TopicPartition, Reassignment]
     configs: ThrottleConfigs
-    run: RecordedReassignment | None
-    is_running: bool
-    has_hidden_topics: bool
+    silent: frozenset[int]
+    run: RecordedReassignment | None = None
+    is_running: bool = False
+    has_hidden_topics: bool = False
+
+    def leader(self, partition: TopicPartition) -> int | None:
+        return self.partitions[partition].leader if partition in self.partitions else None
+
+    def brokers_with(self, problem: BrokerProblem) -> set[int]:
+        return {broker for broker, found in self.layout.unhealthy.items() if found is problem}
 
 
 class BrokerStatus(NamedTuple):
@@ -57,31 +77,43 @@ class BrokerStatus(NamedTuple):
 class Status(NamedTuple):
     """The result of `kcli reassign status`.
 
-    progress  of the run and all other moves in flight; None if there are none, or their sizes are unknown
-    slowest   the moving partitions with the most bytes left to copy
-    rates     the lowest throttle of each broker whose copies are throttled; None if some throttles cannot be read
+    is_copying  whether any copy can proceed
+    progress    of the run and all other moves in flight; None if there are none, or their sizes are unknown
+    slowest     the moving partitions with the most bytes left to copy
+    rates       the lowest throttle of each broker whose copies are throttled; None if some throttles cannot be read
+    draining    the cordoned or drained brokers and log directories that still have replicas
+    problems    sentences about unhealthy disks, and partitions without a leader
+    obstacles   sentences about what keeps some moves from proceeding
     """
 
     state: State
     run: RecordedReassignment | None
     is_running: bool
+    is_copying: bool
     moving: int
     progress: PlanProgress | None
     slowest: list[tuple[TopicPartition, int]]
     rates: Mapping[int, int] | None
     unused_throttles: LeftoverThrottles
     brokers: list[BrokerStatus]
+    draining: Cordons
+    problems: list[str]
+    obstacles: list[str]
 
 
 class StatusMeter:
-    """Turns readings into a Status. Speeds are known from the second reading on."""
+    """Turns readings into a Status. Speeds are known from the second reading on.
 
-    def __init__(self) -> None:
+    planned  partitions that count as done unless they are moving
+    """
+
+    def __init__(self, planned: Iterable[TopicPartition] = ()) -> None:
         self._run_id: str | None = None
-        self._moves = ProgressMeter(())
+        self._moves = ProgressMeter(Copy(partition, None, frozenset()) for partition in planned)
         self._refills = defaultdict[int, ProgressMeter](lambda: ProgressMeter(()))
 
     def status(self, cluster: ClusterReading) -> Status:
+        layout = cluster.layout
         moving = _moving_copies(cluster)
         remaining = {*_remaining_partitions(cluster)}
         is_moving = cluster.run and any(target.topic_partition in moving for target in cluster.run.plan)
@@ -90,62 +122,125 @@ class StatusMeter:
             self._run_id = run_id
             self._moves = ProgressMeter(_planned_copies(run, cluster) if run else ())
         progress = _measure(self._moves, moving.values(), cluster, remaining)
+        proceeding = _proceeding(moving.values(), cluster)
+        is_blocked = len(proceeding) < len(moving)
 
-        refills = _refill_copies(cluster)
-        brokers = [
-            BrokerStatus(broker, states, _measure(self._refills[broker], refills.get(broker, ()), cluster))
-            for broker, states in _broker_states(cluster.layout, refills)
-        ]
-        copies = [*moving.values(), *(copy for of_broker in refills.values() for copy in of_broker)]
-        rates = _rates_in_use(copies, cluster.configs)
-        # A run clears its throttles at its end, and any replica of a throttled copy may become its source.
-        busy = {copy.topic_partition.topic for copy in copies}
-        busy |= {
-            str(broker)
-            for copy in copies
-            if rates
-            for broker in cluster.layout.partitions.get(copy.topic_partition, ())
+        refills = _proceeding(refill_copies(cluster.partitions, cluster.moves.values(), layout.brokers), cluster)
+        refills_by_broker = defaultdict[int, list[Copy]](list)
+        for copy in refills:
+            refills_by_broker[min(copy.destinations)].append(copy)
+        draining = _draining_places(cluster)
+        down = layout.dead_brokers | cluster.silent
+        drained = (layout.cordoned | layout.policy.drained).difference(draining)
+        brokers_by_state: dict[str, Collection[int]] = {
+            "down": down,
+            "draining": draining,
+            "drained": drained,
+            "demoted": layout.policy.demoted,
+            "refilling": refills_by_broker,
         }
-        claimed = run.claims if run and cluster.is_running else {}
-        unused = [
-            key for key, value in cluster.configs.items() if value and key.name not in busy and key not in claimed
+        brokers = [
+            BrokerStatus(
+                broker,
+                tuple(state for state, members in brokers_by_state.items() if broker in members),
+                _measure(self._refills[broker], refills_by_broker.get(broker, ()), cluster),
+            )
+            for broker in sorted(set[int]().union(*brokers_by_state.values()))
         ]
-        are_rates_known = throttle_configs.rate_keys(cluster.layout.brokers) <= cluster.configs.keys()
+        failed = cluster.brokers_with(BrokerProblem.OFFLINE_DIRECTORY) - drained
+        unlisted = cluster.brokers_with(BrokerProblem.UNLISTED_REPLICAS)
+        leaderless = sorted(partition for partition, state in cluster.partitions.items() if state.leader is None)
+        problems = [*problem_sentences(layout, failed | unlisted)]
+        problems += [f"No leader: {few_of(leaderless)}."] if leaderless else []
+        evidence = (
+            (State.IN_PROGRESS, cluster.is_running or proceeding or refills),
+            (State.BROKER_DOWN, down),
+            (State.FAILED, failed or leaderless),
+            (State.IN_PROGRESS, moving),
+            (State.INTERRUPTED, run),
+            (State.IN_PROGRESS, draining),
+            (State.UNKNOWN, cluster.has_hidden_topics or unlisted),
+        )
+        rates = _rates([*moving.values(), *refills], cluster.configs)
         lowest_rates = {
             broker: rates[broker, way] for broker, way in sorted(rates, key=rates.__getitem__, reverse=True)
         }
         return Status(
-            state=_state(cluster, copies, has_run=run is not None),
+            state=next((state for state, is_found in evidence if is_found), State.IDLE),
             run=run,
             is_running=cluster.is_running,
+            is_copying=bool(proceeding or refills),
             moving=len(moving),
-            progress=progress,
+            progress=progress._replace(seconds=None) if progress and is_blocked else progress,
             slowest=self._moves.bytes_left().most_common(MAX_SLOWEST),
-            rates=lowest_rates if are_rates_known else None,
-            unused_throttles=throttle_claims.places(unused),
+            rates=lowest_rates if _are_rates_known(cluster) else None,
+            unused_throttles=_unused_throttles(cluster, refills),
             brokers=brokers,
+            draining=draining,
+            problems=problems,
+            obstacles=[*(f"Broker {broker} is down." for broker in sorted(down)), *problems] if is_blocked else [],
         )
 
 
-def _state(cluster: ClusterReading, copies: Collection[Copy], *, has_run: bool) -> State:
-    dead = cluster.layout.dead_brokers
-    if cluster.is_running or any(copy.leader is not None and dead.isdisjoint(copy.receivers) for copy in copies):
-        return State.IN_PROGRESS
-    if dead or copies:
-        return State.BROKER_DOWN
-    if has_run:
-        return State.INTERRUPTED
-    return State.UNKNOWN if cluster.has_hidden_topics else State.IDLE
+def _proceeding(copies: Iterable[Copy], cluster: ClusterReading) -> list[Copy]:
+    """Return the copies that wait for no dead broker, failed disk or election."""
+    layout = cluster.layout
+    with_failed_disk = cluster.brokers_with(BrokerProblem.OFFLINE_DIRECTORY)
+    online = replica_places({broker: cluster.log_dirs[broker] for broker in with_failed_disk})
+
+    def can_proceed(copy: Copy) -> bool:
+        partition = copy.topic_partition
+        needed = copy.receivers
+        if partition in cluster.moves and not copy.relocating and needed.issubset(layout.isr.get(partition, ())):
+            needed = frozenset(cluster.moves[partition].target)  # the controller may wait for these, too
+        has_source = partition not in cluster.partitions or copy.leader in layout.brokers
+        is_online = all(ReplicaKey(*partition, broker) in online for broker in needed & with_failed_disk)
+        return has_source and is_online and needed <= layout.brokers.keys()
+
+    return [*filter(can_proceed, copies)]
+
+
+def _draining_places(cluster: ClusterReading) -> Cordons:
+    layout = cluster.layout
+    closed = layout.cordoned | layout.policy.drained
+    places: dict[int, tuple[str, ...]] = dict.fromkeys(
+        closed & frozenset[int]().union(*layout.partitions.values()), (ALL_LOG_DIRS,)
+    )
+    for broker, directories in cluster.log_dirs.items():
+        # A log that is not among the replicas of its partition is about to be deleted, unless its topic is hidden.
+        hidden = (broker,) if cluster.has_hidden_topics else ()
+        paths = tuple(
+            directory.path
+            for directory in directories or ()
+            if (directory.is_cordoned or broker in closed)
+            and any(broker in layout.partitions.get(log.topic_partition, hidden) for log in directory.replicas)
+        )
+        if paths:
+            places[broker] = (ALL_LOG_DIRS,) if broker in closed else paths
+    return places
+
+
+def _are_rates_known(cluster: ClusterReading) -> bool:
+    lists = {ConfigKey("topic", topic, throttle_configs.FOLLOWERS) for topic, _ in cluster.moves}
+    return lists | throttle_configs.rate_keys(cluster.layout.brokers) <= cluster.configs.keys()
+
+
+def _unused_throttles(cluster: ClusterReading, refills: Iterable[Copy]) -> LeftoverThrottles:
+    relocating = {replica.broker for replica in future_replica_sizes(cluster.log_dirs)}
+    in_use = throttle_claims.throttles_in_use(cluster.configs, cluster.moves.values(), refills, relocating)
+    claimed = cluster.run.claims if cluster.run and cluster.is_running else {}
+    keys = [key for key, value in cluster.configs.items() if value and key not in claimed]
+    return throttle_claims.places(keys).without(throttle_claims.places(in_use.keys))
 
 
 def _moving_copies(cluster: ClusterReading) -> dict[TopicPartition, Copy]:
     copies = {
-        partition: Copy(partition, cluster.leaders.get(partition), frozenset(move.adding))
+        partition: Copy(partition, cluster.leader(partition), frozenset(move.adding))
         for partition, move in cluster.moves.items()
     }
     for replica in future_replica_sizes(cluster.log_dirs):
         partition = replica.topic_partition
-        copy = copies.get(partition, Copy(partition, cluster.leaders.get(partition), frozenset()))
+        copy = copies.get(partition, Copy(partition, cluster.leader(partition), frozenset()))
         copies[partition] = copy._replace(relocating=copy.relocating | {replica.broker})
     return copies
 
@@ -176,39 +271,13 @@ def _planned_copies(run: RecordedReassignment, cluster: ClusterReading) -> Itera
         before = previous.get(partition, target)
         yield Copy(
             partition,
-            cluster.leaders.get(partition),
+            cluster.leader(partition),
             frozenset(target.replicas).difference(before.replicas),
             size=cluster.layout.sizes.get(partition, 0),
             relocating=frozenset(
                 broker for broker, path in target.directories.items() if before.directories.get(broker, path) != path
             ),
         )
-
-
-def _refill_copies(cluster: ClusterReading) -> dict[int, list[Copy]]:
-    """Return the replicas of each live broker that are out of sync, apart from those that a move is adding."""
-    refills = dict[int, list[Copy]]()
-    for replica in lagging_replicas(cluster.layout):
-        partition = replica.topic_partition
-        is_new = partition in cluster.moves and replica.broker in cluster.moves[partition].adding
-        if replica.broker in cluster.layout.brokers and not is_new:
-            copy = Copy(partition, cluster.leaders[partition], frozenset({replica.broker}))
-            refills.setdefault(replica.broker, []).append(copy)
-    return refills
-
-
-def _broker_states(layout: ReplicaLayout, refilling: Collection[int]) -> Iterator[tuple[int, tuple[str, ...]]]:
-    closed = layout.cordoned | layout.policy.drained
-    with_replicas = frozenset[int]().union(*layout.partitions.values())
-    brokers_by_state = {
-        "down": layout.dead_brokers,
-        "draining": closed & with_replicas,
-        "drained": closed - with_replicas,
-        "demoted": layout.policy.demoted,
-        "refilling": frozenset(refilling),
-    }
-    for broker in sorted(frozenset[int]().union(*brokers_by_state.values())):
-        yield broker, tuple(state for state, brokers in brokers_by_state.items() if broker in brokers)
 
 
 def _measure(
@@ -219,18 +288,11 @@ def _measure(
     if not unfinished or not unfinished <= cluster.layout.sizes.keys():
         return None
     # A broker receives no more than its own rate, and no more than all of its leaders send together.
-    rates = _rates_in_use(copies, cluster.configs)
+    rates = _rates(copies, cluster.configs)
     own_rates = [rate for (_, way), rate in rates.items() if way != "sends"]
     return meter.progress(min(own_rates, default=sum(rates.values()) or None))
 
 
-def _rates_in_use(copies: Collection[Copy], configs: ThrottleConfigs) -> dict[Link, int]:
-    routes = {copy.topic_partition: ReplicationRoute(frozenset(), copy.destinations) for copy in copies}
-    throttled = throttle_configs.listed_routes(routes, configs, wildcard=True)
-    return {
-        (broker, way): int(rate)
-        for copy in copies
-        for broker, way in copy.links
-        if (way == "relocates" or copy.topic_partition in throttled)
-        and (rate := configs.get(ConfigKey("broker", str(broker), RATE_OF_DIRECTION[way])))
-    }
+def _rates(copies: Collection[Copy], configs: ThrottleConfigs) -> dict[Link, int]:
+    limiting = throttle_configs.limiting_rates(copies, configs).values()
+    return {link: int(rate) for keys in limiting for link, key in keys.items() if (rate := configs.get(key))}

@@ -180,6 +180,63 @@ def test_an_interrupted_job_is_finished_by_its_retry(
     assert (reassign(command)["plan"]["partitions"], throttles(script)) == ([], [])
 
 
+def interrupt_after_a_batch(script, job):
+    script("broker 4\nsteps never\nat 7 signal SIGTERM")
+    assert "Still moving" in script(f"kcli reassign {job} --batch-size 1 --yes --interval 1")
+    script("finish\nsteps 1")
+
+
+@pytest.mark.parametrize("is_saved", [False, True])
+@pytest.mark.parametrize("command", ["drain 3", "set-rf orders 3", "balance"])
+def test_a_rollback_restores_the_state_before_the_first_attempt(command, is_saved, script, reassign):
+    original = assignment(script)
+    job = "apply plan.json" if is_saved else command
+    script(f"broker 4\nkcli reassign {command} --plan-file plan.json")
+    interrupt_after_a_batch(script, job)
+    script(f"kcli reassign {command} --plan-file plan.json")
+    reassign(f"{job} --yes --interval 1")
+    assert [entry["outcome"] for entry in reassign("history")["entries"]] == ["done"]
+
+    reassign("rollback --yes --interval 1")
+    assert assignment(script) == original
+
+
+def test_stop_ends_a_job_so_that_the_next_one_is_rolled_back_alone(script, reassign):
+    interrupt_after_a_batch(script, "set-rf orders 3")
+    assert reassign("status")["state"] == "interrupted"
+    reassign("stop --yes")
+    assert reassign("status --watch")["state"] == "idle"
+    stopped = assignment(script)
+
+    reassign("set-rf orders 3 --yes --interval 1")
+    reassign("rollback --yes --interval 1")
+    assert assignment(script) == stopped
+
+
+@pytest.mark.parametrize("other_job", ["set-rf audit 2", "balance"])
+def test_another_job_does_not_continue_an_interrupted_one(other_job, script, reassign):
+    script("topic audit 1:1:1")
+    interrupt_after_a_batch(script, "set-rf orders 3")
+    reassign(f"{other_job} --yes --interval 1")
+    assert sorted(entry["outcome"] for entry in reassign("history")["entries"]) == ["done", "interrupted"]
+
+
+def test_balance_waits_for_all_batches_of_another_machine_before_it_plans(script, tmp_path):
+    script("broker 4\nsteps never\nmove orders 0 +2 -1\nat 4 finish\nat 5 move orders 1 +3 -2\nat 12 finish")
+    output = script("kcli reassign balance --plan-file plan.json")
+    assert "Waiting for 1 reassignment in progress" in output
+    assert (script.world.moves, script.world.events, (tmp_path / "plan.json").exists()) == ({}, {}, True)
+
+
+def test_the_retry_of_a_directory_drain_names_the_throttle_that_it_has_restored(script):
+    script.world.disks[2] = ["/a", "/b"]
+    script("settle\nset 2 replica.alter.log.dirs.io.max.bytes.per.second=300000")
+    output = script("kcli reassign drain 2:/a --throttle 5MB --yes --interval 1")
+    assert "The earlier throttle of 300.0 kB/s is in force again on broker 2." in output
+    assert "cleared" not in output
+    assert "kcli reassign balance --disks" in script("kcli reassign drain 2:/a --end --yes")
+
+
 def test_a_retry_adopts_the_moves_between_log_directories(script, elsewhere):
     script.world.disks[2] = ["/a", "/b", "/c"]
     script("at 6 signal SIGTERM")
