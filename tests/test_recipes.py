@@ -114,7 +114,7 @@ def add_action(copy: Path) -> None:
     (package / "leaders.py").write_text(module)
     (part,) = recipe("Add an action", language="json")
     insert_before(copy / "schemas/output/topics.schema.json", '{ "$ref": "#/$defs/history" }', f"{part},")
-    insert_before(copy / "tests/campaigns/degraded_cluster/lines.py", 'Line("topics --list"', line)
+    insert_before(copy / "tests/campaigns/degraded_cluster/lines.py", 'Line("topics --list"', f"{line},")
     (copy / "tests/golden/topics/leaders.txt").write_text(GOLDEN_TEXT_OF_ACTION)
 
 

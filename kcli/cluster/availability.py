@@ -4,7 +4,8 @@ from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
 
-from kcli.client.model import LocalNode, Partition, Quorum, Topic
+from kcli.client.model import Partition, Topic
+from kcli.client.model.nodes import LocalNode, Quorum
 
 
 class ClusterHealth(NamedTuple):

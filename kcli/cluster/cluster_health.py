@@ -8,7 +8,8 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from kcli.client import admin as admin_client
 from kcli.client.connection import Connection
-from kcli.client.model import LocalNode, Quorum, Topic
+from kcli.client.model import Topic
+from kcli.client.model.nodes import LocalNode, Quorum
 from kcli.cluster import availability, node_configs
 from kcli.errors import BrokerError, Failure, Unreachable
 from kcli.polling import Polling

@@ -5,7 +5,7 @@ import socket
 from collections.abc import Collection
 from secrets import token_urlsafe
 
-from kcli.client.model import ScramCredential
+from kcli.client.model.nodes import ScramCredential
 from kcli.cluster import certificate_authority
 from kcli.cluster.security_configs import ADMIN, MECHANISM, NODE, USER, Secrets
 from kcli.server_files import plan as storage

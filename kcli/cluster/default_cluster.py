@@ -3,7 +3,7 @@
 from collections.abc import Collection
 
 from kcli.client.connection import Address
-from kcli.client.model import LocalNode
+from kcli.client.model.nodes import LocalNode
 from kcli.cluster import node_configs
 from kcli.cluster.local_cluster import LocalCluster, default_path
 from kcli.cluster.node_directory import RUNNING

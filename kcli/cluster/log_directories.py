@@ -11,7 +11,7 @@ import shlex
 from collections.abc import Iterator, Mapping, Sequence
 
 from kcli.client.connection import properties
-from kcli.client.model import DirectoryMeta
+from kcli.client.model.nodes import DirectoryMeta
 from kcli.clock import wall_clock_ms
 from kcli.cluster.atomic_files import reading, write_atomically, writing
 from kcli.errors import Failure

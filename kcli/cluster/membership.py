@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.client.connection import properties
-from kcli.client.model import DirectoryMeta, LocalNode, ScramCredential
+from kcli.client.model.nodes import DirectoryMeta, LocalNode, ScramCredential
 from kcli.clock import wall_clock_ms
 from kcli.cluster import availability, node_configs
 from kcli.cluster import nodes as local

@@ -9,7 +9,7 @@ the configs of every node list them.
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import NamedTuple
 
-from kcli.client.model import LocalNode as Node
+from kcli.client.model.nodes import LocalNode as Node
 from kcli.cluster import security_configs
 from kcli.errors import Failure
 

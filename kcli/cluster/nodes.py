@@ -8,7 +8,7 @@ import shlex
 import time
 from collections.abc import Callable, Sequence
 
-from kcli.client.model import LocalNode
+from kcli.client.model.nodes import LocalNode
 from kcli.cluster import network_partition, node_commands, node_configs, ports, processes, servers
 from kcli.cluster.local_cluster import LocalCluster, default_path
 from kcli.cluster.node_directory import CRASHED, RUNNING, STOPPING, NodeDirectory

@@ -4,7 +4,8 @@ import shlex
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from kcli.client.model import Broker, LocalNode
+from kcli.client.model import Broker
+from kcli.client.model.nodes import LocalNode
 from kcli.cluster import node_configs
 from kcli.errors import few_of
 from kcli.text.tables import ACTIVE, table_text

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import click
 
 from kcli.client.connection import properties
-from kcli.client.model import DirectoryMeta, FirstVoter, LogDir
+from kcli.client.model.nodes import DirectoryMeta, FirstVoter, LogDir
 from kcli.clock import wall_clock_ms
 from kcli.command_line import argparse4j, dry_runs, options
 from kcli.errors import Failure

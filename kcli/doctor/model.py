@@ -7,8 +7,9 @@ them for a terminal or a web page.
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple, Union
 
-from kcli.client.model import Broker, Cluster, ConfigEntry, Partition, Quorum, TopicDescription, TopicPartition
+from kcli.client.model import Broker, Cluster, ConfigEntry, Partition, TopicDescription, TopicPartition
 from kcli.client.model.moves import LogDirectory, RecordedReassignment
+from kcli.client.model.nodes import Quorum
 from kcli.client.model.quotas import Entity
 from kcli.client.model.transactions import BlockingTransaction, HangingTransaction
 from kcli.groups.plan.stuck import StuckPartition

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from enum import Enum, auto
 
 from kcli.client.connection import Connection
-from kcli.client.model import LocalNode
+from kcli.client.model.nodes import LocalNode
 from kcli.cluster.cluster_health import connection_to
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.metadata_sync import sync_metadata

@@ -7,8 +7,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from kcli.brokers.plan.outages import LOST_VOTER_MS, late_voters
-from kcli.client.model import Broker, Partition, Quorum, Reassignment, Topic, TopicPartition
+from kcli.client.model import Broker, Partition, Reassignment, Topic, TopicPartition
 from kcli.client.model.groups import GroupLag
+from kcli.client.model.nodes import Quorum
 from kcli.client.model.transactions import ActiveProducer, TransactionListing
 from kcli.command_line import unknown
 from kcli.doctor import render as doctor

@@ -8,9 +8,10 @@ from collections.abc import Collection, Iterable, Mapping
 
 from kcli.brokers.offered import real_failures
 from kcli.client.admin import Admin
-from kcli.client.model import ConfigEntry, ConfigResource, Quorum, Reassignment, Topic, TopicPartition
+from kcli.client.model import ConfigEntry, ConfigResource, Reassignment, Topic, TopicPartition
 from kcli.client.model.groups import FailedItem, Group
 from kcli.client.model.moves import LogDirectory
+from kcli.client.model.nodes import Quorum
 from kcli.client.model.results import broker_errors, successes
 from kcli.clock import wall_clock_ms
 from kcli.errors import BrokerError, Unreachable

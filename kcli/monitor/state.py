@@ -3,8 +3,9 @@
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from kcli.client.model import Cluster, ConfigEntry, Partition, Quorum, Reassignment, Topic, TopicPartition
+from kcli.client.model import Cluster, ConfigEntry, Partition, Reassignment, Topic, TopicPartition
 from kcli.client.model.groups import CommittedOffset, FailedItem, Group, GroupLag
+from kcli.client.model.nodes import Quorum
 from kcli.doctor.model import Finding
 from kcli.errors import BrokerError
 from kcli.monitor.traffic import TrafficCounters, TrafficRates

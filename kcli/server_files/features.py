@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from kcli.client.model import FeatureLevel
+from kcli.client.model.nodes import FeatureLevel
 from kcli.errors import Failure
 from kcli_server.model import features as table
 from kcli_server.model.features import FEATURES, KRAFT_VERSION, LATEST_METADATA_VERSION, LEVELS, METADATA_VERSION, NAMES

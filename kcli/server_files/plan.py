@@ -10,7 +10,7 @@ import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 
 from kcli.access.plan.passwords import new_password
-from kcli.client.model import DirectoryMeta, FirstVoter, LogDir, ScramCredential
+from kcli.client.model.nodes import DirectoryMeta, FirstVoter, LogDir, ScramCredential
 from kcli.errors import Failure
 
 STATIC_AND_DYNAMIC = (

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from kcli.client.model import DirectoryMeta, FeatureLevel, LogDir, ScramCredential
+from kcli.client.model.nodes import DirectoryMeta, FeatureLevel, LogDir, ScramCredential
 
 METADATA_VERSION = "metadata.version"
 

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.client.connection import properties
-from kcli.client.model import DirectoryMeta, FeatureLevel, FirstVoter, ScramCredential
+from kcli.client.model.nodes import DirectoryMeta, FeatureLevel, FirstVoter, ScramCredential
 from kcli.errors import Failure
 from kcli_protocol.ids import METADATA_TOPIC, DirectoryId, uuid_of, uuid_text
 from kcli_protocol.properties import parse_to_dict as parsed_text

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterable, Mapping, Sequence
 
-from kcli.client.model import FeatureLevel
+from kcli.client.model.nodes import FeatureLevel
 from kcli.errors import Failure
 
 METADATA_VERSION = "metadata.version"

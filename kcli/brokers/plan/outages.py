@@ -6,7 +6,8 @@ Source: KIP-966 (eligible leader replicas), KAFKA-15583 (min.insync.replicas cou
 from collections.abc import Iterable, Mapping, Sequence, Set
 from typing import NamedTuple
 
-from kcli.client.model import Partition, Quorum, QuorumReplica, Topic
+from kcli.client.model import Partition, Topic
+from kcli.client.model.nodes import Quorum, QuorumReplica
 
 # What happens to a partition. An unclean election keeps it available, without the records that its new leader lacks.
 OFFLINE = "offline"

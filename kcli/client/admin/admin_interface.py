@@ -23,7 +23,6 @@ if TYPE_CHECKING:  # importing these classes takes longer than most commands
         ConfigResource,
         CreatedTopic,
         NewTopic,
-        Quorum,
         Reassignment,
         Topic,
         TopicListing,
@@ -33,6 +32,7 @@ if TYPE_CHECKING:  # importing these classes takes longer than most commands
     from kcli.client.model.features import Features
     from kcli.client.model.groups import CommittedOffset, FailedItem, Group, GroupListing, ShareStart
     from kcli.client.model.moves import LogDirectory
+    from kcli.client.model.nodes import Quorum
     from kcli.client.model.offsets import LogPosition, Lookup, Place
     from kcli.client.model.quotas import Entity, NewScram, Scram
     from kcli.client.model.replicas import ReplicaData

@@ -7,7 +7,8 @@ from kcli.client.admin import response_values
 from kcli.client.admin.broker_connections import ANY, BROKERS, CONTROLLERS
 from kcli.client.admin.features import advise_on_upgrade
 from kcli.client.admin.routing import Routing
-from kcli.client.model import Cluster, Quorum, QuorumNode, QuorumReplica
+from kcli.client.model import Cluster
+from kcli.client.model.nodes import Quorum, QuorumNode, QuorumReplica
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import METADATA_TOPIC, uuid_of, uuid_text

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 import click
 
-from kcli.client.model import LocalNode
+from kcli.client.model.nodes import LocalNode
 from kcli.cluster import cluster_health
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
 
-from kcli.client.model import LocalNode
+from kcli.client.model.nodes import LocalNode
 
 KCLI, KAFKA = "kcli", "kafka"
 START, RESTART = "start", "restart"

@@ -4,7 +4,7 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from kcli.client.model import LocalNode
+from kcli.client.model.nodes import LocalNode
 from kcli.cluster.cluster_health import connection_to, describe_quorum, wait_until_healthy
 from kcli.cluster.rolling_restarts import restart_in_turn
 from kcli.command_line.progress import ProgressLine

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from kcli.client import admin as admin_client
-from kcli.client.model import LocalNode
+from kcli.client.model.nodes import LocalNode
 from kcli.cluster import cluster_health, node_configs
 from kcli.commands.hosts.cluster_client import connection
 from kcli.commands.hosts.model import HostsCluster, VoterChanges

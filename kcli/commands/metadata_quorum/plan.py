@@ -6,7 +6,7 @@ Source: KIP-836 (describe), KIP-853 (adding and removing voters).
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from kcli.client.model import Quorum, QuorumReplica
+from kcli.client.model.nodes import Quorum, QuorumReplica
 from kcli.errors import Failure
 
 STATUS_OR_REPLICATION = "One of --status or --replication must be specified with describe sub-command"

@@ -2,7 +2,8 @@
 
 from collections.abc import Iterable, Sequence
 
-from kcli.client.model import ZERO_ID, Quorum, QuorumReplica
+from kcli.client.model import ZERO_ID
+from kcli.client.model.nodes import Quorum, QuorumReplica
 
 LABEL_WIDTH = 24
 HEADINGS = (

@@ -53,8 +53,6 @@ from kcli.client.model import (
     CreatedTopic,
     NewTopic,
     Partition,
-    Quorum,
-    QuorumReplica,
     Reassignment,
     Topic,
     TopicListing,
@@ -63,6 +61,7 @@ from kcli.client.model import (
 from kcli.client.model.acls import ALLOW_IF_NO_ACL, SUPER_USERS
 from kcli.client.model.features import Features
 from kcli.client.model.moves import ReplicaKey
+from kcli.client.model.nodes import Quorum, QuorumReplica
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from kcli_server.model.configs.topic import TOPIC

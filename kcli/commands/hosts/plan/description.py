@@ -8,7 +8,7 @@ import re
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
-from kcli.client.model import LocalNode
+from kcli.client.model.nodes import LocalNode
 from kcli.cluster import node_configs
 from kcli.commands.hosts.model import KAFKA, KCLI, Host, HostNode, HostsCluster
 from kcli.errors import Failure, few_of

@@ -9,7 +9,7 @@ import hashlib
 from collections.abc import Mapping
 from itertools import count
 
-from kcli.client.model import Quorum
+from kcli.client.model.nodes import Quorum
 from kcli.cluster import node_configs
 from kcli.commands.hosts.model import Host, HostsCluster, HostState, VoterChanges
 

@@ -2,7 +2,8 @@
 
 import pytest
 
-from kcli.client.model import LocalNode, Partition, Quorum, QuorumReplica, Topic
+from kcli.client.model import Partition, Topic
+from kcli.client.model.nodes import LocalNode, Quorum, QuorumReplica
 from kcli.cluster import availability, network_partition
 from kcli.cluster.node_configs import NodeAddresses, plan_nodes
 from kcli.errors import Failure

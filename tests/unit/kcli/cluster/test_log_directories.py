@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from kcli.client.model import DirectoryMeta
+from kcli.client.model.nodes import DirectoryMeta
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_directory import NodeDirectory
 from kcli.errors import Failure

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcli.client.model import LocalNode
+from kcli.client.model.nodes import LocalNode
 from kcli.cluster import node_configs
 from kcli.cluster.node_configs import NodeAddresses
 from kcli.errors import Failure

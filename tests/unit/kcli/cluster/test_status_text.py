@@ -2,7 +2,8 @@
 
 import pytest
 
-from kcli.client.model import Broker, LocalNode
+from kcli.client.model import Broker
+from kcli.client.model.nodes import LocalNode
 from kcli.cluster import status_text
 
 NODE = LocalNode(0, ("broker", "controller"), 9092, 19092)

@@ -9,7 +9,7 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from kcli.client.model import DirectoryMeta, FeatureLevel, FirstVoter, ScramCredential
+from kcli.client.model.nodes import DirectoryMeta, FeatureLevel, FirstVoter, ScramCredential
 from kcli.server_files import storage as files
 from kcli_protocol.ids import DirectoryId, NodeId, uuid_of, uuid_text
 from kcli_protocol.records import batch, body

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcli.client.model import FeatureLevel
+from kcli.client.model.nodes import FeatureLevel
 from kcli.errors import Failure
 from kcli.server_files import features
 

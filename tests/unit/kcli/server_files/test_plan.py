@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcli.client.model import DirectoryMeta, FirstVoter, LogDir, ScramCredential
+from kcli.client.model.nodes import DirectoryMeta, FirstVoter, LogDir, ScramCredential
 from kcli.errors import Failure
 from kcli.server_files import plan
 

@@ -6,7 +6,8 @@ import pytest
 
 from kcli.brokers import outage_text
 from kcli.brokers.plan.outages import TopicRules, predict_outage, silent_voters
-from kcli.client.model import Partition, Quorum, QuorumReplica, Topic
+from kcli.client.model import Partition, Topic
+from kcli.client.model.nodes import Quorum, QuorumReplica
 
 NOW_MS = 1_700_000_000_000
 LEADER = 0

@@ -14,15 +14,13 @@ from kcli.client.model import (
     CreatedTopic,
     NewTopic,
     Partition,
-    Quorum,
-    QuorumNode,
-    QuorumReplica,
     Reassignment,
     Synonym,
     Topic,
     TopicListing,
     TopicPartition,
 )
+from kcli.client.model.nodes import Quorum, QuorumNode, QuorumReplica
 from kcli.errors import BrokerError
 from kcli_protocol.messages import create_partitions as growing
 from kcli_protocol.messages import create_topics as creating

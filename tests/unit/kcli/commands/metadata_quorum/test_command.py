@@ -8,7 +8,8 @@ import jsonschema
 import pytest
 
 from kcli.client.connection import Connection
-from kcli.client.model import ZERO_ID, Broker, Quorum, QuorumNode, QuorumReplica
+from kcli.client.model import ZERO_ID, Broker
+from kcli.client.model.nodes import Quorum, QuorumNode, QuorumReplica
 from tests.support.fake_admin import world as worlds
 from tests.support.fake_admin.world import World
 

@@ -2,7 +2,8 @@
 
 import pytest
 
-from kcli.client.model import ZERO_ID, Quorum, QuorumReplica
+from kcli.client.model import ZERO_ID
+from kcli.client.model.nodes import Quorum, QuorumReplica
 from kcli.commands.metadata_quorum import plan
 from kcli.errors import Failure
 

@@ -1,6 +1,7 @@
 """The quorum's status and replication tables, with Kafka's wording and columns."""
 
-from kcli.client.model import ZERO_ID, Quorum, QuorumNode, QuorumReplica
+from kcli.client.model import ZERO_ID
+from kcli.client.model.nodes import Quorum, QuorumNode, QuorumReplica
 from kcli.commands.metadata_quorum import render
 
 STATIC = Quorum(

@@ -4,8 +4,9 @@ from collections.abc import Mapping
 
 import pytest
 
-from kcli.client.model import Broker, Cluster, Partition, Quorum, QuorumReplica, Topic, TopicDescription, TopicPartition
+from kcli.client.model import Broker, Cluster, Partition, Topic, TopicDescription, TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
+from kcli.client.model.nodes import Quorum, QuorumReplica
 from kcli.doctor import plan as doctor
 from kcli.doctor import processes, render
 from kcli.doctor.model import (

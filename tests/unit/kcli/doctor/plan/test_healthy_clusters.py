@@ -6,18 +6,9 @@ transactions are open, disks fill as logs grow, and clocks are not quite the sam
 
 import pytest
 
-from kcli.client.model import (
-    Broker,
-    Cluster,
-    ConfigEntry,
-    Partition,
-    Quorum,
-    QuorumReplica,
-    Topic,
-    TopicDescription,
-    TopicPartition,
-)
+from kcli.client.model import Broker, Cluster, ConfigEntry, Partition, Topic, TopicDescription, TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
+from kcli.client.model.nodes import Quorum, QuorumReplica
 from kcli.client.model.transactions import BlockingTransaction
 from kcli.doctor import plan as doctor
 from kcli.doctor.model import (
