@@ -8,7 +8,7 @@ from kcli.access.hidden import HIDDEN_TOPICS
 from kcli.client.admin import Admin
 from kcli.client.model.moves import PlanProgress
 from kcli.command_line import options, suggestions
-from kcli.command_line.seconds import Seconds
+from kcli.command_line.option_types import Seconds
 from kcli.commands.reassign_partitions.progress import StatusWatch
 from kcli.errors import UsageError, few_of
 from kcli.presentation import Presentation
