@@ -83,10 +83,9 @@ SPELLINGS = options.Spellings(
 def check_options(given: GivenOptions) -> None:
     """Validate the options in the same order as Kafka's tool."""
     if not given.has("num-records") and not given.has("duration"):
-        message = (
-            "argument --num-records is required" if given.presentation.has_kafka_notices else "The run needs an end"
-        )
-        raise UsageError(message, "Add --num-records N, or --duration 60s.")
+        if given.presentation.is_short_form:
+            raise UsageError("--num-records or --duration is required", "Add --num-records N, or --duration 60s.")
+        raise UsageError("argument --num-records is required")
     for old, new in DEPRECATED.items():
         if given.has(old) and given.has(new):
             raise UsageError(f"--{new} and --{old} cannot be specified together.")
