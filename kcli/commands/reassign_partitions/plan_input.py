@@ -19,6 +19,7 @@ from kcli.reassignments.model import ClusterLayout
 from kcli.reassignments.queries import min_in_sync_replicas
 from kcli.reassignments.rates import WINDOW_MS
 from kcli.reassignments.runs import journal, live_entry, policy, render_runs
+from kcli.reassignments.runs.log_dir_moves import log_dir_moves_in_progress
 from kcli.text.units import count_of
 
 
@@ -78,10 +79,11 @@ def are_own_moves(entry: RecordedReassignment | None, moves: Mapping[TopicPartit
 
 
 def wait_for_other_moves(admin: Admin) -> None:
-    """Wait until no reassignment is left, unless all are this machine's own. Gives up if they cannot proceed."""
+    """Wait until no move is left, unless all are those of an own interrupted run. Gives up if they cannot proceed."""
     moves = _list_moves(admin)
-    if moves and not are_own_moves(journal.unfinished_entry(admin.cluster_id(), moves), moves):
-        print_message(f"Waiting for {count_of(len(moves), 'reassignment')} in progress, and any further batches.")
+    moving = {*moves, *(replica.topic_partition for replica in log_dir_moves_in_progress(admin))}
+    if moving and not are_own_moves(journal.unfinished_entry(admin.cluster_id(), moving), moves):
+        print_message(f"Waiting for {count_of(len(moving), 'reassignment')} in progress, and any further batches.")
         StatusWatch(admin).wait_while(lambda current: bool(current.moving or current.is_running))
 
 

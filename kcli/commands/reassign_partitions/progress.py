@@ -41,9 +41,8 @@ def _read(admin: Admin, cluster: Cluster, moves: Sequence[Reassignment], *, only
     results = admin.describe_log_dirs(alive, partitions=dict.fromkeys(alive, moving.keys()) if only_moves else None)
     failures = {broker: result for broker, result in results.items() if isinstance(result, Failure)}
     silent = {broker for broker, failure in failures.items() if queries.is_transient(failure)}
-    require_all(
-        {broker: failures[broker] for broker in failures.keys() - silent if not is_not_offered(admin, failures[broker])}
-    )
+    rejected = {broker: failures[broker] for broker in failures.keys() - silent}
+    require_all({broker: failure for broker, failure in rejected.items() if not is_not_offered(admin, failure)})
     configs, unresponsive = throttles.read_throttles(admin, alive - silent, {tp.topic for tp in (*partitions, *moving)})
     silent |= unresponsive
     log_dirs = dict(successes(results))
@@ -57,7 +56,6 @@ class StatusWatch:
     def __init__(self, admin: Admin) -> None:
         self._admin = admin
         self._meter = StatusMeter()
-        self.has_hidden_topics = False
         self.current = self._read_status()
 
     def refresh(self) -> None:
@@ -73,10 +71,8 @@ class StatusWatch:
         quiet_polls = 0 if is_busy(self.current) else QUIET_POLLS
         with ProgressBar() as bar:
             while quiet_polls < QUIET_POLLS and not polling.has_timed_out():
-                current = self.current
-                if progress := current.progress or next(
-                    (broker.refill for broker in current.brokers if broker.refill), None
-                ):
+                refills = [broker.refill for broker in self.current.brokers]
+                if progress := next(filter(None, (self.current.progress, *refills)), None):
                     bar.update(progress, monotonic_ms())
                 try:
                     self.refresh()
@@ -95,16 +91,13 @@ class StatusWatch:
         reading = _read(admin, cluster, moves, only_moves=False)
         entries = journal.recent_entries(cluster.id)
         running = [entry for entry in entries if live_entry.is_running(entry.id)]
-        interrupted = [
-            entry for entry in entries[:1] if is_unfinished(entry) and entry.outcome in (None, "interrupted")
-        ]
+        interrupted = [entry for entry in entries[:1] if entry.outcome in (None, "interrupted")]
         directories = [directory for described in reading.log_dirs.values() for directory in described or ()]
-        self.has_hidden_topics = has_hidden_topics(admin, directories, {topic for topic, _ in reading.partitions})
         reading = reading._replace(
             layout=policy.with_maintenance(with_confirmed_health(admin, reading.layout), cluster.id),
-            run=next(iter(running or interrupted), None),
+            run=next(iter(running or filter(is_unfinished, interrupted)), None),
             is_running=bool(running),
-            has_hidden_topics=self.has_hidden_topics,
+            has_hidden_topics=has_hidden_topics(admin, directories, {topic for topic, _ in reading.partitions}),
         )
         return self._meter.status(reading)
 

@@ -59,7 +59,7 @@ def status(admin: Admin, watch: bool, timeout_s: float | None, presentation: Pre
     if timeout_s is not None and not watch:
         raise UsageError("--timeout requires --watch")
     cluster = StatusWatch(admin)
-    if cluster.has_hidden_topics:
+    if cluster.current.has_hidden_topics:
         print_message(f"Warning: these results are incomplete. {HIDDEN_TOPICS}.")
     if cluster.current.rates is None and not presentation.is_text:
         print_message(UNKNOWN_THROTTLE)

@@ -22,7 +22,7 @@ from kcli.client.model.moves import (
 from kcli.errors import Failure
 from kcli.reassignments import render
 from kcli.reassignments.rules.documents import cordons_document, parse_cordons, parse_targets
-from kcli.reassignments.runs.decisions.entries import resumed_entry
+from kcli.reassignments.runs.decisions.entries import is_unfinished, resumed_entry
 from kcli.reassignments.throttles.throttle_claims import Claims
 
 AUTO = "auto"
@@ -127,10 +127,10 @@ def recent_entries(cluster_id: str | None) -> list[RecordedReassignment]:
 
 
 def unfinished_entry(cluster_id: str | None, moving: Collection[TopicPartition]) -> RecordedReassignment | None:
-    """Return the newest journal entry whose plan includes a `moving` partition; None if there is none or it is done."""
+    """Return the newest journal entry whose plan includes a `moving` partition; None if there is none or it ended."""
     for entry in recent_entries(cluster_id):
         if any(target.topic_partition in moving for target in entry.plan):
-            return None if entry.outcome == "done" else entry
+            return entry if is_unfinished(entry) else None
     return None
 
 

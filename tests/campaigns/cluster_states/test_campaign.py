@@ -1,15 +1,18 @@
+"""`make smoke` reads every state; `make thorough` also follows the advice."""
+
 import subprocess
 import sys
 
 import pytest
 
 from tests.support import ROOT
+from tests.support.thorough import IS_THOROUGH
 
 
-@pytest.mark.timeout(600)
+@pytest.mark.timeout(1800 if IS_THOROUGH else 600)
 @pytest.mark.long
 def test_all_readers_agree_on_the_state_of_a_cluster_and_their_advice_works():
     """The campaign runs in a separate process, which replaces the clock and forks for every state."""
-    command = [sys.executable, "-m", "tests.campaigns.cluster_states"]
+    command = [sys.executable, "-m", "tests.campaigns.cluster_states", *([] if IS_THOROUGH else ["--without-advice"])]
     result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     assert result.returncode == 0, f"{result.stdout}{result.stderr}"

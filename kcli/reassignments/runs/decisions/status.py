@@ -99,6 +99,7 @@ class Status(NamedTuple):
     draining: Cordons
     problems: list[str]
     obstacles: list[str]
+    has_hidden_topics: bool
 
 
 class StatusMeter:
@@ -126,27 +127,10 @@ class StatusMeter:
         is_blocked = len(proceeding) < len(moving)
 
         refills = _proceeding(refill_copies(cluster.partitions, cluster.moves.values(), layout.brokers), cluster)
-        refills_by_broker = defaultdict[int, list[Copy]](list)
-        for copy in refills:
-            refills_by_broker[min(copy.destinations)].append(copy)
         draining = _draining_places(cluster)
         down = layout.dead_brokers | cluster.silent
         drained = (layout.cordoned | layout.policy.drained).difference(draining)
-        brokers_by_state: dict[str, Collection[int]] = {
-            "down": down,
-            "draining": draining,
-            "drained": drained,
-            "demoted": layout.policy.demoted,
-            "refilling": refills_by_broker,
-        }
-        brokers = [
-            BrokerStatus(
-                broker,
-                tuple(state for state, members in brokers_by_state.items() if broker in members),
-                _measure(self._refills[broker], refills_by_broker.get(broker, ()), cluster),
-            )
-            for broker in sorted(set[int]().union(*brokers_by_state.values()))
-        ]
+        states = {"down": down, "draining": draining.keys(), "drained": drained, "demoted": layout.policy.demoted}
         failed = cluster.brokers_with(BrokerProblem.OFFLINE_DIRECTORY) - drained
         unlisted = cluster.brokers_with(BrokerProblem.UNLISTED_REPLICAS)
         leaderless = sorted(partition for partition, state in cluster.partitions.items() if state.leader is None)
@@ -161,10 +145,6 @@ class StatusMeter:
             (State.IN_PROGRESS, draining),
             (State.UNKNOWN, cluster.has_hidden_topics or unlisted),
         )
-        rates = _rates([*moving.values(), *refills], cluster.configs)
-        lowest_rates = {
-            broker: rates[broker, way] for broker, way in sorted(rates, key=rates.__getitem__, reverse=True)
-        }
         return Status(
             state=next((state for state, is_found in evidence if is_found), State.IDLE),
             run=run,
@@ -173,13 +153,25 @@ class StatusMeter:
             moving=len(moving),
             progress=progress._replace(seconds=None) if progress and is_blocked else progress,
             slowest=self._moves.bytes_left().most_common(MAX_SLOWEST),
-            rates=lowest_rates if _are_rates_known(cluster) else None,
+            rates=_lowest_rates([*moving.values(), *refills], cluster),
             unused_throttles=_unused_throttles(cluster, refills),
-            brokers=brokers,
+            brokers=[*self._brokers(states, refills, cluster)],
             draining=draining,
             problems=problems,
             obstacles=[*(f"Broker {broker} is down." for broker in sorted(down)), *problems] if is_blocked else [],
+            has_hidden_topics=cluster.has_hidden_topics,
         )
+
+    def _brokers(
+        self, states: Mapping[str, Collection[int]], refills: Iterable[Copy], cluster: ClusterReading
+    ) -> Iterator[BrokerStatus]:
+        refilling = defaultdict[int, list[Copy]](list)
+        for copy in refills:
+            refilling[min(copy.destinations)].append(copy)
+        states = {**states, "refilling": refilling}
+        for broker in sorted(set[int]().union(*states.values())):
+            refill = _measure(self._refills[broker], refilling.get(broker, ()), cluster)
+            yield BrokerStatus(broker, tuple(state for state in states if broker in states[state]), refill)
 
 
 def _proceeding(copies: Iterable[Copy], cluster: ClusterReading) -> list[Copy]:
@@ -203,9 +195,8 @@ def _proceeding(copies: Iterable[Copy], cluster: ClusterReading) -> list[Copy]:
 def _draining_places(cluster: ClusterReading) -> Cordons:
     layout = cluster.layout
     closed = layout.cordoned | layout.policy.drained
-    places: dict[int, tuple[str, ...]] = dict.fromkeys(
-        closed & frozenset[int]().union(*layout.partitions.values()), (ALL_LOG_DIRS,)
-    )
+    with_replicas = frozenset[int]().union(*layout.partitions.values())
+    places: dict[int, tuple[str, ...]] = dict.fromkeys(closed & with_replicas, (ALL_LOG_DIRS,))
     for broker, directories in cluster.log_dirs.items():
         # A log that is not among the replicas of its partition is about to be deleted, unless its topic is hidden.
         hidden = (broker,) if cluster.has_hidden_topics else ()
@@ -220,9 +211,12 @@ def _draining_places(cluster: ClusterReading) -> Cordons:
     return places
 
 
-def _are_rates_known(cluster: ClusterReading) -> bool:
+def _lowest_rates(copies: Collection[Copy], cluster: ClusterReading) -> dict[int, int] | None:
     lists = {ConfigKey("topic", topic, throttle_configs.FOLLOWERS) for topic, _ in cluster.moves}
-    return lists | throttle_configs.rate_keys(cluster.layout.brokers) <= cluster.configs.keys()
+    if not lists | throttle_configs.rate_keys(cluster.layout.brokers) <= cluster.configs.keys():
+        return None
+    rates = _rates(copies, cluster.configs)
+    return {broker: rates[broker, way] for broker, way in sorted(rates, key=rates.__getitem__, reverse=True)}
 
 
 def _unused_throttles(cluster: ClusterReading, refills: Iterable[Copy]) -> LeftoverThrottles:
