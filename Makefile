@@ -26,6 +26,7 @@
 ##   moves           run reassignments on a model of a cluster (SEEDS=1000, SEED=...)
 ##   last-release    compare what command lines mean and do with the last release (OLD=0.6, NEW=0.7, ONLY=REGEX)
 ##   kafka-releases  run throttled reassignments on Apache Kafka 2.8, 3.9 and 4.4 (RELEASE=...)
+##   bad-links       run the main jobs over links that are narrow or drop connections
 ##   chaos           kill and pause the nodes of a real cluster under load (SECONDS=60)
 ##   compiled-tests  run the tests of the compiled modules, and chaos, on the compiled build (SECONDS=60)
 ##   conformance     test against Apache Kafka and other clients
@@ -37,10 +38,11 @@
 ## Benchmarks
 ##   bench           compare kcli with Apache Kafka (BENCH="--only PART")
 ##   bench-page      do the same, and update docs/performance.md and the README
+##   bench-links     count round trips on a distant cluster, and time transfers over a narrow link
 ##   calibration     check the benchmarks' figures against a known link, and against Kafka's tool
 
 .DEFAULT_GOAL := help
-.PHONY: help demo test smoke thorough quick pytest lint fmt sim sim-mutants sim-seeds moves last-release kafka-releases guard-mutants chaos compiled compiled-tests conformance differential browser hosts containers bench bench-page calibration cluster rewrite docs pictures
+.PHONY: help demo test smoke thorough quick pytest lint fmt sim sim-mutants sim-seeds moves last-release kafka-releases guard-mutants bad-links chaos compiled compiled-tests conformance differential browser hosts containers bench bench-page bench-links calibration cluster rewrite docs pictures
 
 # A Python built without --enable-optimizations, as pyenv builds it, is much slower. Prefer the system's Python to it.
 QUICK := import ensurepip, sys, sysconfig; \
@@ -133,6 +135,7 @@ moves: $(READY)        ; $(BIN)/python -m tests.campaigns.reassignments --seeds 
 last-release: $(READY) ; $(BIN)/python -m tests.campaigns.last_release $(if $(OLD),--old $(OLD)) $(if $(NEW),--new $(NEW)) $(if $(ONLY),--only '$(ONLY)')
 kafka-releases: $(READY) ; $(BIN)/python -m tests.campaigns.kafka_releases $(RELEASE)
 guard-mutants: $(READY) ; $(BIN)/python -m tests.campaigns.safety_checks $(MUTANT)
+bad-links: $(READY)    ; THOROUGH=1 $(BIN)/pytest tests/campaigns/bad_links
 chaos: $(READY)        ; $(BIN)/python -m tests.campaigns.chaos --seconds $(or $(SECONDS),60) $(CHAOS)
 conformance: $(READY)  ; $(BIN)/python -m tests.conformance
 differential: $(READY) ; $(BIN)/python -m tests.campaigns.differential --seeds $(or $(SEEDS),1000) $(if $(SEED),--seed $(SEED))
@@ -141,6 +144,7 @@ hosts: $(READY)        ; $(BIN)/pytest tests/hosts
 containers: $(READY)   ; $(BIN)/pytest tests/containers
 bench: $(READY)        ; $(BIN)/python -m benchmarks $(BENCH)
 bench-page: $(READY)   ; $(BIN)/python -m benchmarks.page $(BENCH)
+bench-links: $(READY)  ; $(BIN)/python -m benchmarks.links $(BENCH)
 calibration: $(READY)  ; $(BIN)/python -m benchmarks.calibration
 cluster: $(READY)      ; $(BIN)/kcli cluster up --brokers $(or $(BROKERS),1)
 rewrite: $(READY)      ; $(BIN)/pytest tests/golden tests/test_reference.py --rewrite && git diff --stat

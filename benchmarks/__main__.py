@@ -16,7 +16,11 @@ from tests.support.apache_kafka import kafka
 
 SMOKE_SCALE = 0.01
 # The programs of this package that are not parts of the page, at their smallest size.
-SMOKE_PROGRAMS = (f"fast_paths --rounds 1 --scale {SMOKE_SCALE}", "score_plans --seeds 1")
+SMOKE_PROGRAMS = (
+    f"fast_paths --rounds 1 --scale {SMOKE_SCALE}",
+    "score_plans --seeds 1",
+    f"links --no-kafka --scale {SMOKE_SCALE}",
+)
 
 
 def main() -> int:

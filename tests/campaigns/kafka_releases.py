@@ -4,6 +4,7 @@ On each release, kcli applies a plan while the receiving broker restarts, drains
 The throttle is measured on the brokers' segment files, so the result depends on nothing that kcli reports.
 On the KRaft releases, it then plays the maintenance guides (`maintenance_guides`), and on the newest one the table of
 states (`cluster_states`), whose drains need cordons.
+Last, it uses a TLS listener of the oldest release, and wrong rules of --connect-to on the others (`bad_links`).
 """
 
 import argparse
@@ -25,6 +26,7 @@ from kcli.client.model import ConfigResource
 from kcli.printing import print_result
 from kcli.text.units import format_size
 from tests.campaigns import maintenance_guides
+from tests.campaigns.bad_links.releases import check_links
 from tests.campaigns.cluster_states import apache_kafka
 from tests.support.apache_kafka.kafka_releases import RELEASES, ZOOKEEPER_RELEASE, ReleaseCluster
 from tests.support.servers.broker import RunningKcli
@@ -224,7 +226,7 @@ def play_guides(version: str, directory: Path, *, keeps_home: bool) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("versions", nargs="*", metavar="VERSION", default=RELEASES)
-    parser.add_argument("--only", choices=["throttle", "guides", "states"])
+    parser.add_argument("--only", choices=["throttle", "guides", "states", "links"])
     options = parser.parse_args()
     failed_versions = []
     for version in options.versions:
@@ -238,6 +240,8 @@ def main() -> int:
                     play_guides(version, Path(name, "new-homes"), keeps_home=False)
                 if options.only in (None, "states") and version == RELEASES[-1]:
                     assert not apache_kafka.play(version, Path(name, "states")), "the readers disagree"
+                if options.only in (None, "links"):
+                    check_links(version, Path(name, "links"))
             except (AssertionError, TimeoutError):
                 traceback.print_exc()
                 failed_versions.append(version)

@@ -9,6 +9,7 @@ import struct
 import time
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from typing import Any, NamedTuple
 from weakref import WeakSet
 
@@ -266,9 +267,8 @@ class BlockingConnection:
                     error_class = ConnectionBroken
                     in_flight.append((self._correlation, len(frame)))
                     in_flight_bytes += len(frame)
-                correlation_id, size = in_flight.popleft()
-                in_flight_bytes -= size
-                responses.append(self._read_response(correlation_id, header_version, deadline))
+                responses.append(self._read_response(in_flight[0][0], header_version, deadline))
+                in_flight_bytes -= in_flight.popleft()[1]
         except TimeoutError as error:
             waited_s = limit_s if self._clock() >= start_s + limit_s else timeout_s
             raise NoResponse(
@@ -276,6 +276,9 @@ class BlockingConnection:
                 "Is this the port of a Kafka broker?" if key == ApiKey.API_VERSIONS else None,
             ) from error
         except OSError as error:
+            with suppress(OSError):  # if sending has failed, responses may still be waiting
+                for correlation_id, _ in in_flight:
+                    responses.append(self._read_response(correlation_id, header_version, deadline))
             failure = sockets.closed_connection(self.address, self._configs, self._pin, name, error)
             raise failure if key == ApiKey.API_VERSIONS else error_class(failure.message, failure.advice) from error
         self._last_used_s = self._clock()

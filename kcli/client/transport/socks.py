@@ -7,7 +7,7 @@ from python_socks import ProxyConnectionError, ProxyError, ProxyType
 from python_socks.sync import Proxy as SocksClient
 
 from kcli.client.connection.routes import Address, Proxy, format_address
-from kcli.errors import TunnelFailed
+from kcli.errors import TunnelFailed, TunnelHungUp
 
 
 def connect(proxy: Proxy, address: Address, timeout_s: float) -> socket.socket:
@@ -21,7 +21,9 @@ def connect(proxy: Proxy, address: Address, timeout_s: float) -> socket.socket:
         raise TunnelFailed(f"{name} cannot be reached: {reason}", "Start the tunnel, or correct --proxy.") from error
     except (ProxyError, OSError, ValueError) as error:  # ValueError: SOCKS5 cannot encode a name or a password
         reason = "timed out" if isinstance(error, TimeoutError) else str(error)
-        raise TunnelFailed(
+        # OpenSSH closes the connection without a reply if it cannot reach the target.
+        is_closed = isinstance(error, ConnectionError) or "closed" in reason
+        raise (TunnelHungUp if is_closed else TunnelFailed)(
             f"{name} did not connect to {format_address(address)}: {reason}",
-            "Check that the proxy speaks SOCKS5, accepts your credentials, and can reach this address.",
+            "Check that the proxy can reach this address, speaks SOCKS5, and accepts your credentials.",
         ) from error

@@ -46,7 +46,10 @@ JOBS = {
     "log-dirs": Job("log-dirs --describe --topic-list NAME", (CREATE,), has_stable_output=False),
     "execute": Job(f"{PLAN} moved.json --execute", (CREATE, FILL)),
     "apply": Job("reassign apply moved.json --throttle 50MB --yes", (CREATE, FILL), has_stable_output=False),
-    "election": Job("leader-election preferred NAME", (CREATE, f"{PLAN} swapped.json --execute")),
+    # A repeated election reports that the leader is "already elected": the controller does not say by whom.
+    "election": Job(
+        "leader-election preferred NAME", (CREATE, f"{PLAN} swapped.json --execute"), has_stable_output=False
+    ),
     "describe-groups": Job(OFFSETS, (CREATE, FILL, f"{RESET} --to-earliest")),
     "consume": Job(READ, (CREATE, FILL)),
     "consume-in-a-group": Job(

@@ -26,6 +26,7 @@ from tests.support.servers.nodes import HOST, Node
 from tests.support.waiting import free_port
 
 _TLS_HANDSHAKE = b"\x16"
+_LATEST = b""  # in place of a correlation id: with TLS, a response counts for the latest request
 _LARGEST_READ_BYTES = 1 << 18
 _PACKETS_PER_S = 100  # connections take turns this often
 _READ_AHEAD_S = 0.05  # keeps the link busy while a thread waits for a CPU
@@ -33,7 +34,7 @@ _READ_AHEAD_S = 0.05  # keeps the link busy while a thread waits for a CPU
 
 @dataclass
 class Traffic:
-    """What has crossed a link, as the clients see it. TLS hides requests, and so round trips."""
+    """What has crossed a link, as the clients see it. TLS hides the requests."""
 
     close_connection: int | None = None
     close_after_request: int | None = None
@@ -175,9 +176,13 @@ class _Connection:
         traffic.sent_bytes += len(data)
         if self._is_tls is None:
             self._is_tls = data.startswith(_TLS_HANDSHAKE)
-        for head, end in () if self._is_tls else self._requests.completed_by(data):
+        place = max(traffic.round_trips, self._handshake_place) + 1
+        if self._is_tls:
+            self._places[_LATEST] = place
+            return data
+        for head, end in self._requests.completed_by(data):
             traffic.requests.append(api_name(int.from_bytes(head[4:6])))
-            self._places[head[8:12]] = max(traffic.round_trips, self._handshake_place) + 1
+            self._places[head[8:12]] = place
             if len(traffic.requests) == traffic.close_after_request:
                 self._last_id = head[8:12]
                 return data[:end]
@@ -188,7 +193,10 @@ class _Connection:
         traffic = self._traffic
         with self._link.lock:
             traffic.received_bytes += len(data)
-            for head, end in () if self._is_tls else self._responses.completed_by(data):
+            if self._is_tls:
+                traffic.round_trips = max(traffic.round_trips, self._places[_LATEST])
+                return data
+            for head, end in self._responses.completed_by(data):
                 if head[4:8] == self._last_id:
                     traffic.has_closed = True
                     raise _Cut(data[: max(end - 4 - int.from_bytes(head[:4]), 0)])

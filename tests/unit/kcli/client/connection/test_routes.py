@@ -39,3 +39,9 @@ def test_rules_add_up_and_are_not_chained():
 
 def test_localhost_behind_a_proxy_is_not_this_machine():
     assert target.connection("localhost:9092", None, ["kcli.proxy=socks5://bastion"]).direct_bootstrap == ()
+
+
+@pytest.mark.parametrize("credentials", ["ren%C3%A9:hunter", "ann:hunt\u00e9r"])
+def test_credentials_of_a_proxy_must_be_ascii(credentials):
+    with pytest.raises(ConfigurationError, match="has a character that is not ASCII"):
+        routes.Proxy(f"socks5://{credentials}@h:1")

@@ -260,3 +260,18 @@ def test_finalized_feature_levels_are_read_from_api_versions() -> None:
         link = open_connection(broker.address, {}, 5)
         link.close()
         assert link.features == {"transaction.version": 2}
+
+
+@pytest.mark.parametrize(
+    ("arrived", "deadline_ms"),
+    [(frame(1, b"response"), 1900), (frame(1, bytes(9000))[:5000], 1900), (frame(1, bytes(9000))[:50], 1050)],
+    ids=["the previous response", "a good part", "a drip"],
+)
+def test_what_arrives_renews_the_deadline(arrived: bytes, deadline_ms: int) -> None:
+    now_ms = 0.0
+    with linked(lambda: now_ms) as (link, broker):
+        link.request_encoded(ApiKey.FETCH, VERSION, [[b"first"], [b"second"]], 1000, lambda bodies: None)
+        now_ms = link.received_ms = 900
+        broker.sendall(arrived)
+        link.receive()
+        assert link.next_deadline_ms == deadline_ms

@@ -1,7 +1,8 @@
-"""Every wait for a response ends at its deadline, even if single bytes keep arriving."""
+"""Every wait for a response ends, even if single bytes keep arriving."""
 
 import struct
 from collections.abc import Callable
+from contextlib import suppress
 
 import pytest
 
@@ -10,7 +11,7 @@ from kcli.client.admin.blocking_connection import BlockingConnection, Ports
 from kcli.client.connection.routes import DIRECT
 from kcli.client.pipeline.handshake import open_connection
 from kcli.client.transport import sockets
-from kcli.client.transport.deadlines import in_seconds
+from kcli.client.transport.deadlines import Deadline, in_seconds
 from kcli.errors import Unreachable
 from kcli_protocol.messages.metadata import MetadataRequest
 from tests.support.fake_brokers.dripping import dripping
@@ -72,3 +73,17 @@ def test_response_that_arrives_byte_by_byte_times_out_at_the_deadline(
 )
 def test_timeouts_in_messages_are_shown_as_rounded_seconds(seconds: float, words: str) -> None:
     assert in_seconds(seconds) == words
+
+
+@pytest.mark.parametrize(
+    ("bytes_per_s", "limit_s", "expected_s"), [(0, 1000, 10), (500, 1000, 19), (5000, 1000, 100), (5000, 30, 30)]
+)
+def test_arriving_bytes_renew_a_deadline_up_to_its_limit(bytes_per_s: int, limit_s: int, expected_s: int) -> None:
+    now_s = 0
+    deadline = Deadline(10, lambda: now_s, limit_s)
+    with suppress(TimeoutError):
+        while now_s < 100:
+            now_s += 1
+            deadline.left_s()
+            deadline.renew(bytes_per_s)
+    assert now_s == expected_s

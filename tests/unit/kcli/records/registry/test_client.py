@@ -150,6 +150,11 @@ def test_server_that_is_not_a_schema_registry_is_recognized(response):
         RegistryClient({URL: url}).schema_by_id(1)
 
 
+def test_status_413_means_that_the_schema_is_too_large():
+    with serving((413, b"")) as (url, _), pytest.raises(RegistryError, match="The schema is too large"):
+        RegistryClient({URL: url}).register("orders-value", Schema("AVRO", '"string"'))
+
+
 def test_request_to_a_silent_registry_times_out():
     with socket.create_server(("127.0.0.1", 0)) as silent:
         client = RegistryClient({URL: f"http://127.0.0.1:{silent.getsockname()[1]}", "http.read.timeout.ms": "20"})
