@@ -104,7 +104,7 @@ def prepare(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task: T
     earlier = resumed
     if not (resumed or task.undone or task.of_manifest) and (plan.former or plan.cordons):
         present = replicas_by_partition(observer.surveyed_topics) | {tp: first.replicas(tp) for tp in first.moves}
-        earlier = entries.continued_entry(history, plan, task.planner, present)
+        earlier = entries.continued_entry(history, plan, present, planner=task.planner, serves_goal=task.serves_goal)
         if earlier and not plan.cordons and live_entry.is_running(earlier.id):
             earlier = None
     options = options._replace(disk_limit=options.disk_limit or plan.max_disk)

@@ -1,8 +1,8 @@
 """How a run relates to the earlier entries of the journal. The entries are those of one cluster, the newest first."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
-from kcli.client.model import TopicPartition
+from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import ANY, Cordons, ReassignmentPlan, RecordedReassignment, TargetReplicas
 from kcli.reassignments.model import Replicas
 from kcli.reassignments.throttles.throttle_claims import Claims
@@ -87,22 +87,30 @@ def is_unfinished(entry: RecordedReassignment) -> bool:
 
 
 def continued_entry(
-    entries: Entries, plan: ReassignmentPlan, planner: str | None, present: Mapping[TopicPartition, Replicas]
+    entries: Entries,
+    plan: ReassignmentPlan,
+    present: Mapping[TopicPartition, Replicas],
+    *,
+    planner: str | None,
+    serves_goal: Callable[[Reassignment], bool] | None,
 ) -> RecordedReassignment | None:
     """Return the unfinished entry of the job that has made this plan again, without the moves that it never began.
 
-    planner  None for a plan file, which does not name its planner
-    present  the replicas of all partitions, without those that are being added
+    present      the replicas of all partitions, without those that are being added
+    planner      None for a plan file. Its entry names no planner, and neither do those of version 0.6
+    serves_goal  recognizes the moves of such an entry
     """
     entry = _last_related_entry(entries, plan) if plan.cordons else next(iter(entries), None)
     if entry is None or not is_unfinished(entry) or entry.cordons != plan.cordons:
         return None
     if plan.cordons:  # they identify a drain, whatever has happened since
         return entry
-    is_same_job = (entry.action, entry.planner, entry.demoted) == ("apply", planner, plan.demoted)
-    if not is_same_job or entry.of_manifest or plan.topic_ids.items().isdisjoint((entry.topic_ids or {}).items()):
-        return None
     previous = plan_of(entry).former
+    moves = (_as_move(target, previous.get(target.topic_partition, ())) for target in entry.plan)
+    is_same_goal = entry.planner == planner or (entry.planner is None and serves_goal and all(map(serves_goal, moves)))
+    is_same_job = is_same_goal and (entry.action, entry.demoted, entry.of_manifest) == ("apply", plan.demoted, False)
+    if not is_same_job or plan.topic_ids.items().isdisjoint((entry.topic_ids or {}).items()):
+        return None
     outstanding = {
         target.topic_partition
         for target in entry.plan
@@ -115,6 +123,12 @@ def continued_entry(
         plan=tuple(target for target in entry.plan if target.topic_partition not in unbegun),
         former=tuple(target for target in entry.former if target.topic_partition not in unbegun),
     )
+
+
+def _as_move(target: TargetReplicas, previous: Replicas) -> Reassignment:
+    adding = tuple({*target.replicas}.difference(previous))
+    removing = tuple({*previous}.difference(target.replicas))
+    return Reassignment(*target.topic_partition, (*target.replicas, *removing), adding, removing)
 
 
 def is_purpose_recorded(entries: Entries, plan: ReassignmentPlan) -> bool:

@@ -8,6 +8,8 @@ import pytest
 from tests.support import ROOT
 from tests.support.fake_admin.world import Script, run
 
+APPLY = "apply plan.json"
+
 
 @pytest.fixture
 def script(tmp_path):
@@ -186,15 +188,14 @@ def interrupt_after_a_batch(script, job):
     script("finish\nsteps 1")
 
 
-@pytest.mark.parametrize("is_saved", [False, True])
+@pytest.mark.parametrize(("job", "retry"), [("{}", "{}"), (APPLY, APPLY), (APPLY, "{}")])
 @pytest.mark.parametrize("command", ["drain 3", "set-rf orders 3", "balance"])
-def test_a_rollback_restores_the_state_before_the_first_attempt(command, is_saved, script, reassign):
+def test_a_rollback_restores_the_state_before_the_first_attempt(command, job, retry, script, reassign):
     original = assignment(script)
-    job = "apply plan.json" if is_saved else command
     script(f"broker 4\nkcli reassign {command} --plan-file plan.json")
-    interrupt_after_a_batch(script, job)
+    interrupt_after_a_batch(script, job.format(command))
     script(f"kcli reassign {command} --plan-file plan.json")
-    reassign(f"{job} --yes --interval 1")
+    reassign(f"{retry.format(command)} --yes --interval 1")
     assert [entry["outcome"] for entry in reassign("history")["entries"]] == ["done"]
 
     reassign("rollback --yes --interval 1")
