@@ -16,6 +16,7 @@ from tools.reference import command_contexts
 
 WIDTH = 120
 OUTPUT = ROOT / "schemas/output"
+GROUP_TOOLS = ("consumer-groups", "share-groups", "streams-groups")
 
 
 def validate(document: Any, schema: Any) -> None:
@@ -31,7 +32,11 @@ def validate_output(words: Sequence[str], out: str) -> None:
     if parsed.values.get("output") != "json":
         return
     document = json.loads(out)
-    schema = output_schema(command_names()[parsed.command])
+    name = command_names()[parsed.command]
+    # These run the tool of the group's type, and print its output.
+    tools = GROUP_TOOLS if name in ("groups reset", "groups delete") else [name]
+    schemas = [*map(output_schema, tools)]
+    schema = next((schema for schema in schemas if _validator(json.dumps(schema)).is_valid(document)), schemas[0])
     validate(document, schema)
     is_plain_dry_run = "dryRun" in schema.get("$defs", ()) and "wouldChange" in document
     if (action := parsed.values.get("action")) in parsed.command.actions and not is_plain_dry_run:
