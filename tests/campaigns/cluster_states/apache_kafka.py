@@ -18,6 +18,9 @@ from tests.support.apache_kafka.kafka_releases import ReleaseCluster
 from tests.support.waiting import SLOW_STEP_S, until
 
 COMMAND_S = 300
+SESSION_TIMEOUT = "broker.session.timeout.ms"
+# A broker that has stopped can register again only when its session has expired.
+SHORT_SESSION_MS = "18000"
 
 
 class KafkaStage(readers.Stage):
@@ -109,16 +112,23 @@ class KafkaStage(readers.Stage):
         self.start_broker(2)
 
     def silence_broker(self, broker):
+        self._restart_controller(states.BROKER_CONFIGS[SESSION_TIMEOUT])
         self._cluster.brokers[broker].kill()
 
     def end_silence(self, broker):
-        self.require(f"cluster unregister --id {broker} --yes")  # its session would last an hour
+        self._restart_controller(SHORT_SESSION_MS)
         self.start_broker(broker)
+
+    def _restart_controller(self, session_ms):
+        self._cluster.controller.properties[SESSION_TIMEOUT] = session_ms
+        self._cluster.controller.restart()
+        self.until(lambda: self.run("reassign --list", OTHER)[0] == 0, "the controller")
 
 
 def play(version, directory, names=tuple(states.STATES)):
     """Print the wrong results in each of these states, and return their number."""
-    cluster = ReleaseCluster(version, directory, brokers=3, properties=states.BROKER_CONFIGS)
+    properties = states.BROKER_CONFIGS | {SESSION_TIMEOUT: SHORT_SESSION_MS}
+    cluster = ReleaseCluster(version, directory, brokers=3, properties=properties)
     broker = cluster.brokers[2]
     disks = ",".join(str(broker.directory / name) for name in ("disk1", "disk2"))
     broker.properties |= {"log.dirs": disks, "metadata.log.dir": str(broker.data)}
