@@ -72,7 +72,7 @@ def open_session(
 
     The timeout does not cover requests for tokens and Kerberos tickets, which have separate timeouts.
 
-    pin     what earlier connections have shown; a recent broker need not be asked for its API versions before SASL
+    pin     what earlier connections have shown; with a recent broker, SASL needs no ApiVersions request
     raises  Unreachable: rejected, unknown host, no response, closed (HungUp)
             ConfigurationError: an invalid or unsupported config, a rejected certificate or password
     """
