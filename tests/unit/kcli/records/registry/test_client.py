@@ -152,7 +152,7 @@ def test_server_that_is_not_a_schema_registry_is_recognized(response):
 
 def test_status_413_means_that_the_schema_is_too_large():
     with serving((413, b"")) as (url, _), pytest.raises(RegistryError, match="The schema is too large"):
-        RegistryClient({URL: url}).register("orders-value", Schema("AVRO", '"string"'))
+        RegistryClient({URL: url}).request("GET", "/subjects")
 
 
 def test_request_to_a_silent_registry_times_out():
