@@ -90,7 +90,7 @@ class Stage:
 
     def _run(self, line, form, account, home):
         site = self._site
-        site.wait(_adopt_clock(site.cluster.nodes[0].clock))
+        site.wait(adopt_clock(site.cluster.nodes[0].clock))
         self._write_credentials(cluster.SUPER_USER)
         site.require(map(self._expand, line.before), home)
         # The super user's run has ACLs of the ordinary user, too, so that lists of ACLs can be compared.
@@ -112,7 +112,7 @@ class Stage:
         changes = {key: (start.get(key), facts.get(key)) for key in start | facts if start.get(key) != facts.get(key)}
         return Run(
             code=result.code,
-            output=_final_screen(result.output),
+            output=final_screen(result.output),
             document=self._document() if form == JSON else None,
             has_prompted=observer.has_prompted,
             used=observer.used,
@@ -167,7 +167,7 @@ class _Service(Observer):
         return respond_to_acl_request(SERVICES["confluent-cloud"], request.data[frames.SIZE_BYTES :], exchange)
 
 
-def _final_screen(output):
+def final_screen(output):
     """The output without colors, and without the progress lines that were overwritten."""
     return OVERWRITTEN.sub("", TERMINAL_CODES.sub("", output.replace("\r\n", "\n")))
 
@@ -176,7 +176,7 @@ async def _call(function, *arguments):
     function(*arguments)
 
 
-async def _adopt_clock(clock):
+async def adopt_clock(clock):
     """Give this process and its commands the cluster's wall-clock time, which does not advance between runs."""
     real_time_ns = time.time_ns
     offset_ns = clock.timestamp_ms() * 1_000_000 - real_time_ns()

@@ -119,6 +119,10 @@ class Site:
             if interrupted:
                 os.kill(interrupted.pid, signal.SIGCONT)
 
+    def call_kcli(self, words):
+        """Run a command line in the command's own process, and return its exit code."""
+        return cli.run(words)
+
     def require(self, lines, home):
         for line in lines:
             result = self.run(line, home)
@@ -270,7 +274,7 @@ def _become_command(site, line, home, output):
             os.fdopen(descriptor, mode, buffering=1) for descriptor, mode in enumerate("rww")
         )
         os.environ.update(HOME=str(home), XDG_STATE_HOME=str(home), XDG_CONFIG_HOME=str(home))
-        code = cli.run(shlex.split(words))
+        code = site.call_kcli(shlex.split(words))
         sys.stdout.flush()
     except BaseException:
         traceback.print_exc()

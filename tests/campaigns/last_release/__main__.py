@@ -1,24 +1,27 @@
 """The last release is the oracle: python -m tests.campaigns.last_release [--old 0.6] [--new 0.7] [--sample].
 
-Both versions parse the lines of the old one's manual and help, in many spellings (`lines.py`).
+Both versions parse the lines of the old one's manual and help, in many spellings (`lines.py`). Then both run the
+examples of its help on equal clusters (`plays.py`), and `outcomes.py` compares what they have shown and changed.
 The campaign fails for each difference that `intended.toml` does not explain.
 """
 
 import argparse
+import os
 import re
 import sys
 from collections import Counter
 from collections.abc import Sequence
 
 from kcli.printing import print_result
-from tests.campaigns.last_release import differences
-from tests.campaigns.last_release.differences import PARSE_KINDS, Difference, Intended
+from tests.campaigns.last_release import differences, plays, runs
+from tests.campaigns.last_release.differences import KINDS, Difference, Intended
 from tests.campaigns.last_release.lines import lines_of
 from tests.campaigns.last_release.versions import CHECKOUT, COMMITS, LAST_RELEASE, Version, parser_of
 from tests.conformance.checks import Skipped
 
 # `--sample` tries one in so many of the variants of the examples.
 SAMPLE = 10
+RUNNING_RELEASES = [*COMMITS][[*COMMITS].index("0.6") :]
 # Of the differences that are alike, so many are printed without --all.
 SHOWN = 2
 
@@ -38,6 +41,19 @@ def parse_differences(old: Version, new: Version, arguments: argparse.Namespace)
         f"{len(found) - len(unreleased)} differences are released, and left out. To see them: --new {LAST_RELEASE}"
     )
     return unreleased
+
+
+def run_differences(old: Version, new: Version, arguments: argparse.Namespace) -> list[Difference]:
+    if old.name not in RUNNING_RELEASES:
+        print_result(f"No line runs, because {old.name} lacks the contexts that the runs use.")
+        return []
+    with parser_of(old) as parser:
+        chosen = [play for play in plays.plays_of(parser) if re.search(arguments.only, str(play.line))]
+    if arguments.sample:
+        chosen = [play for play in chosen if plays.SAMPLE.match(str(play.line))]
+    found = [*runs.compare_runs(old, new, chosen, arguments.jobs)]
+    print_result(f"{len(chosen)} lines have run.")
+    return found
 
 
 def print_differences(kind: str, found: Sequence[Difference], *, shows_all: bool) -> None:
@@ -60,7 +76,7 @@ def print_differences(kind: str, found: Sequence[Difference], *, shows_all: bool
 def judge(found: Sequence[Difference], entries: Sequence[Intended], arguments: argparse.Namespace) -> int:
     """Print the unintended differences and the faults of the entries, and return how many there are."""
     unintended = [difference for difference in found if not any(entry.covers(difference) for entry in entries)]
-    for kind in PARSE_KINDS:
+    for kind in KINDS:
         of_kind = [difference for difference in unintended if difference.kind == kind]
         print_differences(kind, of_kind, shows_all=arguments.all)
     counts = [sum(map(entry.covers, found)) for entry in entries]
@@ -71,7 +87,7 @@ def judge(found: Sequence[Difference], entries: Sequence[Intended], arguments: a
         f"docs/upgrading.md lacks the words '{entry.upgrade_note}'"
         for entry in differences.missing_notes(entries, LAST_RELEASE, differences.UPGRADE_NOTES.read_text())
     ]
-    if arguments.old == LAST_RELEASE and not (arguments.sample or arguments.only):
+    if arguments.old == LAST_RELEASE and not (arguments.sample or arguments.only or arguments.part):
         faults += [
             f"Nothing matches '{entry.reason}'" for entry, count in zip(entries, counts, strict=True) if not count
         ]
@@ -88,11 +104,14 @@ def main() -> int:
     parser.add_argument("--only", default="", metavar="REGEX", help="only the lines that match")
     parser.add_argument("--sample", action="store_true", help="only the lines of make smoke")
     parser.add_argument("--all", action="store_true", help="print each difference, even if it is like another")
+    parser.add_argument("--part", choices=("parses", "runs"), help="only parse lines, or only run them")
+    parser.add_argument("--jobs", type=int, default=os.cpu_count())
     arguments = parser.parse_args()
     try:
         old = Version.named(arguments.old)
         new = Version.named(arguments.new)
-        found = parse_differences(old, new, arguments)
+        found = [] if arguments.part == "runs" else parse_differences(old, new, arguments)
+        found += [] if arguments.part == "parses" else run_differences(old, new, arguments)
     except Skipped as reason:
         sys.exit(f"The campaign cannot run: {reason}")
     entries = differences.read_intended() if new.name == CHECKOUT else []

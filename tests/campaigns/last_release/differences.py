@@ -14,8 +14,12 @@ ANOTHER_MEANING = "another meaning"
 NEWLY_REJECTED = "newly rejected"
 NEWLY_ACCEPTED = "newly accepted"
 CRASH = "crash"
-PARSE_KINDS = (ANOTHER_MEANING, NEWLY_REJECTED, NEWLY_ACCEPTED, CRASH)
-RUN_KINDS = ("exit code", "prompts", "figures", "changes")
+EXIT_CODE = "exit code"
+PROMPTS = "prompts"
+OUTPUT = "output"
+FIGURES = "figures"
+CHANGES = "changes"
+KINDS = (ANOTHER_MEANING, NEWLY_REJECTED, NEWLY_ACCEPTED, CRASH, EXIT_CODE, PROMPTS, OUTPUT, FIGURES, CHANGES)
 INTENDED = Path(__file__).with_name("intended.toml")
 UPGRADE_NOTES = ROOT / "docs" / "upgrading.md"
 

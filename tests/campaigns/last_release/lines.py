@@ -68,9 +68,20 @@ def _examples(parser: Parser) -> list[Line]:
     lines = _lines_in("\n".join(page.read_text() for page in pages))
     lines += _split(text for path in sorted(source.glob("tests/**/test_guesses.py")) for text in _strings(path))
     parser.parse(lines)
-    commands = {*parser.commands, *(command.removeprefix("kcli").strip() for command in parser.options)}
-    help_pages = parser.parse([Line((*command.split(), "--help")) for command in sorted(commands)])
-    return lines + _lines_in("\n".join(page.output for page in help_pages.values()))
+    return lines + _lines_in(help_of(parser))
+
+
+def help_of(parser: Parser) -> str:
+    """Return the help of all commands, and of the subcommands that their examples have."""
+    parser.parse([])  # for the names of its commands
+    parser.parse(_lines_in(_help_pages(parser)))
+    return _help_pages(parser)
+
+
+def _help_pages(parser: Parser) -> str:
+    commands = sorted({*parser.commands, *(command.removeprefix("kcli").strip() for command in parser.options)})
+    pages = parser.parse([Line((*command.split(), flag)) for command in commands for flag in ("--help", "--help-all")])
+    return "\n".join(page.output for page in pages.values() if page.command)
 
 
 def _lines_in(text: str) -> list[Line]:

@@ -70,6 +70,8 @@ class Observer:
 
     def on_invoke(self, context: click.Context) -> None:
         """Take the place of a command's body. Add the options that kcli has accepted, but has not passed to click."""
+        if isinstance(context.command, click.Group) and context.invoked_subcommand:
+            return
         if invocation := sys.modules.get("kcli.command_line.invocation"):
             given = invocation.current().given
             for name in given.names():

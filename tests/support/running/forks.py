@@ -164,17 +164,17 @@ def _import_program(program: str) -> None:
     gc.disable()
     importlib.import_module(f"{program}.__main__")
     for package in LAZY_PACKAGES[program]:
-        _import_with_all_modules(package)
+        import_with_all_modules(package)
     for library in LAZY_LIBRARIES[program]:
         importlib.import_module(library)
     gc.freeze()  # or else each child would copy the memory that its garbage collector examines
     gc.enable()
 
 
-def _import_with_all_modules(name: str) -> None:
+def import_with_all_modules(name: str) -> None:
     if name not in LEFT_OUT:
         for module in pkgutil.iter_modules(getattr(importlib.import_module(name), "__path__", ())):
-            _import_with_all_modules(f"{name}.{module.name}")
+            import_with_all_modules(f"{name}.{module.name}")
 
 
 def _run(program: str, connection: socket.socket, other_sockets: Sequence[socket.socket]) -> NoReturn:

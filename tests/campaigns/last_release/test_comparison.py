@@ -1,0 +1,89 @@
+"""The comparison sees the kinds of regressions that 0.7.0 had, and overlooks only what is harmless."""
+
+import pytest
+
+from tests.campaigns.last_release import differences, outcomes
+from tests.campaigns.last_release.differences import Difference, Intended
+from tests.campaigns.last_release.outcomes import Outcome
+from tests.campaigns.last_release.versions import LAST_RELEASE, Line, Parse
+
+REJECTED = Parse(None, {}, "'true' is not a valid argument here", has_crashed=False)
+CRASHED = Parse(None, {}, "It crashes: KeyError('topic')", has_crashed=True)
+LATENCY = "Avg latency: 1.2 ms\nPercentiles: 50th = 1, 99th = 4, 99.9th = 9\n"
+
+
+def create(*topics):
+    return Parse("kcli topics", {"--topic": [*topics], "--create": [None]}, "", has_crashed=False)
+
+
+def shown(output, *, code=0, changes=()):
+    return Outcome(code, output, "", {*changes})
+
+
+def kinds(text, old, new, *, is_terminal):
+    return [difference.kind for difference in outcomes.compare(Line(tuple(text.split()), is_terminal), old, new)]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "kind"),
+    [
+        (create("orders"), create("orders"), None),
+        (REJECTED, REJECTED._replace(output="Another message"), None),
+        (create("orders"), create("orders", "true"), "another meaning"),
+        (create("orders"), REJECTED, "newly rejected"),
+        (REJECTED, create("orders", "true"), "newly accepted"),
+        (REJECTED, CRASHED, "crash"),
+    ],
+)
+def test_each_difference_of_two_parses_has_its_list(old, new, kind):
+    assert differences.kind_of_difference(old, new) == kind
+
+
+def test_a_meaning_is_the_same_for_all_names_of_a_command():
+    parse = Parse("kcli perf produce", {"--topic": ["a b"], "--print-metrics": [None]}, "", has_crashed=False)
+    assert parse.meaning == "producer-perf-test --print-metrics --topic='a b'"
+
+
+@pytest.mark.parametrize(
+    ("text", "old", "new", "expected"),
+    [
+        ("lag", shown("billing lags by 19 records"), shown("Lag of billing: 19 in 4 partitions"), []),
+        ("lag", shown("billing lags by 19 records"), shown("billing lags by 18 records"), ["figures"]),
+        ("lag", shown("billing lags by 19 records"), shown("audit: 19"), ["figures"]),
+        ("e2e-latency lat", shown(LATENCY), shown(LATENCY.replace("4", "7")), []),
+        ("e2e-latency lat", shown(LATENCY), shown("Throughput: 35.0 records/s"), ["figures"]),
+        ("perf produce", shown("20 records sent"), shown("19 records sent"), ["figures"]),
+        ("undo", shown("Undo it? [y/N]: y"), shown("Done"), ["prompts"]),
+        ("undo", shown("Done"), shown("Done", code=1), ["exit code"]),
+        ("undo", shown("Done"), shown("Done", changes=["DeleteTopics name=orders"]), ["changes"]),
+    ],
+)
+def test_a_terminal_may_reword_but_keeps_its_figures_prompts_and_changes(text, old, new, expected):
+    assert kinds(text, old, new, is_terminal=True) == expected
+
+
+def test_a_pipe_may_gain_lines_but_not_change_them():
+    old = shown('{\n  "topic": "orders"\n}')
+    assert kinds("topics list", old, shown('{\n  "topic": "orders",\n  "size": 1\n}'), is_terminal=False) == []
+    assert kinds("topics list", old, shown('{\n  "name": "orders"\n}'), is_terminal=False) == ["output"]
+
+
+def test_an_entry_covers_only_what_fits_all_of_its_patterns():
+    entry = Intended("It continues an option.", ["newly rejected"], "^kcli topics", new="'true' is not")
+    difference = Difference("newly rejected", Line(("topics", "create", "a", "true")), "topics", str(REJECTED))
+    assert entry.covers(difference)
+    assert not entry.covers(difference._replace(kind="another meaning"))
+    assert not entry.covers(difference._replace(line=Line(("acls", "true"))))
+    assert not entry.covers(difference._replace(new="rejected: Missing required argument"))
+
+
+def test_a_note_must_be_in_the_section_of_the_last_release():
+    entries = [Intended("", [], "", upgrade_note=words) for words in ("Add --yes to it", "Use a template")]
+    notes = "## From 0.7\n\n- Add --yes\n  to it.\n\n## From 0.6\n\n- Use a template.\n"
+    assert differences.missing_notes(entries, "0.7", notes) == entries[1:]
+
+
+def test_the_upgrade_notes_have_each_intended_difference_that_needs_action():
+    entries = differences.read_intended()
+    assert {kind for entry in entries for kind in entry.kinds} <= {*differences.KINDS}
+    assert differences.missing_notes(entries, LAST_RELEASE, differences.UPGRADE_NOTES.read_text()) == []
