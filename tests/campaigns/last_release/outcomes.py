@@ -17,7 +17,7 @@ VARYING = {
     r"\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b": "ID",
     r"\b((?:console|perf|test)-[a-z-]+)[\d-]+": r"\1ID",
     r"127\.0\.0\.1:\d+": "ADDRESS",
-    r"/\S*/home(-copy)?": "HOME",
+    r"/\S*/kcli-last-release-\w+/\w+": "DIRECTORY",
     rf"{NUMBER} ?(ms|s|seconds?)\b": "# s",
     r"""(?i)((?:seconds|ms|timestamp|time)\w*": )-?[\d.]+""": r"\1#",
 }
