@@ -30,6 +30,7 @@ TIMEOUT_S = 600
 TOPIC = "calibration"
 PRODUCE = "perf produce --duration 30s --warmup-time 5s"
 OVERLOAD = f"{PRODUCE} -X buffer.memory=1000000"
+NO_IDEMPOTENCE = "-X enable.idempotence=false -X acks=1"
 SMALL = "--record-size 10 -X linger.ms=0"
 
 
@@ -50,7 +51,8 @@ CASES = (
     Case(NARROW, OVERLOAD, "steady.records_per_s", [100]),
     Case(NARROW, f"{OVERLOAD} --throughput 300", "steady.records_per_s", [100]),
     Case(NARROW, f"{OVERLOAD} --producers 2", "steady.records_per_s", [100]),
-    Case(NARROW, f"{PRODUCE} --throughput 150 --client kafka-python", "steady.records_per_s", [100]),
+    # With its defaults, kafka-python does not fill the link.
+    Case(NARROW, f"{PRODUCE} --throughput 120 --client kafka-python {NO_IDEMPOTENCE}", "steady.records_per_s", [100]),
     Case(NARROW, "perf sweep --num-records 2000 --acks 1 --batch-sizes 16384", "runs.0.records_per_s", [100]),
     Case(NARROW, "perf max --p99 2s --duration 20s --max-rate 200", "records_per_second", [100]),
     Case(NARROW, "perf consume --warmup-time 10s --timeout 60000", "steady.records_per_s", [100], "--num-records 4k"),
