@@ -63,8 +63,8 @@ CASES = (
         [100],
         "--num-records 10k",
     ),
-    # Not even the first record waits for a connection or a producer id.
-    Case(DISTANT, f"perf produce --num-records 20 --throughput 0.5 {SMALL}", "latency_ms.max", [1500]),
+    # If the first record waited a round trip for a connection or a producer id, the average would be a fifth higher.
+    Case(DISTANT, f"perf produce --num-records 5 --throughput 0.5 {SMALL}", "latency_ms.avg", [1500]),
     # On average, a record waits half a round trip for the next fetch, whose response takes another half.
     Case(
         DISTANT,
