@@ -1,4 +1,4 @@
-"""`make smoke` reads every state; `make thorough` also follows the advice."""
+"""`make smoke` reads half of the states; `make thorough` reads all, and follows the advice."""
 
 import subprocess
 import sys
@@ -8,11 +8,13 @@ import pytest
 from tests.support import ROOT
 from tests.support.thorough import IS_THOROUGH
 
+SAMPLE = ["--without-advice", "--only", "refill|disk|destination|pause|stopped run|silent|that moves"]
+
 
 @pytest.mark.timeout(1800 if IS_THOROUGH else 600)
 @pytest.mark.long
 def test_all_readers_agree_on_the_state_of_a_cluster_and_their_advice_works():
     """The campaign runs in a separate process, which replaces the clock and forks for every state."""
-    command = [sys.executable, "-m", "tests.campaigns.cluster_states", *([] if IS_THOROUGH else ["--without-advice"])]
+    command = [sys.executable, "-m", "tests.campaigns.cluster_states", *([] if IS_THOROUGH else SAMPLE)]
     result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     assert result.returncode == 0, f"{result.stdout}{result.stderr}"
