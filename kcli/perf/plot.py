@@ -83,7 +83,7 @@ def draw(run: Period, title: str, path: str) -> None:
     panels = iter(figure.subplots(1 + has_latencies + bool(figures), squeeze=False)[:, 0])
     axes = next(panels)
     axes.stairs([per_second(window.bytes / MB, window.elapsed_ms) for window in windows], edges_s, fill=True)
-    axes.set(title=title, xlabel="seconds", ylabel="MB/s", xlim=(0, edges_s[-1] or None), ylim=(0, None))
+    axes.set(title=title, xlabel="seconds", ylabel="MiB/s", xlim=(0, edges_s[-1] or None), ylim=(0, None))
     axes.grid(visible=True, alpha=0.3)
     if has_latencies:
         axes = next(panels)

@@ -8,14 +8,14 @@ from kcli.command_line import options
 from kcli.commands.perf import render
 from kcli.commands.perf.max_rate.curve import draw_curve
 from kcli.commands.perf.max_rate.render import search_text
-from kcli.commands.perf.plan import compare_runs, compare_searches
+from kcli.commands.perf.plan import compare_runs, compare_searches, is_complete
 from kcli.commands.perf.stored_results import load_result
 from kcli.errors import ConfigurationError
 from kcli.perf import json_results, latency_kinds
 from kcli.perf.latency_kinds import MAX_TOOL, Period
 from kcli.perf.model import MB, per_second, regrouped
 from kcli.perf.plot import draw
-from kcli.printing import print_result, terminal_columns
+from kcli.printing import print_message, print_result, terminal_columns
 from kcli.report import Report
 
 LATENCY_BARS = ("avg", "p50", "p90", "p95", "p99", "p999", "max")
@@ -64,10 +64,12 @@ def plot(file: str, png: str | None) -> None:
         else:
             draw_curve(run, png)
         return
-    if png is not None:
+    if png is None:
+        print_result(_over_time(run, file) + _latency_bars(run, file), nl=False)
+    else:
         draw(run, os.path.basename(file), png)
-        return
-    print_result(_over_time(run, file) + _latency_bars(run, file), nl=False)
+    if not is_complete(run):
+        print_message("Warning: The result is incomplete: a run failed or ended early.")
 
 
 def _over_time(run: Period, file: str) -> str:
@@ -77,7 +79,7 @@ def _over_time(run: Period, file: str) -> str:
     edges_ms = [elapsed_ms * index / render.WIDTH for index in range(render.WIDTH + 1)]
     columns = regrouped(json_results.stored_windows(run), edges_ms)
     rates = [per_second(column.bytes / MB, column.elapsed_ms) for column in columns]
-    text = render.plot(rates, f"{file}: MB/s over {render.number(elapsed_ms / 1000)} s", "MB/s", elapsed_ms)
+    text = render.plot(rates, f"{file}: MiB/s over {render.number(elapsed_ms / 1000)} s", "MiB/s", elapsed_ms)
     if any(longest_ms := [column.max_ms for column in columns]):
         title = f"The longest latency ({latency_kinds.SEND_TO_ACK.name}) of each interval"
         text += "\n" + render.plot(longest_ms, title, "ms", elapsed_ms)

@@ -216,10 +216,10 @@ def _options(run_options: Sequence[Result]) -> dict[str, Any]:
 
 
 def _edges(windows: Sequence[StatsWindow], elapsed_ms: float) -> list[float]:
-    """Return the boundaries of the merged intervals, which are about as long as the runs' median interval."""
+    """Return the boundaries of the merged intervals, which match those of runs that started together."""
     lengths_ms = sorted(window.elapsed_ms for window in windows) or [elapsed_ms]
-    count = min(round(elapsed_ms / max(lengths_ms[len(lengths_ms) // 2], 1.0)), MAX_INTERVALS) or 1
-    return [elapsed_ms * index / count for index in range(count + 1)]
+    step_ms = max(lengths_ms[len(lengths_ms) // 2], 1.0, elapsed_ms / MAX_INTERVALS)
+    return [*(step_ms * index for index in range(round(elapsed_ms / step_ms) or 1)), elapsed_ms]
 
 
 def _steady_state(runs: Sequence[NamedResult], started_ms: int) -> dict[str, Any] | None:

@@ -12,7 +12,6 @@ from kcli.commands.perf.max_rate.model import Cause, Outcome
 from kcli.commands.perf.max_rate.render import CAUSES, curve_steps, is_lower_bound
 from kcli.perf.latency_kinds import MAX_TOOL, Period, measured_latencies
 
-RATES = {"records_per_s": "records/s", "mb_per_s": "MB/s"}
 LATENCIES = {"avg": "avg", "p50": "50th", "p95": "95th", "p99": "99th", "p999": "99.9th", "max": "max"}
 # The JSON output identifies a latency by its field, whichever tool has measured it.
 FIELD_NAMES = {"latency_ms": "latency", "corrected_latency_ms": "corrected latency", "end_to_end_ms": "end to end"}
@@ -57,8 +56,11 @@ def compare_runs(first: Mapping[str, Any], second: Mapping[str, Any]) -> Compari
     """Compare two results of producer-perf-test or consumer-perf-test."""
     noises = [_noise(run["series"]) for run in (first, second)]
     noise = sqrt(sum(value * value for value in noises if value is not None)) if None not in noises else None
-    rows = [_rate(name, first.get(field), second.get(field), noise) for field, name in RATES.items()]
-    rows += _latency_rows(first["tool"], first, second)
+    rows = [
+        _rate("records/s", first.get("records_per_s"), second.get("records_per_s"), noise),
+        _rate("MB/s", first.get("mb_per_s"), second.get("mb_per_s"), noise)._replace(label="MiB/s"),
+        *_latency_rows(first["tool"], first, second),
+    ]
     if first.get("steady") and second.get("steady"):
         rows.append(
             _rate("steady records/s", first["steady"]["records_per_s"], second["steady"]["records_per_s"], noise)

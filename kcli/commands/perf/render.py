@@ -88,7 +88,7 @@ def sweep(rows: Sequence[Mapping[str, Any]]) -> str:
         "acks",
         "batch.size",
         "records/s",
-        "MB/s",
+        "MiB/s",
         "avg ms",
         "p50 ms",
         "p99 ms",

@@ -12,6 +12,7 @@ from kcli.perf.latency_kinds import MAX_TOOL
 
 STDIN = "-"
 TOOLS_WITH_CLIENT = ("producer-perf-test", "consumer-perf-test")
+OTHER_TOOL = {"tool": "This is not a result of perf produce, perf consume or perf max."}
 # No count or time of a run is larger, and sums of such numbers still fit into the 64 bits of a JSON integer.
 MAX_MEASURED = 1 << 53
 # Options and configs may have Java's largest long, for "no limit".
@@ -21,7 +22,7 @@ OPTION_SECTIONS = ("run", "client")
 
 def load_result(path: str) -> dict[str, Any]:
     """Read the result of a run or of a search. Raises ConfigurationError."""
-    return _checked(documents.load(path, "perf-result"), path)
+    return _checked(documents.load(path, "perf-result", lacking=OTHER_TOOL), path)
 
 
 def load_results(path: str) -> list[tuple[str, dict[str, Any]]]:
@@ -35,7 +36,7 @@ def load_results(path: str) -> list[tuple[str, dict[str, Any]]]:
     parts = _split_documents(data)
     names = [f"result {number} of {source}" for number in range(1, len(parts) + 1)] if parts[1:] else [source]
     return [
-        (name, _checked(documents.parse(part, "perf-result", name), name))
+        (name, _checked(documents.parse(part, "perf-result", name, lacking=OTHER_TOOL), name))
         for name, part in zip(names, parts, strict=True)
     ]
 

@@ -38,7 +38,7 @@ def local(kcli: Kcli, *words: str) -> tuple[str, str, int]:
 
 def test_perf_compare_prints_a_table_and_valid_json(kcli: Kcli, results: tuple[str, str]) -> None:
     out, err, code = local(kcli, "compare", *results)
-    assert [line.split("  ")[0] for line in out.splitlines()[1:3]] == ["records/s", "MB/s"]
+    assert [line.split("  ")[0] for line in out.splitlines()[1:3]] == ["records/s", "MiB/s"]
     assert (err, code) == ("", 0)
     out, err, code = local(kcli, "compare", *results, "--output", "json")
     jsonschema.Draft202012Validator(SCHEMA).validate(json.loads(out))
@@ -46,7 +46,7 @@ def test_perf_compare_prints_a_table_and_valid_json(kcli: Kcli, results: tuple[s
 
 def test_perf_plot_prints_throughput_and_latency_charts(kcli: Kcli, results: tuple[str, str]) -> None:
     out, err, code = local(kcli, "plot", results[0])
-    assert "MB/s over" in out
+    assert "MiB/s over" in out
     assert "\nLatency (send to ack), ms\n" in out
     assert (err, code) == ("", 0)
 
@@ -73,7 +73,7 @@ def test_png_plot_is_written_or_missing_matplotlib_is_reported(
     [
         (None, "Unable to read file"),
         ("{", "{path} is not JSON"),
-        ("{}", "{path} is invalid"),
+        ("{}", "This is not a result of perf produce, perf consume or perf max."),
         ('{"tool": "producer-perf-test"}', "{path} is invalid"),
     ],
 )

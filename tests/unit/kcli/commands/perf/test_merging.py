@@ -76,6 +76,13 @@ def test_merged_series_adds_rates_on_a_common_time_axis() -> None:
     ]
 
 
+def test_merging_moves_no_record_into_an_outage() -> None:
+    runs = [result(0, 4, 100) | {"elapsed_ms": elapsed_ms} for elapsed_ms in (4200, 4300)]
+    for worker in runs:
+        worker["series"][2] |= {"records": 0, "bytes": 0, "avg_ms": None, "max_ms": 0}
+    assert [interval["records"] for interval in merged(*runs)["series"]] == [200, 200, 0, 200]
+
+
 @pytest.mark.parametrize("start_ms", [1, 333, 2999, 3000, 50_001])
 def test_merging_perf_results_with_unaligned_intervals_preserves_the_record_total(start_ms: int) -> None:
     series = merged(result(0, 3, 7), result(start_ms, 2, 11))["series"]

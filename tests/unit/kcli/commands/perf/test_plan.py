@@ -27,7 +27,7 @@ def test_steady_run_that_is_twice_as_fast_is_reported_as_faster() -> None:
     comparison = compare_runs(run(100.0), run(200.0))
     assert comparison.rows[:3] == (
         ComparedMeasure("records/s", 100.0, 200.0, 2.0, 0.0, "faster", "records/s"),
-        ComparedMeasure("MB/s", 0.1, 0.2, 2.0, 0.0, "faster", "MB/s"),
+        ComparedMeasure("MB/s", 0.1, 0.2, 2.0, 0.0, "faster", "MiB/s"),
         ComparedMeasure("latency avg, ms", 2.0, 2.0, 1.0, None, "", "send to ack avg, ms"),
     )
     assert (comparison.differences, comparison.cautions) == ((), ())

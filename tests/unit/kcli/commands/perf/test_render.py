@@ -3,6 +3,8 @@
 import json
 from pathlib import Path
 
+import pytest
+
 from kcli.commands.perf import render
 from kcli.commands.perf.plan import ComparedMeasure
 from tests.support import ROOT
@@ -36,13 +38,22 @@ def test_plot_draws_an_outage_as_wide_as_it_was_long(tmp_path: Path) -> None:
     (tmp_path / "run.json").write_text(json.dumps(result | {"elapsed_ms": 12_000, "series": series}))
     lines = run(["perf", "plot", "run.json"], None, tmp_path)[0].splitlines()
     assert [lines[index] for index in (0, 1, 7, 12, 13, 14)] == [
-        "run.json: MB/s over 12.00 s",
+        "run.json: MiB/s over 12.00 s",
         "     10.00 |                    █████",
         "      5.00 |                    █████                              █████",
         "           |▁▁▁▁▁▁▁▁▁▁▁▁▁▁▁▁▁▁▁▁█████                              █████",
-        "      MB/s +--------------+--------------+--------------+--------------+",
+        "     MiB/s +--------------+--------------+--------------+--------------+",
         "           0            3 s            6 s            9 s           12 s",
     ]
+
+
+@pytest.mark.parametrize(
+    ("complete", "warning"), [(True, ""), (False, "Warning: The result is incomplete: a run failed or ended early.\n")]
+)
+def test_plot_warns_of_an_incomplete_result(tmp_path: Path, complete: bool, warning: str) -> None:
+    result = json.loads((ROOT / "tests/fixtures/perf/producer-perf-test.jsonl").read_text().splitlines()[-1])
+    (tmp_path / "run.json").write_text(json.dumps(result | {"complete": complete}))
+    assert run(["perf", "plot", "run.json"], None, tmp_path)[1:] == (warning, 0)
 
 
 def test_bar_lengths_are_proportional_to_their_values() -> None:
