@@ -19,7 +19,7 @@ it regardless.
 import math
 import threading
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from functools import partial
 from types import TracebackType
 from typing import Any, NamedTuple, Self, TypeVar
@@ -343,9 +343,12 @@ class BrokerConnections:
         if missing := self.look_up([broker]):
             raise missing[broker]
         address = self.address_of(broker)
+        # A broker that does not even return its API versions in that time is down or overloaded.
+        deadline = min(deadline, self.clock() + self._connect_ms / 1000)
         try:
-            # A broker that does not even return its API versions in that time is down or overloaded.
-            return self._open(address, min(deadline, self.clock() + self._connect_ms / 1000), broker)
+            with suppress(HungUp):  # one closed connection does not show that the broker is down
+                return self._open(address, deadline, broker)
+            return self._open(address, deadline, broker)
         except Unreachable as error:
             self._unreachable_brokers.add(broker)
             if isinstance(error, cluster_check.WrongBroker):

@@ -96,8 +96,9 @@ def test_the_limit_of_a_preview_ends_a_call_whose_responses_still_arrive():
         assert [*require_all(kafka.list_group_offsets(GROUPS))] == GROUPS
 
 
-def test_a_broker_that_closes_one_new_connection_is_tried_again():
+@pytest.mark.parametrize("closed", [1, 3])
+def test_a_broker_that_closes_new_connections_is_tried_again(closed):
     with slow_coordinator() as (kafka, _, broker):
         kafka.list_topics()
-        broker.away = 1
+        broker.away = closed
         assert kafka.describe_log_dirs([0]) == {0: ()}
