@@ -280,7 +280,8 @@ class BlockingConnection:
                 for correlation_id, _ in in_flight:
                     responses.append(self._read_response(correlation_id, header_version, deadline))
             failure = sockets.closed_connection(self.address, self._configs, self._pin, name, error)
-            raise failure if key == ApiKey.API_VERSIONS else error_class(failure.message, failure.advice) from error
+            is_handshake = (key, version) == (ApiKey.API_VERSIONS, 0)  # a later ApiVersions is a query like any other
+            raise failure if is_handshake else error_class(failure.message, failure.advice) from error
         self._last_used_s = self._clock()
 
     def _read_response(self, expected_id: int, header_version: int, deadline: Deadline) -> memoryview:

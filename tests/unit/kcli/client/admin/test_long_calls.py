@@ -12,12 +12,14 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset
 from kcli.client.model.results import broker_errors, require_all
 from kcli_protocol.messages import offset_commit
+from kcli_protocol.messages.api_versions import ApiVersion, ApiVersionsRequest, ApiVersionsResponse
 from kcli_protocol.messages.describe_log_dirs import DescribeLogDirsResponse
 from kcli_protocol.messages.find_coordinator import FindCoordinatorResponse
 from kcli_protocol.messages.metadata import MetadataResponse, MetadataResponseBroker
 from kcli_protocol.messages.offset_fetch import OffsetFetchResponse
 from tests.support.fake_brokers.hasty import Hasty
 from tests.support.fake_brokers.scripted import HANG_UP, ScriptedBroker
+from tests.support.fake_brokers.scripted_admin import admin
 
 GROUPS = [f"group-{number}" for number in range(100)]
 OFFSETS = {group: {TopicPartition("t", 0): CommittedOffset(5)} for group in GROUPS}
@@ -102,3 +104,10 @@ def test_a_broker_that_closes_new_connections_is_tried_again(closed):
         kafka.list_topics()
         broker.away = closed
         assert kafka.describe_log_dirs([0]) == {0: ()}
+
+
+def test_a_query_for_features_is_repeated_although_it_has_the_api_of_the_handshake():
+    versions = ApiVersionsResponse(api_keys=[ApiVersion(18, 0, 3)])
+    responses = iter([versions, HANG_UP, versions, versions])
+    with ScriptedBroker({"ApiVersions": lambda _: next(responses)}) as broker, admin(broker) as kafka:
+        assert kafka.request(ApiVersionsRequest("kcli", "1")).error_code == 0
