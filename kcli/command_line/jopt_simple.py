@@ -70,8 +70,8 @@ class Parser:
         rest = list(self.given.arguments)
         # The option whose value comes before a plain word.
         previous: click.Option | None = None
-        # The plain words that come right after an option, each with that option and its value.
-        followers = list[tuple[click.Option, str, str]]()
+        # The plain words that come right after an option, each with that option, its value, and the last typed word.
+        followers = list[tuple[click.Option, str, str, str]]()
         last: tuple[click.Option, str] | None = None
         while rest:
             before = last
@@ -97,7 +97,7 @@ class Parser:
                 print_message(f"'{properties.hide_secrets(token)}' is ignored. {conventions.PAIR_ADVICE}")
             else:
                 words.append(token)
-                followers += [(*before, token)] if before else []
+                followers += [(*before, self.given.arguments[-len(rest) - 2], token)] if before else []
                 if "=" in token and (positional := self._positional()):
                     last = (pairs, token) if (pairs := self._command.option(positional.pair_option)) else None
         if words and not any(isinstance(param, click.Argument) for param in self._command.params):
@@ -201,7 +201,9 @@ class Parser:
                     return [self._add_action(action)]
         return []
 
-    def _reject_continuations(self, followers: Sequence[tuple[click.Option, str, str]], words: Sequence[str]) -> None:
+    def _reject_continuations(
+        self, followers: Sequence[tuple[click.Option, str, str, str]], words: Sequence[str]
+    ) -> None:
         """Raise UsageError for a word that would become a name, but only continues the option and value before it."""
         from kcli.command_line import short_forms
 
@@ -211,9 +213,12 @@ class Parser:
             return
         names = {word for word in words if "=" not in word and word.lower() not in command.action_values}
         names.update(self.given.values(positional.option.lstrip("-")))
-        for option, value, word in followers:
+        for option, value, typed, word in followers:
             has_other_name = any(name != word and not name.isdigit() for name in names)
-            if advice := short_forms.explain_continuation(command, option, value, word, has_other_name=has_other_name):
+            advice = short_forms.explain_continuation(
+                command, option, value, typed, word, has_other_name=has_other_name
+            )
+            if advice:
                 as_name = f"If '{word}' is a name, write {positional.option} {word}, or put it before the options."
                 raise UsageError(f"'{word}' is not a valid argument here", f"{advice}\n{as_name}")
 

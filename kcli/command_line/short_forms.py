@@ -27,8 +27,9 @@ FORMATS = ("json", "yaml")
 NUMBERS = r"-?\d+([.:,]\d+)*,?"
 DAY = r"\d{4}-\d\d-\d\d|today|yesterday"
 TIME_OF_DAY = r"\d\d?:\d\d(:[\d.]+)?(Z|[+-][\d:]+)?"
-TIME_UNIT = r"[smhdwy]|ms|(sec|second|min|minute|hour|day|week)s?"
-SIZE_UNIT = r"(B|bytes?|(?i:[kmgt]i?b))(/s)?"
+TIME_UNIT = r"[smhdwy]|ms|(?i:(sec|second|min|minute|hr|hour|day|week|month|year)s?)"
+SIZE_UNIT = r"([BKMG]|bytes?|(?i:[kmgt]i?b))(/s)?"
+SWITCH_WORDS = ("yes", "no", "on", "off", "0", "1")
 # The units that may follow a number, by the metavar of its option.
 UNITS = {
     **dict.fromkeys((*conventions.DURATION_METAVARS, conventions.ISO_DURATION_METAVAR, "TIME", "DURATION"), TIME_UNIT),
@@ -141,17 +142,21 @@ def option_values(
 
 
 def explain_continuation(
-    command: DeclaredCommand, option: click.Option, value: str, word: str, *, has_other_name: bool
+    command: DeclaredCommand, option: click.Option, value: str, typed: str, word: str, *, has_other_name: bool
 ) -> str | None:
     """Return advice if a plain word only continues the option and value before it, as in --record-size 1 KB.
 
+    typed           the word before it, as it was typed
     has_other_name  whether the line has another name that is no number. If not, a number is a name unless it follows
                     a list of numbers: `topics delete --yes 2025 2026`
     """
-    name = f"--{long_name(option)}"
+    # A flag such as --json or --compact stands for an option with a value.
+    guessed = {**guesses.OPTIONS, **command.spellings.guessed}.get(typed, "")
+    includes_value = typed == conventions.JSON or ("=" in guessed and "{" not in guessed)
+    name = typed if includes_value else f"--{long_name(option)}"
     metavar = option.metavar or ""
-    is_flag = option.is_flag or option.count
-    if is_flag and (word.lower() in ("true", "false") or (has_other_name and word.lower() in ("yes", "no", "0", "1"))):
+    is_flag = includes_value or option.is_flag or option.count
+    if is_flag and (word.lower() in ("true", "false") or (has_other_name and word.lower() in SWITCH_WORDS)):
         return f"{name} takes no value. Omit the option to turn it off."
     is_numeric = re.fullmatch(NUMBERS, value) and "HOST" not in metavar
     if is_numeric and "," in metavar and re.fullmatch(NUMBERS, word):

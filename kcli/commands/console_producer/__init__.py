@@ -8,6 +8,7 @@ are one transaction: they become visible together, or never.
 """
 
 import os
+import re
 import shlex
 from collections.abc import Sequence
 
@@ -55,6 +56,9 @@ def check_options(given: GivenOptions) -> None:
     given.exclude(("value", "file", "null", "delimiter"))
     if "" in given.values("delimiter"):
         raise UsageError("--delimiter may not be empty", r"For a zero byte, write '\x00'.")
+    # Such a delimiter would never be found, and the whole input would become one record.
+    if escape := re.search(r"\\(\d+|x(?![0-7][0-9A-Fa-f])\w*)", "".join(given.values("delimiter"))):
+        raise UsageError(f"--delimiter has no escape {escape[0]}", r"Use \n, \r, \t, or a byte from \x00 to \x7F.")
     given.forbid("partition", "ignore-partitions")
     if given.has("null") and not given.has("key"):
         raise UsageError("--null needs the key that the tombstone deletes", "Add --key KEY.")

@@ -507,6 +507,12 @@ def test_a_delimiter_ends_each_record(kcli: Kcli, options: str, text: bytes, val
     assert kcli.cluster.values() == values
 
 
+@pytest.mark.parametrize("escape", [r"\0", r"\036", r"\xff"])
+def test_a_delimiter_with_an_unknown_byte_escape_is_rejected(kcli: Kcli, escape: str) -> None:
+    _, err, code = kcli(f"produce t -D {escape}", b"a\0b")
+    assert (err.splitlines()[0], code) == (f"--delimiter has no escape {escape}", 1)
+
+
 @pytest.mark.parametrize(
     ("name", "text"), [("hex", b"00ff\t0a0d\n31323334\t\n"), ("base64", b"AP8=\tCg0=\nMTIzNA==\t\n")]
 )
