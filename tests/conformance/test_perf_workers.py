@@ -13,6 +13,7 @@ import pytest
 from kcli.clock import wall_clock_ms
 from kcli.testing import Cluster
 from tests.support.project.schemas import validate
+from tests.support.running import in_process
 from tests.support.running.consoles import SCHEMAS, SECONDS
 from tests.support.running.terminal import Terminal
 
@@ -129,6 +130,19 @@ def test_a_worker_waits_for_its_start_time_or_says_that_it_was_late(perf, line):
     assert perf(f"{line} --start-at {start_ms}")["started_ms"] >= start_ms
     late = perf(f"{line} --start-at {start_ms - HOUR_MS}")
     assert (late["late_ms"] // HOUR_MS, "The run started 1h" in late["stderr"]) == (1, True)
+
+
+@pytest.mark.parametrize("line", ["produce orders --num-records 2", "consume orders"])
+def test_a_killed_worker_makes_the_concatenated_results_incomplete(cluster, kcli, perf, tmp_path, line):
+    perf("produce orders --num-records 1")
+    command = [sys.executable, "-m", "kcli", "perf", *line.split(), "-b", cluster.bootstrap, "--json"]
+    with subprocess.Popen([*command, "--start-at", "+1h"], stdout=subprocess.PIPE, text=True) as worker:
+        unfinished = worker.stdout.readline()
+        worker.kill()
+    finished, _, _ = kcli(f"perf {line} --json")
+    merge = in_process.kcli(["perf", "merge"], f"{unfinished}{finished}{unfinished}".encode(), tmp_path)
+    assert json.loads(merge.stdout)["complete"] is False
+    assert b"result 1 of standard input, result 3 of standard input failed or ended early" in merge.stderr
 
 
 def test_a_producer_gets_its_id_before_the_start(cluster, kcli):

@@ -37,6 +37,8 @@ Offsets = Mapping[TopicPartition, range]
 
 
 def consume(request: ConsumerPerfRequest, presentation: Presentation) -> Report:
+    if request.start.start_at:
+        options.begin_json_result()  # for perf merge
     connection = _connection(request)
     run = _client(request, connection)
     task = _task(request, connection.configs)

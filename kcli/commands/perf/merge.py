@@ -8,7 +8,7 @@ import orjson
 from kcli.command_line import options
 from kcli.commands.perf import merging
 from kcli.commands.perf.stored_results import STDIN, load_results
-from kcli.errors import UsageError
+from kcli.errors import Failure, UsageError
 from kcli.report import Report
 
 EXAMPLES = """
@@ -27,9 +27,12 @@ def merge(files: tuple[str, ...]) -> Report:
     for -, it reads standard input. The machines' clocks must be synchronized.
     """
     paths = files or (() if sys.stdin.isatty() else (STDIN,))
-    runs = [run for path in paths for run in load_results(path)]
-    if len(runs) < 2:
+    loaded = [run for path in paths for run in load_results(path)]
+    if len(loaded) < 2:
         raise UsageError("Specify at least two results, in files or on standard input.")
-    result = merging.merge_runs(runs)
+    runs = [(name, result) for name, result in loaded if result]
+    if not runs:
+        raise Failure("No worker has finished its result.", "See the workers' standard error.")
+    result = merging.merge_runs(runs, unfinished=[name for name, result in loaded if not result])
     text = orjson.dumps(result, option=orjson.OPT_INDENT_2 | orjson.OPT_APPEND_NEWLINE).decode()
     return Report(text, result, advice=merging.summary(result))

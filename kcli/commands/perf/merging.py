@@ -16,7 +16,7 @@ from kcli.perf import json_results, latency_kinds
 from kcli.perf.model import Latencies, StatsWindow, regrouped
 from kcli.perf.render import negative_latencies
 from kcli.text.quantities import MAX_LONG
-from kcli.text.units import format_duration
+from kcli.text.units import count_of, format_duration
 
 Result = Mapping[str, Any]
 NamedResult = tuple[str, Result]
@@ -72,8 +72,11 @@ class _SingleRun(NamedTuple):
         }
 
 
-def merge_runs(runs: Sequence[NamedResult]) -> dict[str, Any]:
-    """Merge results, each paired with its file name. Raises ConfigurationError if they cannot be merged."""
+def merge_runs(runs: Sequence[NamedResult], unfinished: Sequence[str] = ()) -> dict[str, Any]:
+    """Merge results, each paired with its file name. Raises ConfigurationError if they cannot be merged.
+
+    unfinished  the names of further results, whose workers were killed or could not start
+    """
     _check_mergeable(runs)
     results = [result for _, result in runs]
     single_runs = _single_runs(runs)
@@ -103,7 +106,7 @@ def merge_runs(runs: Sequence[NamedResult]) -> dict[str, Any]:
         "started_ms": started_ms,
         **json_results.rates(_total(results, "records"), _total(results, "bytes"), max(ends_ms)),
         "late_ms": max(run.late_ms for run in single_runs),
-        "complete": all(run.complete for run in single_runs),
+        "complete": not unfinished and all(map(is_complete, results)),
         **_latency_fields(results[0]["tool"], runs),
         "steady": _steady_state(runs, started_ms),
     }
@@ -111,14 +114,14 @@ def merge_runs(runs: Sequence[NamedResult]) -> dict[str, Any]:
         _producer_fields(results, merged, series) if merged["tool"] == PRODUCER else _consumer_fields(results, series)
     )
     entries = [run.data(started_ms) for run in single_runs]
-    cautions = [*_worker_cautions(single_runs), *_cautions(runs, merged, overlap)]
+    cautions = [*_worker_cautions(single_runs, unfinished), *_cautions(runs, merged, overlap)]
     return merged | {"merged": {"runs": entries, "overlap": overlap, "cautions": cautions}}
 
 
 def summary(merged: Result) -> str:
     """Return the summary of a merged result, with its warnings, for standard error."""
     runs, overlap, cautions = (merged["merged"][name] for name in ("runs", "overlap", "cautions"))
-    text = f"{len(runs)} runs: {render.number(merged['records_per_s'])} records/s in {_seconds(merged)}"
+    text = f"{count_of(len(runs), 'run')}: {render.number(merged['records_per_s'])} records/s in {_seconds(merged)}"
     if overlap:
         text += f"; {render.number(overlap['records_per_s'])} in the {_seconds(overlap)} in which all were active"
     if steady := merged["steady"]:
@@ -293,9 +296,9 @@ def _differing_options(results: Sequence[Result]) -> str:
     return ", ".join(descriptions)
 
 
-def _worker_cautions(runs: Sequence[_SingleRun]) -> list[str]:
+def _worker_cautions(runs: Sequence[_SingleRun], unfinished: Sequence[str]) -> list[str]:
     cautions = []
-    if failed := [run.file for run in runs if not run.complete]:
+    if failed := [*(run.file for run in runs if not run.complete), *unfinished]:
         cautions.append(f"The result is incomplete: {', '.join(failed)} failed or ended early.")
     return cautions + [f"{run.file} started {format_duration(run.late_ms / 1000)} late." for run in runs if run.late_ms]
 

@@ -1,6 +1,7 @@
 """Reads the results that performance tools have printed with --output json."""
 
 import json
+import re
 import sys
 from collections.abc import Iterator
 from typing import Any
@@ -18,6 +19,8 @@ MAX_MEASURED = 1 << 53
 # Options and configs may have Java's largest long, for "no limit".
 MAX_OPTION = 1 << 63
 OPTION_SECTIONS = ("run", "client")
+# A worker prints the first line of its result when it starts. If it is killed, nothing else follows.
+UNFINISHED = re.compile(r"\{\s*(?=\{|$)")
 
 
 def load_result(path: str) -> dict[str, Any]:
@@ -25,8 +28,11 @@ def load_result(path: str) -> dict[str, Any]:
     return _checked(documents.load(path, "perf-result", lacking=OTHER_TOOL), path)
 
 
-def load_results(path: str) -> list[tuple[str, dict[str, Any]]]:
-    """Read the concatenated results in a file or in standard input, each with a name. Raises ConfigurationError."""
+def load_results(path: str) -> list[tuple[str, dict[str, Any] | None]]:
+    """Read the concatenated results in a file or in standard input, each with a name. Raises ConfigurationError.
+
+    A result is None if its worker did not finish it.
+    """
     source = "standard input" if path == STDIN else path
     advice = "The result of a run has a few kB."
     if path == STDIN:
@@ -36,16 +42,20 @@ def load_results(path: str) -> list[tuple[str, dict[str, Any]]]:
     parts = _split_documents(data)
     names = [f"result {number} of {source}" for number in range(1, len(parts) + 1)] if parts[1:] else [source]
     return [
-        (name, _checked(documents.parse(part, "perf-result", name, lacking=OTHER_TOOL), name))
+        (name, None if part is None else _checked(documents.parse(part, "perf-result", name, lacking=OTHER_TOOL), name))
         for name, part in zip(names, parts, strict=True)
     ]
 
 
-def _split_documents(data: bytes) -> list[bytes]:
+def _split_documents(data: bytes) -> list[bytes | None]:
     """Split concatenated JSON documents. An invalid rest is the last part, so that parsing it explains the mistake."""
-    parts = []
+    parts: list[bytes | None] = []
     rest = data.decode(errors="surrogateescape").lstrip()
     while rest:
+        if unfinished := UNFINISHED.match(rest):
+            parts.append(None)
+            rest = rest[unfinished.end() :]
+            continue
         try:
             _, end = json.JSONDecoder().raw_decode(rest)
         except (ValueError, RecursionError):

@@ -28,6 +28,8 @@ RunProducer = Callable[[ProducerLoad, Worker, RunListener], ProducerResult]
 
 def produce(request: ProducerPerfRequest, presentation: Presentation) -> Report:
     schedule = request.start.schedule(request.limits.duration_ms, request.reporting_interval)
+    if request.start.start_at:
+        options.begin_json_result()  # for perf merge
     connection = _connection(request)
     config = ProducerConfig.of(connection.configs, transactions=True)
     options.warn_of_ignored_configs("producer", consumer_only_configs(connection.configs))
