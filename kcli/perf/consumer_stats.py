@@ -240,6 +240,9 @@ class ConsumerStats:
         ends_with_last_record = self._total.records and (was_idle or self._is_complete)
         for stats in filter(None, (self._total, self._steady)):
             stats.end_ms = self._waiting_since_ms if ends_with_last_record else time_ms
+        if self._steady and self._steady.records and not ends_with_last_record:
+            # It also ends between two polls. Only a wait beyond the usual one is an outage, which counts.
+            self._steady.end_ms -= min(waited_ms, self._steady.latencies.average_ms)
         started_ms = round(self._epoch_offset_ms + self._total.start_ms)
         steady = self._steady if self._steady and self._steady.elapsed_ms else None
         run = RunResult(self._total, steady, started_ms, late_ms, stopped, measurements={})

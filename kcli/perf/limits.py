@@ -76,7 +76,8 @@ class Limits(NamedTuple):
             is_known = "negative_hdr" not in period.get(kind.histogram_field, {})
             p99_ms = percentiles(period, kind).get("p99") if is_known else None
             is_met = p99_ms is not None and p99_ms <= self.max_p99
-            checks.append(CheckedLimit(f"99th percentile ({kind.name})", "max-p99", "ms", self.max_p99, p99_ms, is_met))
+            subject = f"99th percentile ({kind.name})" if percentiles(period, kind) else "99th percentile"
+            checks.append(CheckedLimit(subject, "max-p99", "ms", self.max_p99, p99_ms, is_met))
         if self.min_rate is not None:
             minimum, unit = self.min_rate
             rate = None

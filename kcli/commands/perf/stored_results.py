@@ -25,7 +25,12 @@ UNFINISHED = re.compile(r"\{\s*(?=\{|$)")
 
 def load_result(path: str) -> dict[str, Any]:
     """Read the result of a run or of a search. Raises ConfigurationError."""
-    return _checked(documents.load(path, "perf-result", lacking=OTHER_TOOL), path)
+    (name, result), *others = load_results(path)
+    if others:
+        raise ConfigurationError(f"{path} holds several results.", "Combine them with 'kcli perf merge'.")
+    if result is None:
+        raise ConfigurationError(f"The run of {name} failed or has not ended.", "See its standard error.")
+    return result
 
 
 def load_results(path: str) -> list[tuple[str, dict[str, Any] | None]]:

@@ -39,7 +39,7 @@ def test_each_missed_perf_limit_is_reported_with_exit_code_2() -> None:
 
 def test_unknown_latency_fails_the_max_p99_limit() -> None:
     assert complaints(Limits(None, 50, None), Latencies()) == (
-        ("The 99th percentile (send to ack) is unknown, so --max-p99 50 ms is not met.",),
+        ("The 99th percentile is unknown, so --max-p99 50 ms is not met.",),
         2,
     )
 

@@ -72,7 +72,9 @@ def test_png_plot_is_written_or_missing_matplotlib_is_reported(
     ("content", "message"),
     [
         (None, "Unable to read file"),
-        ("{", "{path} is not JSON"),
+        ('{"tool"', "{path} is not JSON"),
+        ("{\n", "The run of {path} failed or has not ended."),
+        ("{\n{\n", "{path} holds several results."),
         ("{}", "This is not a result of perf produce, perf consume or perf max."),
         ('{"tool": "producer-perf-test"}', "{path} is invalid"),
     ],
