@@ -220,7 +220,8 @@ class Parser:
             )
             if advice:
                 as_name = f"If '{word}' is a name, write {positional.option} {word}, or put it before the options."
-                raise UsageError(f"'{word}' is not a valid argument here", f"{advice}\n{as_name}")
+                advice = advice if ":" in word or "," in word else f"{advice}\n{as_name}"
+                raise UsageError(f"'{word}' is not a valid argument here", advice)
 
     def _name_words(self, words: Sequence[str], previous: click.Option | None) -> list[str]:
         """Convert plain words to the options that they stand for. `previous` is the option before the first word."""

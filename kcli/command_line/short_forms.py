@@ -28,6 +28,7 @@ NUMBERS = r"-?\d+([.:,]\d+)*,?"
 DAY = r"\d{4}-\d\d-\d\d|today|yesterday"
 TIME_OF_DAY = r"\d\d?:\d\d(:[\d.]+)?(Z|[+-][\d:]+)?"
 TIME_UNIT = r"[smhdwy]|ms|(?i:(sec|second|min|minute|hr|hour|day|week|month|year)s?)"
+DURATION = rf"(\d+({TIME_UNIT}))+"
 SIZE_UNIT = r"([BKMG]|bytes?|(?i:[kmgt]i?b))(/s)?"
 SWITCH_WORDS = ("yes", "no", "on", "off", "0", "1")
 # The units that may follow a number, by the metavar of its option.
@@ -163,6 +164,9 @@ def explain_continuation(
         return f"Separate the values with commas, and no spaces: {name} {value.rstrip(',')},{word}"
     if re.fullmatch(TIME_OF_DAY, word) and re.fullmatch(DAY, value):
         return f"Quote the whole time: {name} '{value} {word}'"
+    is_duration = has_other_name and re.fullmatch(rf"(.*\.ms=|-)?{DURATION} {DURATION}", f"{value} {word}")
+    if is_duration and (".ms=" in value or UNITS.get(metavar) == TIME_UNIT):
+        return f"Write the duration without a space: {name} {value}{word}"
     if (units := _units_after(option, value)) and re.fullmatch(units, word):
         return f"Write the unit without a space: {name} {properties.hide_secrets(value)}{word}"
     if has_other_name and re.fullmatch(NUMBERS, word) and (is_flag or is_numeric):

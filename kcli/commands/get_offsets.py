@@ -31,7 +31,11 @@ PURPOSE = "An interactive shell for getting topic-partition offsets."
 MAX_LINES = 100  # the maximum number of failed partitions that each get a line
 PREFIX = "Error occurred: "
 PLACES = ", ".join(f"{word} ({number})" for word, number in plan.PLACES.items())
-HINTS = {"|".join(plan.PLACES): "For that position: --time {}", r"\d+(,\d+)*": "For a partition: --partitions {}"}
+HINTS = {
+    "|".join(plan.PLACES): "For that position: --time {}",
+    r"\d+(,\d+)*": "For a partition: --partitions {}",
+    r".+:[\d-]+": "For a topic's partitions: --topic-partitions {}",
+}
 SPELLINGS = options.Spellings(
     old={"--broker-list": "--bootstrap-server"},
     guessed={"--earliest": "--time=earliest", "--latest": "--time=latest", "--at": "--time={}"},

@@ -273,7 +273,11 @@ class SeveralTopics(EntityConfigs):
         return {key: rejected[self.parts[self.topic(key)].resource] for key in values}
 
     def validate(self, values: Values) -> None:
-        raise_first_error(self._alter(values, validate_only=True))
+        errors = self._alter(values, validate_only=True)
+        for resource, error in errors.items():
+            if error and not all(errors.values()):
+                error.advice = f"It was rejected for topic {resource.name}, so no topic was changed."
+        raise_first_error(errors)
 
     def _alter(self, values: Values, *, validate_only: bool) -> Errors[ConfigResource]:
         changes = {resource: _changes(configs) for resource, configs in self.by_resource(values).items()}

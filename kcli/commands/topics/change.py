@@ -116,6 +116,8 @@ def raise_first_rejection(errors: Mapping[str, BrokerError | None]) -> None:
     rejections = {name: error for name in set_order(errors) if (error := errors[name])}
     if rejections:
         first, *others = rejections
-        if others:
+        if len(rejections) < len(errors):
+            rejections[first].advice = f"It failed only for {render.few_names([*rejections])}."
+        elif others:
             rejections[first].advice = f"These topics also failed: {render.few_names(others)}."
         raise rejections[first]

@@ -98,10 +98,12 @@ def _topics_to_describe(admin: Admin, request: DescribeRequest) -> tuple[Topic, 
         return tuple(topic for topic in admin.describe_topics(None, page=page) if matches(topic.name))
     return lookup.select_topics(
         admin,
-        request.topic,
+        # As one expression, the words skip the topics that this user may not describe, too.
+        [",".join(request.topic)] if request.if_exists else request.topic,
         choose=lookup.matching_names,
         if_exists=request.if_exists,
         is_eligible=lambda topic: matches(topic.name),
+        hints={"__.*": "--exclude-internal omits the internal topics."} if request.exclude_internal else {},
         page=page,
     )
 

@@ -6,6 +6,7 @@ from tests.support.running.parsing import parse
 
 NO_VALUE = "takes no value. Omit the option to turn it off."
 COMMAS = "Separate the values with commas, and no spaces:"
+DURATION = "Write the duration without a space:"
 UNIT = "Write the unit without a space:"
 
 
@@ -31,6 +32,8 @@ UNIT = "Write the unit without a space:"
         ("topics create orders retention.bytes=1 GB", f"{UNIT} --config retention.bytes=1GB"),
         ("topics create orders retention.bytes=1 G", f"{UNIT} --config retention.bytes=1G"),
         ("topics create orders retention.ms=7 Days", f"{UNIT} --config retention.ms=7Days"),
+        ("topics create orders --retention 1d 12h", f"{DURATION} --config retention.ms=1d12h"),
+        ("consume orders --since -1h 30m", f"{DURATION} --since -1h30m"),
         ("get-offsets orders --time 2026-12-30 12:00", "Quote the whole time: --time '2026-12-30 12:00'"),
         ("topics create orders -p 3 compact", "Did you mean --compact?"),
     ],
@@ -51,6 +54,7 @@ def test_a_word_that_continues_an_option_is_rejected(line, advice):
         ("topics create --json 2026", ("2026",)),
         ("topics create a --compact b", ("a", "b")),
         ("topics create a -p 3 b", ("a", "b")),
+        ("topics create --retention 1d 12h", ("12h",)),
         ("topics create -p 3 hours", ("hours",)),
         ("topics describe a -b 127.0.0.1:9092 2026", ("a", "2026")),
         ("consume --from-beginning 1", ("1",)),

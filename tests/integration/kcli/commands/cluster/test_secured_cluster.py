@@ -58,6 +58,23 @@ def test_new_users_get_a_password(directory: Path) -> None:
     assert kcli("cluster", "user", "admin", "--dir", str(directory)).returncode == 1
 
 
+def test_several_topics_of_which_a_user_may_use_only_one(directory: Path, capsys) -> None:
+    def as_user(user: str, line: str) -> tuple[int, str]:
+        code, out, err = run(directory, user, *line.split())
+        return code, (out + err).decode()
+
+    assert cli.run(["cluster", "user", "eve", "--dir", str(directory)]) == 0
+    assert as_user("admin", "topics create own seen hidden")[0] == 0
+    assert as_user("admin", "acls --add --allow-principal User:eve --operation All --topic own")[0] == 0
+    assert as_user("admin", "acls --add --allow-principal User:eve --operation Describe --topic seen")[0] == 0
+    code, output = as_user("eve", "topics --describe own hidden --if-exists")
+    assert (code, output.split()[:2]) == (0, ["Topic:", "own"])
+    code, output = as_user("eve", "topics --alter own seen --partitions 2")
+    assert (code, output.splitlines()[-1]) == (1, "It failed only for seen.")
+    code, output = as_user("eve", "configs --alter own seen segment.ms=1d")
+    assert (code, output.splitlines()[-1]) == (1, "It was rejected for topic seen, so no topic was changed.")
+
+
 def test_schema_registry_uses_the_clusters_passwords_and_acls(directory: Path, capsys) -> None:
     def as_user(user: str, *words: str) -> tuple[int, str]:
         code = cli.run([*words, "--command-config", str(directory / f"{user}.properties")])
