@@ -136,7 +136,7 @@ def check_rule(
         is_denied = any(result.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED for result in results)
         reason = "you lack DescribeConfigs on the cluster" if is_denied else "the broker does not report its configs"
         print_message(f"The rules of --connect-to are not verified, because {reason}.")
-        print_message(f"Check each of them yourself: {rule} must lead to broker {expected.node}.")
+        print_message(f"Check each of them yourself. For example, {rule} must lead to broker {expected.node}.")
 
 
 def _wrong_rule(expected: ExpectedBroker, problem: str) -> WrongRule:

@@ -96,7 +96,12 @@ def _lines(current: Status) -> Iterator[str]:
     for broker, states, refill in current.brokers:
         yield f"Broker {broker} is {' and '.join(states)}{f': {render_runs.progress(refill)}' if refill else ''}."
     yield from current.problems
-    yield "Wait: replicas are being copied." if current.is_copying else VERDICTS[current.state]
+    if current.silent:
+        yield f"Counted as down because unreachable from this machine: {brokers_text(current.silent)}."
+    if current.silent and current.state is State.BROKER_DOWN:
+        yield "Check the brokers, and any tunnel that leads to them."
+    else:
+        yield "Wait: replicas are being copied." if current.is_copying else VERDICTS[current.state]
     if current.draining and current.state is State.IN_PROGRESS and not (current.run or current.moving):
         drain = ("reassign", "drain", *place_arguments(current.draining))
         yield f"If no other machine is running the drain, finish it: {suggestions.suggest_command(*drain, '--execute')}"

@@ -84,6 +84,7 @@ class Status(NamedTuple):
     draining    the cordoned or drained brokers and log directories that still have replicas
     problems    sentences about unhealthy disks, and partitions without a leader
     obstacles   sentences about what keeps some moves from proceeding
+    silent      the brokers that are reported as down only because they have not responded
     """
 
     state: State
@@ -99,6 +100,7 @@ class Status(NamedTuple):
     draining: Cordons
     problems: list[str]
     obstacles: list[str]
+    silent: frozenset[int]
     has_hidden_topics: bool
 
 
@@ -159,6 +161,7 @@ class StatusMeter:
             draining=draining,
             problems=problems,
             obstacles=[*(f"Broker {broker} is down." for broker in sorted(down)), *problems] if is_blocked else [],
+            silent=cluster.silent,
             has_hidden_topics=cluster.has_hidden_topics,
         )
 

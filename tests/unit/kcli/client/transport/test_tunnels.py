@@ -83,8 +83,8 @@ def test_rules_that_cannot_be_verified_are_reported_once(capsys):
         require_all(kafka.api_versions([0]))
     assert capsys.readouterr().err.splitlines() == [
         "The rules of --connect-to are not verified, because you lack DescribeConfigs on the cluster.",
-        f"Check each of them yourself: --connect-to kafka-1:9092={format_address(brokers[1].address)} must lead to "
-        "broker 1.",
+        f"Check each of them yourself. For example, --connect-to kafka-1:9092={format_address(brokers[1].address)} "
+        "must lead to broker 1.",
     ]
 
 

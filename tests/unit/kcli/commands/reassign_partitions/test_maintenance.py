@@ -285,6 +285,16 @@ def suggested(output, label):
     return command if command.endswith("stop") else f"{command} --interval 1"
 
 
+def test_status_does_not_advise_draining_a_broker_that_only_this_machine_cannot_reach(script, reassign, tmp_path):
+    script.world.mute.add(2)
+    assert run(["reassign", "status"], script.world, tmp_path)[0].splitlines() == [
+        "Broker 2 is down.",
+        "Counted as down because unreachable from this machine: broker 2.",
+        "Check the brokers, and any tunnel that leads to them.",
+    ]
+    assert reassign("status")["state"] == "broker down"
+
+
 def test_the_json_of_status_follows_its_schema_and_covers_the_whole_run(script, reassign):
     script("steps never\nat 7 signal SIGTERM\nkcli reassign drain 3 --throttle 50 --batch-size 1 --yes --interval 1")
     script("isr orders 0 1")
