@@ -145,7 +145,7 @@ def test_unreachable_broker_error_suggests_the_local_cluster_address(user: User)
     user.up()
     here = f"Your local cluster listens at localhost:{user.port}: export KCLI_BOOTSTRAP_SERVER=localhost:{user.port}"
     assert user.advice_of("topics", "--list") == [here]
-    assert user.advice_of("console-producer", "--topic", "first") == [here]
+    assert user.advice_of("console-producer", "--topic", "first") == [here, "Produced 0 records to first."]
     user("down")
     assert user.advice_of("topics", "--list") == [start]
 
