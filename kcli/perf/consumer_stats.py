@@ -238,12 +238,13 @@ class ConsumerStats:
         may_be_idle = self._records_of_all and not (self._is_complete or isinstance(stopped, Failure))
         was_idle = was_waiting and may_be_idle and has_run_out()
         ends_with_last_record = self._total.records and (was_idle or self._is_complete)
-        for stats in filter(None, (self._total, self._steady)):
+        # Without one finished poll, the throughput is unknown: records may be on their way.
+        steady = self._steady if self._steady and self._steady.records else None
+        for stats in filter(None, (self._total, steady)):
             stats.end_ms = self._waiting_since_ms if ends_with_last_record else time_ms
-        if self._steady and self._steady.records and not ends_with_last_record:
+        if steady and not ends_with_last_record:
             # It also ends between two polls. Only a wait beyond the usual one is an outage, which counts.
-            self._steady.end_ms -= min(waited_ms, self._steady.latencies.average_ms)
+            steady.end_ms -= min(waited_ms, steady.latencies.average_ms)
         started_ms = round(self._epoch_offset_ms + self._total.start_ms)
-        steady = self._steady if self._steady and self._steady.elapsed_ms else None
         run = RunResult(self._total, steady, started_ms, late_ms, stopped, measurements={})
         return ConsumerResult(run, self._joined_ms, self._timed_out, idle_ms=waited_ms if was_idle else 0.0)

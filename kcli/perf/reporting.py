@@ -25,7 +25,7 @@ def schedule_notices(run: RunResult, *, has_warmup: bool) -> list[str]:
     if run.late_ms:
         notices.append(f"Warning: The run started {duration(run.late_ms)} late. Choose a later --start-at.")
     if has_warmup and run.steady is None:
-        notices.append("Warning: The run ended during its warm-up, so it has no steady state.")
+        notices.append("Warning: The run ended before its steady state began. Choose a longer run.")
     if run.steady and run.steady.records and not run.steady.latencies.records:
         notices.append("Warning: All records were sent during the warm-up, so the steady state has no latency.")
     return notices

@@ -77,6 +77,12 @@ def test_the_steady_state_begins_after_the_warmup():
     assert (steady.records, steady.elapsed_ms) == (150, 300)
 
 
+def test_a_run_that_finishes_no_fetch_after_the_one_of_the_warmup_has_no_steady_state():
+    task = TASK._replace(schedule=Schedule(500, warmup_ms=200))
+    run = measure([0, 0, 300] * 2, task, is_idle=False).run
+    assert (run.total.records, run.steady) == (300, None)
+
+
 def test_a_slow_fetch_that_began_in_the_warmup_is_not_part_of_the_steady_state():
     task = TASK._replace(schedule=Schedule(900, warmup_ms=250))
     steady = measure([0, 0, 300] * 3, task, is_idle=False).run.steady
