@@ -31,7 +31,7 @@ UNKNOWN_THROTTLE = "Throttle: unknown, because the configs of some brokers canno
 VERDICTS = {
     State.IDLE: "Nothing is moving, and all replicas are in sync.",
     State.IN_PROGRESS: "Wait: the maintenance is not finished.",
-    State.BROKER_DOWN: "A broker with replicas is down. Start it, or drain it.",
+    State.BROKER_DOWN: "A broker is down. Start it, or drain it if all its partitions have leaders.",
     State.FAILED: "Some replicas are offline, and waiting will not help.",
     State.INTERRUPTED: "Nothing is moving, but the last run is not finished.",
     State.UNKNOWN: "Whether all replicas are in sync is unknown.",
