@@ -99,9 +99,8 @@ class GuidePlayer:
                 self._late_broker = self._brokers[REPLACED_BROKER]
             case ["kcli", "reassign", "rollback", *_] if not self._keeps_home:
                 # Only a rollback needs the journal. Without it, the earlier proposal is outdated.
-                # Partition 1 still has three replicas, which do not fit on two brokers.
-                proposal = "kcli reassign generate bookings -p 0,2 --brokers 1,2 --plan-file proposal.json"
-                self._play_line(shlex.split(proposal))
+                self._run(shlex.split("reassign set-rf 2 --topic bookings --yes --context ci"))
+                self._play_line(shlex.split("kcli reassign generate bookings --brokers 1,2 --plan-file proposal.json"))
             case _:
                 self._play_job([*words[1:], "--context", "ci"])
 
