@@ -107,6 +107,7 @@ def site(request, tmp_path_factory):
 
 @pytest.mark.parametrize(("line", "budget"), BUDGETS.items())
 def test_a_command_has_the_same_budget_on_a_small_and_on_a_large_cluster(site, line, budget, monkeypatch):
+    site.pass_time(1)  # a move that ends between two requests would cost a third, which confirms the replicas
     observer = RoundTrips()
     monkeypatch.setattr(routing, "CACHE_AGE_S", math.inf)  # a slow machine must not add lookups
     result = site.run(line, site.directory, observer)
