@@ -145,6 +145,13 @@ def test_a_killed_worker_makes_the_concatenated_results_incomplete(cluster, kcli
     assert b"result 1 of standard input, result 3 of standard input failed or ended early" in merge.stderr
 
 
+def test_workers_may_share_one_pipe(kcli, tmp_path):
+    outputs = [kcli("perf produce orders --num-records 2 --json --start-at +0s")[0] for _ in range(2)]
+    first_lines, rests = zip(*(output.split("\n", 1) for output in outputs), strict=True)
+    merged = json.loads(in_process.kcli(["perf", "merge"], "\n".join(first_lines + rests).encode(), tmp_path).stdout)
+    assert (merged["records"], merged["complete"]) == (4, True)
+
+
 def test_a_producer_gets_its_id_before_the_start(cluster, kcli):
     with cluster.fault("InitProducerId", error="CLUSTER_AUTHORIZATION_FAILED"):
         _, err, code = kcli("perf produce orders --producers 2 --num-records 2 --start-at +1h")

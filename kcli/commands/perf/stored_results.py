@@ -61,6 +61,9 @@ def _split_documents(data: bytes) -> list[bytes | None]:
             parts.append(None)
             rest = rest[unfinished.end() :]
             continue
+        if rest.startswith('"') and None in parts:  # workers that share a pipe all begin before the first one ends
+            parts.remove(None)
+            rest = "{" + rest
         try:
             _, end = json.JSONDecoder().raw_decode(rest)
         except (ValueError, RecursionError):
