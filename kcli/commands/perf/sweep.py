@@ -11,10 +11,11 @@ import click
 from kcli.client.connection import Connection
 from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.pipeline.known_configs import consumer_only_configs
+from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import options
 from kcli.commands.perf import render
 from kcli.commands.perf.load_options import LoadOptions, check_load, load_options, prepare_topic
-from kcli.errors import UsageError
+from kcli.errors import Failure, UsageError
 from kcli.perf import json_results, payloads, reporting
 from kcli.perf.disk_use import Room, Writing
 from kcli.perf.limits import Limits, limits_data, with_complaints
@@ -79,14 +80,20 @@ def sweep(
     room = prepare_topic(connection, request, writing)
     announce = print_result if presentation.is_text else print_message
     results = list[ProducerResult]()
-    for number, combination in enumerate(combinations, 1):
-        announce(f"{number} of {runs}: {combination}")
-        run_connection = connection._replace(configs={**connection.configs, **combination.configs})
-        with ProgressBar(presentation, request.records, request.limits.duration_ms) as bar:
-            results.append(_measure(run_connection, request, room.limit(request.records, runs), bar))
-        if results[-1].run.stopped:
-            break
-    return _report(combinations, results, request, room)
+    try:
+        with stop_on_signals():
+            for number, combination in enumerate(combinations, 1):
+                announce(f"{number} of {runs}: {combination}")
+                run_connection = connection._replace(configs={**connection.configs, **combination.configs})
+                with ProgressBar(presentation, request.records, request.limits.duration_ms) as bar:
+                    results.append(_measure(run_connection, request, room.limit(request.records, runs), bar))
+                if stopped := results[-1].run.stopped:
+                    break
+    except (Failure, Stopped) as error:  # a run could not begin
+        if not results:
+            raise
+        stopped = error
+    return _report(combinations, results, stopped, request, room)
 
 
 def _parse_combinations(compressions: str, acks: str, batch_sizes: str) -> list[Combination]:
@@ -126,7 +133,11 @@ def _measure(connection: Connection, request: LoadOptions, records: int, listene
 
 
 def _report(
-    combinations: Sequence[Combination], results: Sequence[ProducerResult], request: LoadOptions, room: Room
+    combinations: Sequence[Combination],
+    results: Sequence[ProducerResult],
+    stopped: BaseException | None,
+    request: LoadOptions,
+    room: Room,
 ) -> Report:
     rows = list[dict[str, Any]]()
     failures = list[str]()
@@ -145,7 +156,6 @@ def _report(
                 **limits_data(checks),
             }
         )
-    stopped = results[-1].run.stopped
     report = Report(
         render.sweep(rows),
         {**json_results.machine_data(), "run": request.run_data, "runs": rows},

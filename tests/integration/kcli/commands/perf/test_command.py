@@ -5,6 +5,7 @@ import os
 import pty
 import re
 import shlex
+import signal
 import sys
 from importlib.util import find_spec
 from pathlib import Path
@@ -106,6 +107,15 @@ def test_a_sweep_runs_every_combination(kcli: Kcli) -> None:
     ] == [(codec, acks, size, 50) for codec in ("none", "zstd") for acks in ("1", "all") for size in (1000, 5000)]
     assert (len(err.splitlines()), code) == (8, 0)
     assert len(kcli.cluster.values()) == 400
+
+
+def test_a_sweep_that_is_interrupted_between_two_runs_reports_the_finished_ones(kcli: Kcli) -> None:
+    sizes = ",".join(map(str, range(1000, 1200)))
+    with kcli.running(f"perf sweep --topic t --num-records 1 --acks 1 --batch-sizes {sizes} --json") as process:
+        next(line for line in process.stderr if line.startswith(b"2 of 200"))
+        process.send_signal(signal.SIGINT)
+        out, _ = process.communicate(timeout=SECONDS)
+    assert (json.loads(out)["runs"][0]["records"], process.returncode) == (1, 130)
 
 
 @pytest.mark.parametrize(
