@@ -160,6 +160,9 @@ def check_options(given: GivenOptions) -> None:
     if action == "execute" and (name := next(iter(given.foreign), None)) in ("wait", "watch"):
         raise UsageError(given.foreign[name], WAITING_ADVICE)
     given.reject_foreign()
+    for flag, _, value in (word.partition("=") for word in given.arguments):
+        if action == "verify" and flag in ("--wait", "--watch") and (advice := _explain_duration([value])):
+            raise UsageError(f"{flag} takes no value", advice)
     given.forbid("topic", "topics-to-move-json-file")
     given.forbid("replicas", "broker-list")
     if (given.has("partition") or given.has("replicas")) and not given.has("topics-to-move-json-file"):

@@ -19,7 +19,7 @@ from kcli.reassignments.runs.journal import recent_entries
 from kcli.reassignments.runs.log_dir_moves import log_dir_moves_in_progress
 from kcli.reassignments.runs.output import with_kafka_errors
 from kcli.reassignments.runs.stop_requests import Stopped, StopRequests
-from kcli.reassignments.runs.throttles import ClearedThrottles, release_entries
+from kcli.reassignments.runs.throttles import ClearedThrottles, release_entries, unthrottle_command
 from kcli.report import Report
 from kcli.text.units import count_of
 
@@ -121,6 +121,7 @@ def _stop_report(
         *render_runs.skipped_partitions(run.decision.skipped),
         *render_runs.failures({partition: reasons[partition] for partition in reasons.keys() - unstopped.keys()}),
         *cleared.notes,
+        *(render.throttle_of_dead_broker(broker, unthrottle_command()) for broker in stop.dead),
     ]
     failures = (*render_runs.failures(unstopped), *cleared.remaining)
     return Report(text, data, failures, failed=bool(rejected), advice="\n".join(notes) or None)

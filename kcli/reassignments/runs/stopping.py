@@ -26,6 +26,7 @@ class Stop(NamedTuple):
     run: Run
     history: Sequence[RecordedReassignment]
     half_stopped: Collection[TopicPartition]
+    dead: Collection[int]  # the brokers that may keep a throttle which is not in the journal
 
     @property
     def reordered(self) -> set[TopicPartition]:
@@ -128,4 +129,7 @@ def begin_stop(
     claims = throttle_claims.claims_of_listed_moves(moves, configs, {broker for _, _, broker in relocating})
     foreign_claims = {key: claims[key] for key in claims.keys() - entries.unreleased_claims(history).keys()}
     state = RunState(targets, Throttle(claims=foreign_claims))
-    return Stop(Run(admin, observer, goal, Decision(state), partitions=replicas.keys()), history, half_stopped)
+    throttled = throttle_claims.places(foreign_claims).topics
+    brokers = {broker for move in moves if move.topic in throttled for broker in move.replicas}
+    dead = sorted(brokers.difference(cluster.controller.alive))
+    return Stop(Run(admin, observer, goal, Decision(state), partitions=replicas.keys()), history, half_stopped, dead)
