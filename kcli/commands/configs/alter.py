@@ -24,6 +24,7 @@ from kcli.commands.configs.losses import LossPreview
 from kcli.commands.configs.resources import (
     ALTER,
     LOGGERS,
+    SEPARATOR,
     Configs,
     ConfigValue,
     EntityConfigs,
@@ -92,6 +93,8 @@ def alter_topics(
 ) -> Report:
     """Change the configs of several topics in one change, if the brokers accept that for all of them."""
     _check_distinct(new, deleted)
+    if illegal := next((name for name in topics.names if SEPARATOR in name), None):
+        raise Failure(f"Topic name is invalid: '{illegal}'")
     resources = SeveralTopics(admin, topics.names)
     values = resources.for_all({**new, **dict.fromkeys(deleted)})
     change = resources.plan(values)

@@ -19,7 +19,7 @@ ConfigValue = str | float | None
 Values = Mapping[str, ConfigValue]
 ALTER = "alter"
 LOGGERS = "broker-loggers"
-# In a change of several topics, a key is TOPIC/NAME. Neither part can contain this character.
+# In a change of several topics, a key is TOPIC/NAME. No topic's name can contain this character.
 SEPARATOR = "/"
 JOURNAL = Journal("configs", "journal-configs", read_entry, missing="The journal has no config change")
 
@@ -29,7 +29,8 @@ def entities_of(entry: ChangeEntry) -> ConfigEntities:
 
 
 def has_several_topics(entry: ChangeEntry) -> bool:
-    return entities_of(entry).types[0] == "topics" and any(SEPARATOR in key for key in entry.new or ())
+    # A change of one topic may also delete a config that does not exist, which can have any name.
+    return entities_of(entry).types[0] == "topics" and bool(entry.new) and all(SEPARATOR in key for key in entry.new)
 
 
 def entries_by_entity(entry: ChangeEntry) -> dict[ConfigEntities, ChangeEntry]:
