@@ -32,16 +32,20 @@ def run(request: ProducerRequest, presentation: Presentation) -> Report:
     # This comes before the plan, which may register a schema.
     if not request.dry_run:
         _confirm(request, connection, presentation)
+    report = _dry_run_report if request.dry_run else partial(render.report, presentation=presentation)
     try:
         task = _plan(request, connection, value, reports_json=presentation.output == "json")
     except Failure as failure:
-        if request.dry_run or isinstance(failure, UsageError):
+        if isinstance(failure, UsageError):
             raise
-        return render.report(request.topic, render.Outcome(error=failure), presentation)
+        return report(request.topic, render.Outcome(error=failure))
     sender = LineSender(task, partial(_failure_line, presentation))
-    if request.dry_run:
-        return dry_runs.report([f"write {count_of(sender.count_valid(), 'record')} to {task.topic}"])
-    return render.report(task.topic, sender.run(connection, config), presentation)
+    return report(task.topic, sender.dry_run(config) if request.dry_run else sender.run(connection, config))
+
+
+def _dry_run_report(topic: str, outcome: render.Outcome) -> Report:
+    report = dry_runs.report([f"write {count_of(outcome.sent, 'record')} to {topic}"])
+    return report._replace(text="", error=outcome.error) if outcome.error else report
 
 
 def _check_line_reader(name: str) -> None:

@@ -173,18 +173,21 @@ class LineSender:
             replaced.advice = "Its schema ID may also have changed. Run the command again."
             raise
 
-    def count_valid(self) -> int:
-        """Perform the dry run: parse standard input, and count its records. Raises Failure for an invalid line."""
+    def dry_run(self, configs: ProducerConfig) -> Outcome:
+        """Parse standard input up to its first invalid line, and count the records that a run would store."""
         count = 0
         value = self._task.single_value
-        for line in standard_input.all_lines(self._task.splitter, print_message) if value is None else [value]:
-            self._line_number += 1
-            if record := self._parse(line):
-                count += 1
-                for warning in record.warnings:
-                    print_message(warning)
+        try:
+            for line in standard_input.all_lines(self._task.splitter, print_message) if value is None else [value]:
+                self._line_number += 1
+                if record := self._parse(line):
+                    count += 1
+                    for warning in record.warnings:
+                        print_message(warning)
+        except Failure as failure:
+            return Outcome(count if configs.transactional_id is None else 0, error=failure)
         self._count_left_out()
-        return count
+        return Outcome(count)
 
     def _send_input(self, network: Network, transactions: PeriodicTransactions) -> None:
         producer = transactions.producer

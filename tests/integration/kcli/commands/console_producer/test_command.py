@@ -465,6 +465,13 @@ def test_an_import_continues_after_an_invalid_line(kcli: Kcli, options: str, lin
     assert kcli.cluster.values() == [b"%d" % number for number in range(60)]
 
 
+@pytest.mark.parametrize(("options", "count"), [("", "1 record"), ("-X transactional.id=import", "0 records")])
+def test_a_dry_run_prints_its_json_after_an_invalid_line(kcli: Kcli, options: str, count: str) -> None:
+    out, err, code = kcli(f"produce t -K: --dry-run --json {options}", b"k:1\noops\nk:3\n")
+    assert (json.loads(out), code) == ({"dryRun": True, "wouldChange": [f"write {count} to t"]}, 1)
+    assert err.startswith("No key separator found on line number 2")
+
+
 @pytest.mark.parametrize("options", ["", "-K:", "-H a=b"])
 def test_the_lines_of_rejected_batches_can_be_sent_again(kcli: Kcli, options: str) -> None:
     kcli.cluster.troubles = [None, ErrorCode.INVALID_RECORD, None, None, ErrorCode.INVALID_RECORD]
