@@ -170,7 +170,7 @@ def _as_set_rf(parsed: GivenOptions) -> tuple[str, ...]:
 )
 @click.option(
     "--topic",
-    metavar="REGEX",
+    metavar="TOPIC",
     multiple=True,
     shell_complete=options.topic_names,
     help="A topic name or regular expression.",

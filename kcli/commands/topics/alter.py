@@ -7,9 +7,7 @@ from kcli.changes.effects import usage
 from kcli.changes.execution import NoPrompt, execute_change
 from kcli.changes.resources import Errors
 from kcli.client.admin import Admin
-from kcli.client.model import (
-    Topic,
-)
+from kcli.client.model import Topic
 from kcli.commands.topics import change
 from kcli.commands.topics.request import AlterRequest
 from kcli.presentation import Presentation
@@ -29,7 +27,14 @@ def alter(admin: Admin, request: AlterRequest, presentation: Presentation) -> Re
     assignments = _assignments(chosen.topics, replicas) if replicas else None
     # Kafka's script reads no records, and warns of nothing.
     effects = [] if presentation.is_script else _effects(admin, chosen.topics, partitions)
-    change.raise_first_rejection(_grow(admin, chosen, partitions, assignments, effects))
+    errors = _grow(admin, chosen, partitions, assignments, effects)
+    for topic in chosen.topics:
+        if 0 < partitions < len(topic.partitions) and (error := errors.get(topic.name)):
+            error.advice = (
+                "Partitions cannot be removed. Create a topic with fewer, and copy the records: "
+                f"kcli copy --topic {topic.name} --to-topic NEW"
+            )
+    change.raise_first_rejection(errors)
     grown = [(topic.name, len(topic.partitions), partitions) for topic in chosen.topics]
     is_reported = request.dry_run or presentation.is_terminal_view  # Kafka's tool prints nothing
     text = render.grown_topics(grown, dry_run=request.dry_run) if is_reported else ""

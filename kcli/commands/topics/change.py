@@ -5,10 +5,7 @@ from typing import NamedTuple
 
 from kcli.changes.execution import NoPrompt
 from kcli.client.admin import Admin
-from kcli.client.model import (
-    Topic,
-    TopicListing,
-)
+from kcli.client.model import Topic, TopicListing
 from kcli.command_line import prompts
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.topics.request import AlterRequest, DeleteRequest

@@ -5,10 +5,7 @@ from itertools import filterfalse
 
 from kcli.changes.execution import NoPrompt, execute_change
 from kcli.client.admin import Admin
-from kcli.client.model import (
-    CreatedTopic,
-    NewTopic,
-)
+from kcli.client.model import CreatedTopic, NewTopic
 from kcli.commands.topics.request import CreateRequest
 from kcli.errors import BrokerError, Failure
 from kcli.presentation import Presentation

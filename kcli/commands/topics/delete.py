@@ -7,9 +7,7 @@ from functools import partial
 from kcli.changes.effects.deletion import DeletionPreview, preview_deletion
 from kcli.changes.execution import execute_change
 from kcli.client.admin import Admin
-from kcli.client.model import (
-    Topic,
-)
+from kcli.client.model import Topic
 from kcli.commands.topics import change
 from kcli.commands.topics.request import DeleteRequest, expression
 from kcli.presentation import Presentation
