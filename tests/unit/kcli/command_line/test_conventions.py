@@ -186,6 +186,10 @@ def test_released_abbreviations_keep_their_meaning():
     assert changed == []
 
 
+def test_an_abbreviation_from_before_the_contexts_keeps_its_meaning():
+    assert typed("verifiable-consumer", "--con=a.properties") == [("consumer.config", "a.properties")]
+
+
 @pytest.mark.parametrize(
     ("short", "long"),
     [
