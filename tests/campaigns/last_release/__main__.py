@@ -30,16 +30,17 @@ def parse_differences(old: Version, new: Version, arguments: argparse.Namespace)
     with parser_of(old) as old_parser, parser_of(new) as new_parser:
         lines = lines_of(old_parser, one_in=SAMPLE if arguments.sample else 1)
         lines = [line for line in lines if re.search(arguments.only, str(line))]
-        found = [*differences.compare_parses(old_parser, new_parser, lines)]
+        changed_parses = [*differences.compare_parses(old_parser, new_parser, lines)]
         accepted = sum(parse.command is not None for parse in old_parser.parse(lines).values())
     print_result(f"{len(lines)} lines are parsed; {old.name} accepts {accepted}.")
     if old.name == LAST_RELEASE or new.name != CHECKOUT:
-        return found
+        return changed_parses
     with parser_of(Version.named(LAST_RELEASE)) as last_parser, parser_of(new) as new_parser:
-        unreleased = [*differences.compare_parses(last_parser, new_parser, [difference.line for difference in found])]
-    print_result(
-        f"{len(found) - len(unreleased)} differences are released, and left out. To see them: --new {LAST_RELEASE}"
-    )
+        unreleased = [
+            *differences.compare_parses(last_parser, new_parser, [difference.line for difference in changed_parses])
+        ]
+    released_count = len(changed_parses) - len(unreleased)
+    print_result(f"{released_count} differences are released, and left out. To see them: --new {LAST_RELEASE}")
     return unreleased
 
 
@@ -51,16 +52,16 @@ def run_differences(old: Version, new: Version, arguments: argparse.Namespace) -
         chosen = [play for play in plays.plays_of(parser) if re.search(arguments.only, str(play.line))]
     if arguments.sample:
         chosen = [play for play in chosen if plays.SAMPLE.match(str(play.line))]
-    found = [*runs.compare_runs(old, new, chosen, arguments.jobs)]
+    changed_runs = [*runs.compare_runs(old, new, chosen, arguments.jobs)]
     print_result(f"{len(chosen)} lines have run.")
-    return found
+    return changed_runs
 
 
-def print_differences(kind: str, found: Sequence[Difference], *, shows_all: bool) -> None:
+def print_differences(kind: str, of_kind: Sequence[Difference], *, shows_all: bool) -> None:
     """Print one list. Differences are alike if they have the same command and the same options or message."""
-    print_result(f"\n{kind.capitalize()}: {len(found)}")
+    print_result(f"\n{kind.capitalize()}: {len(of_kind)}")
     counts = Counter[object]()
-    for difference in sorted(found, key=lambda difference: (difference.line.words[0], len(difference.line.words))):
+    for difference in sorted(of_kind, key=lambda difference: (difference.line.words[0], len(difference.line.words))):
         changed_words = {*difference.old.split()} ^ {*difference.new.split()}
         message = next((text for text in (difference.old, difference.new) if text.startswith("rejected")), None)
         likeness = re.sub(
@@ -73,14 +74,16 @@ def print_differences(kind: str, found: Sequence[Difference], *, shows_all: bool
         print_result(f"  {hidden} more are like these. To see them: --all")
 
 
-def judge(found: Sequence[Difference], entries: Sequence[Intended], arguments: argparse.Namespace) -> int:
+def judge(all_differences: Sequence[Difference], entries: Sequence[Intended], arguments: argparse.Namespace) -> int:
     """Print the unintended differences and the faults of the entries, and return how many there are."""
-    unintended = [difference for difference in found if not any(entry.covers(difference) for entry in entries)]
+    unintended = [
+        difference for difference in all_differences if not any(entry.covers(difference) for entry in entries)
+    ]
     for kind in KINDS:
         of_kind = [difference for difference in unintended if difference.kind == kind]
         print_differences(kind, of_kind, shows_all=arguments.all)
-    counts = [sum(map(entry.covers, found)) for entry in entries]
-    print_result(f"\nIntended: {len(found) - len(unintended)}")
+    counts = [sum(map(entry.covers, all_differences)) for entry in entries]
+    print_result(f"\nIntended: {len(all_differences) - len(unintended)}")
     for entry, count in zip(entries, counts, strict=True):
         print_result(f"  {count:5}  {entry.reason}")
     faults = [
@@ -110,12 +113,12 @@ def main() -> int:
     try:
         old = Version.named(arguments.old)
         new = Version.named(arguments.new)
-        found = [] if arguments.part == "runs" else parse_differences(old, new, arguments)
-        found += [] if arguments.part == "parses" else run_differences(old, new, arguments)
+        all_differences = [] if arguments.part == "runs" else parse_differences(old, new, arguments)
+        all_differences += [] if arguments.part == "parses" else run_differences(old, new, arguments)
     except Skipped as reason:
         sys.exit(f"The campaign cannot run: {reason}")
     entries = differences.read_intended() if new.name == CHECKOUT else []
-    return 1 if judge(found, entries, arguments) else 0
+    return 1 if judge(all_differences, entries, arguments) else 0
 
 
 if __name__ == "__main__":

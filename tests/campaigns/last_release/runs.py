@@ -190,8 +190,8 @@ def compare_runs(old: Version, new: Version, chosen: Sequence[Play], jobs: int) 
         tempfile.TemporaryDirectory(prefix="kcli-last-release-") as directory,
         multiprocessing.get_context("fork").Pool(jobs) as pool,
     ):
-        for found in pool.imap(_compare_safely, [(play, old, new, directory) for play in chosen]):
-            yield from found
+        for differences in pool.imap(_compare_safely, [(play, old, new, directory) for play in chosen]):
+            yield from differences
 
 
 def _compare_safely(arguments: tuple[Play, Version, Version, str]) -> list[Difference]:
@@ -205,9 +205,9 @@ def _compare_safely(arguments: tuple[Play, Version, Version, str]) -> list[Diffe
             importlib.import_module(library)
         _stage = Stage(Path(tempfile.mkdtemp(dir=directory)), Program(old), Program(new))
     try:
-        found = _stage.compare(play)
+        differences = _stage.compare(play)
         # Commands also read the real clock, so a busy machine can change one run. A regression occurs again.
-        repeated = _stage.compare(play) if found else []
+        repeated = _stage.compare(play) if differences else []
     except AssertionError:
         return [Difference(CRASH, play.line, "", traceback.format_exc())]
-    return [difference for difference in found if difference in repeated]
+    return [difference for difference in differences if difference in repeated]
