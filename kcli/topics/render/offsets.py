@@ -58,7 +58,7 @@ def deleted_table(low_watermarks: LowWatermarks) -> str:
     starts = {partition: start for partition, start in low_watermarks.items() if not isinstance(start, BrokerError)}
     rows = [(topic, str(index), str(start)) for (topic, index), start in sorted(starts.items())]
     table = table_text(("TOPIC", "PARTITION", "START-OFFSET"), rows, right=(1, 2))
-    return f"{table}Deleted the records before these offsets.\n" if rows else ""
+    return f"{table}The partitions now start at these offsets.\n" if rows else ""
 
 
 def deletion_table(deletions: Sequence[RecordDeletion], failed: Mapping[TopicPartition, BrokerError]) -> list[str]:
