@@ -22,6 +22,7 @@ from kcli.commands.reassign_partitions.request import (
     VerifyRequest,
 )
 from kcli.errors import UsageError
+from kcli.printing import print_message
 from kcli.reassignments.runs.log_dir_moves import LOG_DIRS_TIMEOUT_MS
 from kcli.reassignments.runs.output import with_kafka_errors
 from kcli.report import Report
@@ -162,7 +163,7 @@ def check_options(given: GivenOptions) -> None:
     given.reject_foreign()
     for flag, _, value in (word.partition("=") for word in given.arguments):
         if action == "verify" and flag in ("--wait", "--watch") and (advice := _explain_duration([value])):
-            raise UsageError(f"{flag} takes no value", advice)
+            print_message(f"The value of {flag} is ignored. {advice}")
     given.forbid("topic", "topics-to-move-json-file")
     given.forbid("replicas", "broker-list")
     if (given.has("partition") or given.has("replicas")) and not given.has("topics-to-move-json-file"):
