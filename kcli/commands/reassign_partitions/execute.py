@@ -205,7 +205,7 @@ def _report(
     if presentation.is_terminal_view:
         text = wrapped_text(_summary(execution, preview, outcome, request.reassignment_json_file))
     else:
-        text = "".join(_kafka_text(execution.limits, outcome)) if execution.plan.targets else "Nothing has to move.\n"
+        text = "".join(_kafka_text(execution, outcome)) if execution.plan.targets else "Nothing has to move.\n"
     data = {
         "action": "execute",
         "clusterId": execution.cluster.id,
@@ -213,17 +213,18 @@ def _report(
         "current": render.document(execution.current),
         "started": [*map(render.partition_data, outcome.started)],
         "failed": render.rejections_data(outcome.rejected),
-        "throttle": execution.limits.rate,
-        "logDirThrottle": execution.limits.log_dir_rate,
+        "throttle": execution.new_limits.rate,
+        "logDirThrottle": execution.new_limits.log_dir_rate,
         "logDirMoves": render.log_dir_moves_data(outcome.log_dir_moves),
     }
     report = Report(text, data, failed=bool(outcome.rejected), advice="\n".join(_notes(execution, outcome)))
     return report_or_raise(report, outcome.failure, presentation)
 
 
-def _kafka_text(limits: PlanLimits, outcome: Outcome) -> Iterator[str]:
-    rates = {"inter-broker": limits.rate, "replica-alter-dir": limits.log_dir_rate}
-    if throttled := [render.throttled(kind, rate) for kind, rate in rates.items() if rate is not None]:
+def _kafka_text(execution: Execution, outcome: Outcome) -> Iterator[str]:
+    rates = {"inter-broker": execution.new_limits.rate, "replica-alter-dir": execution.new_limits.log_dir_rate}
+    throttled = [render.throttled(kind, rate) for kind, rate in rates.items() if rate is not None]
+    if throttled or execution.throttles:
         yield render.KEEP_VERIFYING
         yield from throttled if outcome.is_sent else ()
     if outcome.rejected:

@@ -41,6 +41,17 @@ class Execution(NamedTuple):
             for target in self.current
         ]
 
+    @property
+    def new_limits(self) -> PlanLimits:
+        """The limits without a rate that no broker gets, because all of them keep a lower one."""
+        if not self.limits.lower_rates:
+            return self.limits
+        configs = {key.config for key in self.throttles}
+        return self.limits._replace(
+            rate=None if configs.isdisjoint(throttle_configs.RATE_CONFIGS) else self.limits.rate,
+            log_dir_rate=self.limits.log_dir_rate if throttle_configs.DIRECTORY_RATE in configs else None,
+        )
+
     def keeping(self, in_use: Mapping[ConfigKey, str]) -> "Execution":
         """Return the execution with no higher rate, and no shorter list of replicas, than other copies are using."""
         throttles = dict(self.throttles)

@@ -10,6 +10,8 @@ from tests.support.running.terminal import SlowUser
 
 RATE = "follower.replication.throttled.rate"
 REPLICAS = "follower.replication.throttled.replicas"
+LEADER_RATE = "leader.replication.throttled.rate"
+LEADER_REPLICAS = "leader.replication.throttled.replicas"
 ROUTES = [
     "execute plan.json",
     "execute plan.json --dry-run",
@@ -105,6 +107,18 @@ def test_the_context_does_not_raise_the_throttle_of_running_moves(script: Script
     script("kcli reassign execute plan.json --throttle 1MB")
     assert "Throttle: 1.0 MB/s" in script("kcli reassign execute plan.json --context prod")
     assert script.world.configs["3"][RATE] == "1000000"
+
+
+@pytest.mark.parametrize(("slow_brokers", "is_set"), [("123", False), ("3", True)])
+@pytest.mark.parametrize(("option", "claim"), [("", "limit was set to 50000000"), ("--json", '"throttle": 50000000')])
+def test_execute_reports_only_a_rate_that_some_broker_gets(script, slow_brokers, is_set, option, claim) -> None:
+    generate(script)
+    script(f"topic logs 1:123:12\nmove logs 0 +3\nset logs {REPLICAS}=0:3\nset logs {LEADER_REPLICAS}=0:1,0:2")
+    for broker in slow_brokers:
+        script(f"set {broker} {RATE}=100000\nset {broker} {LEADER_RATE}=100000")
+    output = script(f"kcli reassign execute plan.json --additional --throttle 50MB {option}")
+    assert "A lower throttle of 100.0 kB/s is in use" in output
+    assert (claim in output) == is_set
 
 
 def test_generate_avoids_a_cordoned_broker(script: Script) -> None:
