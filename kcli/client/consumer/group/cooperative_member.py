@@ -7,7 +7,7 @@ first, and then rejoins, so that other members get them. Source: KIP-429.
 from collections.abc import Mapping, Sequence
 
 from kcli.client.consumer.group.classic_member import ClassicMember, Phase
-from kcli.client.consumer.group.effects import Effect, FetchOffsets, JoinGroup, StopReading
+from kcli.client.consumer.group.effects import Effect, FetchOffsets, JoinGroup, StartReading, StopReading
 from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.group.member_metadata import read_assignment
 from kcli.client.model import TopicPartition
@@ -93,4 +93,6 @@ class CooperativeMember(ClassicMember):
         revoked = self.assigned - self._new_assignment
         self._drop(revoked)
         self.phase, self._next_step_ms = Phase.JOINING, now_ms
-        return [*([StopReading(revoked)] if revoked else []), *self.on_time(now_ms)]
+        # As in Java's consumer, an assignment ends every rebalance. The added partitions follow in the next one.
+        revocation: list[Effect] = [StopReading(revoked), StartReading({})] if revoked else []
+        return [*revocation, *self.on_time(now_ms)]

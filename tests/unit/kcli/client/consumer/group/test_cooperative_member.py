@@ -52,7 +52,7 @@ def test_cooperative_rebalance_revokes_only_reassigned_partitions() -> None:
     joined(member, 2)
     assert member.on_synced(0, 0, encode_assignment([T0])) == [CommitOffsets(at(2), {T1: 15})]
     again = member.on_commit(0, {T1: 0}, {T1: 15})
-    assert again == [StopReading(frozenset({T1})), JoinGroup("me", ("t",), frozenset({T0}), 2)]
+    assert again == [StopReading(frozenset({T1})), StartReading({}), JoinGroup("me", ("t",), frozenset({T0}), 2)]
     joined(member, 3)
     assert member.on_synced(0, 0, encode_assignment([T0])) == [StartReading({})]
     assert (member.phase, member.assigned) == (Phase.STABLE, frozenset({T0}))
