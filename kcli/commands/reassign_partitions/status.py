@@ -63,17 +63,21 @@ def status(admin: Admin, watch: bool, timeout_s: float | None, presentation: Pre
         print_message(f"Warning: these results are incomplete. {HIDDEN_TOPICS}.")
     if cluster.current.rates is None and not presentation.is_text:
         print_message(UNKNOWN_THROTTLE)
+    advice = None
     if watch and _is_worth_waiting(cluster.current):
         if presentation.is_text:
             print_result(wrapped_text(_lines(cluster.current)))
         cluster.wait_while(_is_worth_waiting, timeout_s)
+        if _is_worth_waiting(cluster.current):
+            reason = "Nothing was copied for five minutes" if timeout_s is None else "The time ran out"
+            advice = f"{reason}, and the cluster is not at rest."
     elif cluster.current.is_copying and not cluster.current.rates:
         cluster.refresh()  # without a throttle, only the speed tells how much time is left
     current = cluster.current
     lines = [*_lines(current)]
     if current.is_copying and not watch:
         lines.append(f"To wait: {suggestions.suggest_command('reassign', 'status', '--watch', '--timeout', '1h')}")
-    return Report(wrapped_text(lines), _data(current), failed=watch and current.state is not State.IDLE)
+    return Report(wrapped_text(lines), _data(current), failed=watch and current.state is not State.IDLE, advice=advice)
 
 
 def _is_worth_waiting(current: Status) -> bool:

@@ -70,6 +70,9 @@ def throttle(admin: Admin, rate: str, dry_run: bool) -> Report:
     for line in render.unthrottled_dead_brokers(throttle_claims.places(rates).brokers, alive):
         print_message(line)
     throttles.warn_of_write_rates(admin, routes, bytes_per_s)
+    if not (count or entries):
+        print_message("Warning: nothing is moving, and no run on this machine will clear this throttle.")
+        print_message(f"Unless a run on another machine needs it, clear it: {throttles.unthrottle_command()}")
     text = f"The throttle is {format_size(bytes_per_s)}/s now, for {count_of(count, 'moving partition')}.\n"
     data = {"action": "throttle", "throttle": bytes_per_s, "brokers": sorted(throttled), "partitions": count}
     return Report(text, data)

@@ -74,9 +74,10 @@ class PlanPreview(NamedTuple):
 
     @property
     def notices(self) -> list[str]:
-        """The throttle, the duration if it is long, and the warnings."""
+        """The throttle, the duration if it is long and no lower rate holds instead, and the warnings."""
         at_once = self.limits.moves_per_broker or len(self.throttled)
-        duration = duration_notice(self.throttled, self.rate, at_once) if self.rate else None
+        rate = None if self.limits.lower_rates else self.rate
+        duration = duration_notice(self.throttled, rate, at_once) if rate else None
         return [*self.throttle, *filter(None, [duration]), *self.warnings]
 
 

@@ -202,6 +202,20 @@ def test_a_rollback_restores_the_state_before_the_first_attempt(command, job, re
     assert assignment(script) == original
 
 
+def test_a_watch_says_that_its_time_ran_out(script, tmp_path):
+    script("steps 1000\nkcli reassign generate orders -p 0 --replicas 1,3 --plan-file plan.json")
+    script("kcli reassign execute plan.json")
+    _, errors, exit_code = run(["reassign", "status", "--watch", "--timeout", "3s"], script.world, tmp_path)
+    assert exit_code == 1
+    assert errors.endswith("The time ran out, and the cluster is not at rest.\n")
+
+
+def test_a_throttle_that_no_run_will_clear_gets_a_warning(script):
+    script("set orders follower.replication.throttled.replicas=0:3")
+    assert "no run on this machine will clear this throttle" in script("kcli reassign throttle 50MB")
+    assert "Cleared the throttles on broker 3" in script("kcli reassign unthrottle")
+
+
 def test_stop_ends_a_job_so_that_the_next_one_is_rolled_back_alone(script, reassign):
     interrupt_after_a_batch(script, "set-rf orders 3")
     assert reassign("status")["state"] == "interrupted"

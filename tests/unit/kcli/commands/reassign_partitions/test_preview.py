@@ -84,6 +84,15 @@ def test_apply_names_the_lower_rate_of_another_reassignment(script: Script) -> N
     assert "A lower throttle of 100.0 kB/s is in use on broker 3, and stays." in output
 
 
+@pytest.mark.parametrize(("rate_in_use", "has_duration"), [(100_000, False), (2_000_000, True)])
+def test_no_duration_is_given_for_a_rate_that_will_not_hold(script: Script, rate_in_use, has_duration) -> None:
+    script("size pay 0 1 900000000")
+    generate(script)
+    script(f"topic logs 2:32:2\nmove logs 0 +3\nset logs {REPLICAS}=0:3\nset 3 {RATE}={rate_in_use}")
+    output = script("kcli reassign execute plan.json --additional --throttle 1MB --dry-run")
+    assert ("At a throttle of 1.0 MB/s, this takes at least" in output) == has_duration
+
+
 @pytest.mark.parametrize(
     ("line", "rate", "notice"),
     [
