@@ -383,7 +383,7 @@ def unthrottle_leftovers(admin: Admin, *, dry_run: bool) -> Report:
     return (
         report
         if cleared.data
-        else report._replace(text="" if report.failures else "No run on this machine has left a throttle behind.\n")
+        else report._replace(text="" if report.failures else "kcli has left no throttle behind.\n")
     )
 
 
