@@ -19,6 +19,8 @@ VARYING = {
     r"127\.0\.0\.1:\d+": "ADDRESS",
     r"/\S*/kcli-last-release-\w+/\w+": "DIRECTORY",
     rf"{NUMBER} ?(ms|s|seconds?)\b": "# s",
+    r" +# s +": " # s ",  # a table pads a time to the width of its column
+    r"\bproducer_id=\d+": "producer_id=ID",  # each broker has its own block of them
     r"""(?i)((?:seconds|ms|timestamp|time)\w*": )-?[\d.]+""": r"\1#",
 }
 BENCHMARK = re.compile(r"kcli (perf|\S+-perf-test|e2e-latency)\b")
