@@ -153,6 +153,7 @@ def test_terminating_signal_returns_the_signal_that_ended_a_process(fakes: Fakes
 def test_process_info_from_ps_and_from_proc_agree(fakes: Fakes) -> None:
     """Systems without /proc use ps."""
     process = fakes.start()
+    until(lambda: processes._info_from_proc(process.pid).state == "S", SECONDS, "the fake server to be idle")
     by_proc, by_ps = processes._info_from_proc(process.pid), processes._info_from_ps(process.pid)
     assert by_proc
     assert by_ps
