@@ -4,7 +4,7 @@ An event is one JSON object. Clients write `invoke` before a request. Afterwards
 acknowledged it, `fail` only if it certainly had no effect, and `info` if the outcome is unknown (a timeout, a lost
 connection). Each value is sent only once, so it identifies its send. Operations:
 
-    send        value, and with `ok` its offset            (client, partition)
+    send        value, and with `ok` its offset, or NO_OFFSET   (client, partition)
     poll        with `ok` records: (offset, value) in the order of arrival; `start`: the requested offset
     end         with `ok` offset: the partition's end offset, exclusive, from ListOffsets
     power-cut   `info` by the world: what was acknowledged before may be gone, except in `durable` partitions
@@ -26,6 +26,8 @@ from dataclasses import asdict, dataclass, field
 from typing import Literal
 
 FINAL = "final"
+# When a later batch succeeds, librdkafka's idempotent producer acknowledges the earlier ones too, without an offset.
+NO_OFFSET = -1001
 FOUND_AT = r"\(at (\d+\.\d+) s\)"  # matches the time in an anomaly's message
 Partition = str
 PolledRecord = tuple[int, str]
@@ -82,6 +84,8 @@ def check(events: Sequence[Event], durable: frozenset[Partition] = frozenset()) 
     partitions = sorted({event.partition for event in events if event.partition})
     for partition in partitions:
         own = [event for event in events if event.partition == partition or event.operation == "power-cut"]
+        anomalies.update(_check_sends_without_offset(partition, own, survives=partition in durable))
+        own = [event for event in own if event.offset != NO_OFFSET]
         anomalies.update(_check_offsets(partition, own, survives=partition in durable))
         anomalies.update(_check_values(partition, own))
         anomalies.update(_check_order(partition, own))
@@ -107,6 +111,18 @@ def _eras(events: list[Event]) -> list[_Seen]:
         elif event.kind == "ok" and event.operation == "send":
             eras[-1].acknowledged[event.offset] = event.value
     return eras
+
+
+def _check_sends_without_offset(partition: Partition, events: list[Event], *, survives: bool) -> Iterator[Anomaly]:
+    final, start = _final(events)
+    if start != 0:  # without an offset, a lost record cannot be told from a deleted one
+        return
+    kept = set(final.values())
+    for event in reversed(events):
+        if event.operation == "power-cut" and not survives:
+            return
+        if event.offset == NO_OFFSET and event.value not in kept:
+            yield Anomaly("lost-write", partition, f"{short(event.value)}, acknowledged", event.time_ns)
 
 
 def _check_offsets(partition: Partition, events: list[Event], *, survives: bool) -> Iterator[Anomaly]:

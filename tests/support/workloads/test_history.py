@@ -4,7 +4,7 @@ from itertools import count
 
 import pytest
 
-from tests.support.workloads.history import FINAL, Anomaly, Event, acknowledged, check
+from tests.support.workloads.history import FINAL, NO_OFFSET, Anomaly, Event, acknowledged, check
 
 Events = list[Event]
 
@@ -60,6 +60,7 @@ def test_consistent_produce_and_poll_history_has_no_anomalies() -> None:
     [
         ("lost-write", Story().sent("a", 0).sent("b", 1).final(B)),
         ("lost-write", Story().invoked("x").sent("a", 0).sent("b", 1).final((0, "x"), B)),
+        ("lost-write", Story().sent("a", NO_OFFSET).sent("b", 0).final((0, "b"))),
         ("unseen", Story().sent("a", 0).sent("b", 1).final(A)),
         ("unseen", Story().sent("a", 0).final()),
         ("unseen", Story().invoked("a").polled(A).final()),
@@ -97,6 +98,8 @@ def test_each_kind_of_anomaly_is_reported(name: str, story: Story) -> None:
         # Requested before the write was acknowledged.
         Story().add("invoke", "end").sent("a", 0).add("ok", "end", offset=0),
         Story().sent("a", 0).sent("b", 1).power_cut().final(A),
+        Story().sent("a", 0).sent("b", NO_OFFSET).sent("c", 2).final(A, B, C),
+        Story().sent("a", 0).sent("b", NO_OFFSET).power_cut().final(A),
         Story().sent("a", 0).end(1).power_cut().end(0).invoked("x").final((0, "x")),
         Story().invoked("a").add("info", "send", value="a").final(A),
         Story().invoked("a").add("info", "send", value="a").final(),

@@ -131,7 +131,8 @@ class Workload:
         def delivered(error: Any, message: Any) -> None:
             value, partition = self._value(message.value()), message.partition()
             if not error:
-                self._note("ok", "send", name, partition, value=value, offset=message.offset())
+                offset = history.NO_OFFSET if message.offset() is None else message.offset()
+                self._note("ok", "send", name, partition, value=value, offset=offset)
                 self.last_ok_ns[partition] = monotonic_ns()
             else:
                 kind: Kind = "fail" if error.name() in REJECTIONS else "info"
