@@ -339,7 +339,7 @@ def test_the_failure_of_a_node_that_cannot_start_shows_the_reason(user: User) ->
 
 
 def test_cluster_up_fails_as_soon_as_one_node_exits(user: User) -> None:
-    port = 20_000 + user.port % 10_000
+    port = free_ports(1, below=22_000)  # the controller's port, too, is below those of outgoing connections
     with socket.create_server(("127.0.0.1", port + 1)):
         configs = f"metrics.listener=127.0.0.1:{port}"
         _, err, code = user("up", "--port", "0", "--brokers", "2", "--config", configs)
@@ -380,7 +380,7 @@ def test_cluster_status_warns_if_kcli_bootstrap_server_points_to_another_cluster
 @pytest.mark.parametrize("offset", [0, 10_000])
 def test_a_port_in_use_is_reported_before_files_are_written(offset: int, user: User) -> None:
     """The broker gets exactly the requested port; the controller may get another one."""
-    port = 20_000 + user.port % 10_000
+    port = free_ports(1, below=22_000)  # the controller's port, too, is below those of outgoing connections
     with socket.create_server(("127.0.0.1", port + offset)):
         out, err, code = user("up", "--port", str(port))
     if offset:
