@@ -117,11 +117,11 @@ def _check_sends_without_offset(partition: Partition, events: list[Event], *, su
     final, start = _final(events)
     if start != 0:  # without an offset, a lost record cannot be told from a deleted one
         return
-    kept = set(final.values())
+    final_values = set(final.values())
     for event in reversed(events):
         if event.operation == "power-cut" and not survives:
             return
-        if event.offset == NO_OFFSET and event.value not in kept:
+        if event.offset == NO_OFFSET and event.value not in final_values:
             yield Anomaly("lost-write", partition, f"{short(event.value)}, acknowledged", event.time_ns)
 
 
