@@ -236,8 +236,8 @@ class _ProducerRun:
         """Abort the open transaction, and wait briefly for the responses to the batches that were sent."""
         self._producer.hold = None
         self._is_aborting = True
-        if abort_message := self._transactions.abort():
-            self._network.notice(abort_message)
+        if end := self._transactions.abort():
+            self._network.notice(end.notice)
         self._network.wait_for_responses(STOP_TIMEOUT_MS)
         self._stats.unconfirmed += self._producer.unconfirmed_count
 

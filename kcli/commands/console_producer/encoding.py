@@ -1,7 +1,7 @@
 """Encodes keys and values that are entered as JSON into another format: with a schema, or as binary numbers."""
 
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from functools import partial
 
 from kcli.client.connection import Connection
@@ -19,10 +19,21 @@ _NOT_PRINTED = PrintedPart(None, has_frame=False, message=None)
 
 
 class EncodingParser:
-    """Wraps a line parser, and encodes its records' keys and values. `encoders` is keyed by KEY and VALUE."""
+    """Wraps a line parser, and encodes its records' keys and values. `encoders` is keyed by KEY and VALUE.
 
-    def __init__(self, parser: LineParser, encoders: Mapping[str, Encoder], *, keeps_empty_lines: bool = False) -> None:
+    nullable  the parts in which the word null is null, although their input is plain text
+    """
+
+    def __init__(
+        self,
+        parser: LineParser,
+        encoders: Mapping[str, Encoder],
+        *,
+        keeps_empty_lines: bool = False,
+        nullable: Collection[str] = (),
+    ) -> None:
         self._keeps_empty_lines = keeps_empty_lines
+        self._nullable = nullable
         self._parser = parser
         self._encoders = encoders
         self._replaced_headers = {framing.HEADERS[part] for part in encoders}
@@ -56,7 +67,7 @@ class EncodingParser:
             return text
         printed = record.printed.get(part, _NOT_PRINTED)
         # The consumer prints null for a key or value that is missing, and for the bytes of an encoded null.
-        is_null = not encoder.is_text and text.strip() == NULL
+        is_null = (part in self._nullable or not encoder.is_text) and text.strip() == NULL
         if is_null and printed.data is None:
             return None
         try:

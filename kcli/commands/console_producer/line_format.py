@@ -79,12 +79,12 @@ def _parser(
             "Pass lines that have keys, headers or whole records on standard input.",
         )
     parser: plan.LineParser = text_parser
+    binary = [part for part in encoders if request.formats.of(part)[0] in BINARY_TEXTS]
     if request.input == "json":
         from kcli.commands.console_producer.schema_check import SchemaCheck
         from kcli.records.plan.json_records import JsonRecordParser
 
         # In the consumer's JSON output, the text of these formats is in the decoded field, beside the raw bytes.
-        binary = [part for part in encoders if request.formats.of(part)[0] in BINARY_TEXTS]
         encoders = {**encoders, **{part: encoders[part]._replace(is_text=False) for part in binary}}
         as_json = [part for part, encoder in encoders.items() if not encoder.is_text]
         parser = JsonRecordParser(
@@ -101,4 +101,7 @@ def _parser(
     from kcli.commands.console_producer.encoding import EncodingParser
 
     keeps_empty_lines = request.null or request.formats.value_format in BINARY_TEXTS
-    return EncodingParser(parser, encoders, keeps_empty_lines=keeps_empty_lines)
+    # The consumer prints null in these formats too, and in base64 that word would decode to three bytes.
+    is_in_line = {"key": request.key is None, "value": not is_single}
+    nullable = [] if "null.marker" in texts else [part for part in binary if is_in_line[part]]
+    return EncodingParser(parser, encoders, keeps_empty_lines=keeps_empty_lines, nullable=nullable)

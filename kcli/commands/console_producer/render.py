@@ -36,9 +36,8 @@ class Outcome(NamedTuple):
 def report(topic: str, outcome: Outcome, presentation: Presentation) -> Report:
     failed = outcome.not_sent + outcome.unconfirmed
     data = {"topic": topic, "sent": outcome.sent, "failed": failed}
-    produced = f"Produced {count_of(outcome.sent, 'record')} to {topic}."
     if not (failed or outcome.error or outcome.exit_code):
-        return Report(f"{produced}\n" if presentation.is_terminal_view else "", data)
+        return Report(f"{_produced(topic, outcome)}\n" if presentation.is_terminal_view else "", data)
     summary = []
     total = count_of(outcome.sent + failed, "record")
     if outcome.not_sent > 1:  # the error of a single record says enough
@@ -47,9 +46,9 @@ def report(topic: str, outcome: Outcome, presentation: Presentation) -> Report:
         data["unconfirmed"] = outcome.unconfirmed
         verb = "was" if outcome.unconfirmed == 1 else "were"
         summary.append(f"{outcome.unconfirmed} of {total} {verb} not confirmed, and may or may not be stored.")
-        produced = produced.replace("Produced", "Produced at least", 1) if outcome.sent else "No record was confirmed."
     elif outcome.open_lines and outcome.open_lines[0][1] is None:
         data["nextLine"] = outcome.open_lines[0][0]
+    produced = _produced(topic, outcome)
     if outcome.sent and not outcome.has_acks:
         produced += " With acks=0, no broker has confirmed them."
     summary += filter(None, (produced, _how_to_continue(outcome)))
@@ -59,7 +58,15 @@ def report(topic: str, outcome: Outcome, presentation: Presentation) -> Report:
     return Report("", data, error=outcome.error)
 
 
+def _produced(topic: str, outcome: Outcome) -> str:
+    records = count_of(outcome.sent, "record")
+    if not outcome.unconfirmed:
+        return f"Produced {records} to {topic}."
+    return f"Produced at least {records} to {topic}." if outcome.sent else "No record was confirmed."
+
+
 def _how_to_continue(outcome: Outcome) -> str | None:
+    """Return advice that counts the lines of the input, which may be a filtered part of a file."""
     lines = outcome.open_lines
     if not (lines and outcome.sent):
         return f"{CHECK_TOPIC} again." if outcome.unconfirmed else None
@@ -67,11 +74,11 @@ def _how_to_continue(outcome: Outcome) -> str | None:
     unit = "line" if outcome.has_text_lines else "record"
     if outcome.unconfirmed or len(lines) > MAX_LINE_RANGES:
         return f"{CHECK_TOPIC} the input again from {unit} {first}: some later records may be stored."
-    advice = "To continue without duplicates, send only"
+    advice = "To continue without duplicates,"
     if not outcome.has_text_lines:
         ranges = (f"{start} to {end or 'the last'}" if end != start else str(start) for start, end in lines)
-        return f"{advice} these records of the input: {', '.join(ranges)}"
+        return f"{advice} send only these records of the input: {', '.join(ranges)}"
     if last is None:
-        return f"{advice} the rest: tail -n +{first} FILE"
+        return f"{advice} pipe the input of this run through: tail -n +{first}"
     script = ";".join(f"{start},{end or '$'}p" if end != start else f"{start}p" for start, end in lines)
-    return f"{advice} the missing lines: sed -n '{script}' FILE"
+    return f"{advice} pipe the input of this run through: sed -n '{script}'"

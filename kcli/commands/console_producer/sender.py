@@ -18,7 +18,7 @@ from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals
 from kcli.client.producer.producer import Producer
 from kcli.client.producer.sender import FailedRecords
-from kcli.client.producer.txn.periodic_transactions import ABORTED, COMMITTED, PeriodicTransactions
+from kcli.client.producer.txn.periodic_transactions import PeriodicTransactions
 from kcli.commands.console_producer import line_editor, standard_input
 from kcli.commands.console_producer.line_editor import Editor
 from kcli.commands.console_producer.render import MAX_LINE_RANGES, LineRange, Outcome
@@ -204,8 +204,8 @@ class LineSender:
             else:
                 self._has_read_all = not self._is_stopping
             self._close_editor()
-            if self._is_stopping and (notice := transactions.abort()):
-                print_message(notice)
+            if self._is_stopping and (end := transactions.abort()):
+                print_message(end.notice)
                 self._read = self._sent + self._failed
             else:
                 with Wait(ACKNOWLEDGEMENTS):
@@ -216,9 +216,10 @@ class LineSender:
                 self._is_committed = True
         except Failure:
             self._close_editor()
-            if notice := transactions.abort():
-                print_message(notice)
-                self._is_committed = {COMMITTED: True, ABORTED: False}.get(notice, self._is_committed)
+            if end := transactions.abort():
+                print_message(end.notice)
+                if end.is_committed is not None:
+                    self._is_committed = end.is_committed
             else:
                 self._flush_after_failure(producer)
             raise

@@ -1,6 +1,7 @@
 """Sends records in consecutive transactions of a given duration, or without transactions."""
 
 from collections.abc import Callable
+from typing import NamedTuple
 
 from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.pipeline.encoding import Batch
@@ -13,7 +14,13 @@ from kcli.clock import wall_clock_ms
 from kcli.errors import Failure
 
 ABORTED = "The open transaction was aborted: read_committed consumers will not see its records."
-COMMITTED = "The open transaction was committed: its commit had already begun."
+
+
+class TransactionEnd(NamedTuple):
+    """How an attempt to abort a transaction has ended. `is_committed` is None if that was not confirmed."""
+
+    notice: str
+    is_committed: bool | None
 
 
 class PeriodicTransactions:
@@ -67,8 +74,8 @@ class PeriodicTransactions:
         else:
             self.producer.flush()
 
-    def abort(self) -> str | None:
-        """Abort the open transaction, and return a message about it, or None if no transaction is open."""
+    def abort(self) -> TransactionEnd | None:
+        """Abort the open transaction. Returns None if there is none."""
         if self._transactional is None or self._began is None:
             return None
         if self._transactional.is_committing:
@@ -77,14 +84,15 @@ class PeriodicTransactions:
             with timing(self._meter, "txn abort"):
                 self._transactional.abort()
         except Failure as failure:
-            return f"The open transaction could not be aborted: {failure.message}"
-        return ABORTED
+            return TransactionEnd(f"The open transaction could not be aborted: {failure.message}", is_committed=None)
+        return TransactionEnd(ABORTED, is_committed=False)
 
 
-def _complete_commit(producer: TransactionalProducer) -> str:
+def _complete_commit(producer: TransactionalProducer) -> TransactionEnd:
     """Wait for a commit that was interrupted. It cannot be aborted, since the coordinator may have accepted it."""
     try:
         producer.wait_for_commit()
     except Failure as failure:
-        return f"The commit was not confirmed, so the transaction may or may not be committed: {failure.message}"
-    return COMMITTED
+        notice = f"The commit was not confirmed, so the transaction may or may not be committed: {failure.message}"
+        return TransactionEnd(notice, is_committed=None)
+    return TransactionEnd("The open transaction was committed: its commit had already begun.", is_committed=True)

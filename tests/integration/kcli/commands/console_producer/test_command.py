@@ -20,7 +20,7 @@ from tests.support.fake_brokers.log_broker import DROP, LOSE, MESSAGE_TOO_LARGE
 from tests.support.running.consoles import SCHEMAS, SECONDS, Kcli, fill
 from tests.support.waiting import until
 
-CONTINUE = "To continue without duplicates, send only"
+CONTINUE = "To continue without duplicates, pipe the input of this run through:"
 
 
 @pytest.mark.parametrize(
@@ -144,7 +144,7 @@ def test_many_failures_are_summarized(kcli: Kcli) -> None:
 def test_sync_stops_at_the_first_failure(kcli: Kcli) -> None:
     kcli.cluster.troubles = [None, 87]
     _, err, code = kcli.produce("--sync", b"a\nb\nc\n")
-    assert (err.splitlines()[1:], code) == (["Produced 1 record to t.", f"{CONTINUE} the rest: tail -n +2 FILE"], 1)
+    assert (err.splitlines()[1:], code) == (["Produced 1 record to t.", f"{CONTINUE} tail -n +2"], 1)
     assert kcli.cluster.values() == [b"a"]
 
 
@@ -225,7 +225,7 @@ def test_ctrl_c_sends_the_lines_that_were_read(kcli: Kcli) -> None:
         process.send_signal(signal.SIGINT)
         assert process.wait(SECONDS) == 130
         assert process.stderr
-        assert process.stderr.read().decode() == f"Produced 1 record to t.\n{CONTINUE} the rest: tail -n +2 FILE\n"
+        assert process.stderr.read().decode() == f"Produced 1 record to t.\n{CONTINUE} tail -n +2\n"
     assert kcli.cluster.values() == [b"a"]
 
 
@@ -447,7 +447,7 @@ def test_a_json_file_after_the_topic_is_not_split_into_lines(kcli: Kcli) -> None
 
 def remaining_input(err: str, text: bytes) -> bytes:
     """Run the command that a failed run suggests on its input."""
-    command = err.splitlines()[-1].rpartition(": ")[2].removesuffix(" FILE")
+    command = err.splitlines()[-1].rpartition(": ")[2]
     return subprocess.run(command, shell=True, input=text, capture_output=True, check=True).stdout
 
 
@@ -460,9 +460,18 @@ def test_an_import_continues_after_an_invalid_line(kcli: Kcli, options: str, lin
     out, err, code = kcli(f"produce t --json {options}", text)
     assert (json.loads(out), code) == ({"topic": "t", "sent": 50, "failed": 1, "nextLine": 51}, 1)
     jsonschema.validate(json.loads(out), json.loads((SCHEMAS / "console-producer.schema.json").read_text()))
-    assert err.splitlines()[-2:] == ["Produced 50 records to t.", f"{CONTINUE} the rest: tail -n +51 FILE"]
+    assert err.splitlines()[-2:] == ["Produced 50 records to t.", f"{CONTINUE} tail -n +51"]
     assert kcli(f"produce t {options}", remaining_input(err, text.replace(b"oops\n", line % 50)))[2] == 0
     assert kcli.cluster.values() == [b"%d" % number for number in range(60)]
+
+
+def test_the_advice_stays_true_after_a_second_invalid_line(kcli: Kcli) -> None:
+    text = b"".join(b"oops %d\n" % number if number in (50, 80) else b"k:%d\n" % number for number in range(100))
+    for _ in range(2):
+        _, err, _ = kcli("produce t -K:", text)
+        text = remaining_input(err, text).replace(b"oops ", b"k:", 1)
+    assert kcli("produce t -K:", text)[2] == 0
+    assert kcli.cluster.values() == [b"%d" % number for number in range(100)]
 
 
 @pytest.mark.parametrize(("options", "count"), [("", "1 record"), ("-X transactional.id=import", "0 records")])
@@ -478,7 +487,7 @@ def test_the_lines_of_rejected_batches_can_be_sent_again(kcli: Kcli, options: st
     text = b"".join(b"k:%d\n" % number for number in range(600))
     out, err, code = kcli(f"produce t --json --acks 1 --batch-size 500 {options}", text)
     assert (json.loads(out)["sent"], "nextLine" in json.loads(out), code) == (len(kcli.cluster.values()), False, 1)
-    assert f"{CONTINUE} the missing lines: sed -n" in err
+    assert f"{CONTINUE} sed -n" in err
     assert kcli(f"produce t {options}", remaining_input(err, text))[2] == 0
     assert sorted(int(value.removeprefix(b"k:")) for value in kcli.cluster.values() if value) == [*range(600)]
 
@@ -498,7 +507,7 @@ def test_unconfirmed_records_get_no_line_to_continue_at(kcli: Kcli) -> None:
 @pytest.mark.parametrize(("options", "text"), [("-D#", b"k:a\nb#oops#k:c"), ("", b"k:a\roops\rk:c")])
 def test_tail_is_not_suggested_if_it_counts_other_lines(kcli: Kcli, options: str, text: bytes) -> None:
     _, err, _ = kcli(f"produce t -K: {options}", text)
-    assert err.splitlines()[-1] == f"{CONTINUE} these records of the input: 2 to the last"
+    assert err.splitlines()[-1] == "To continue without duplicates, send only these records of the input: 2 to the last"
 
 
 @pytest.mark.parametrize(
@@ -538,3 +547,20 @@ def test_hex_keeps_empty_values_and_tombstones_and_rejects_other_text(kcli: Kcli
     assert kcli("produce t --key-format hex -k FF --null") == (b"", "", 0)
     assert kcli.cluster.values() == [b"\n\xff", b"", None]
     assert kcli("consume t -e --key-format hex --key FF -f %o")[0] == b"2"
+
+
+@pytest.mark.parametrize(
+    ("options", "text", "sizes"),
+    [
+        ("-K, --key-format base64 --value-format base64", b"null,eA==\nYQ==,null\n", b"-1/1 1/-1 "),
+        ("-K, --key-format hex --value-format hex", b"null,78\n61,null\n", b"-1/1 1/-1 "),
+        ("-K, --value-format base64", b"null,null\n", b"4/-1 "),
+        ("-K, --value-format base64 --reader-property null.marker=-", b"-,null\nk,-\n", b"-1/3 1/-1 "),
+        ("--key null --key-format base64 --value-format base64", b"null\n", b"3/-1 "),
+        ("--value null --value-format base64", b"", b"-1/3 "),
+        ("--input json --value-format base64", b'{"value": "null"}\n', b"-1/3 "),
+    ],
+)
+def test_null_in_a_line_of_hex_or_base64_is_null(kcli: Kcli, options: str, text: bytes, sizes: bytes) -> None:
+    assert kcli(f"produce t {options}", text) == (b"", "", 0)
+    assert kcli("consume t -e -f %K/%S\\x20")[0] == sizes
