@@ -10,6 +10,7 @@ is kept and nothing is lost, since nothing is sent on the new socket before the 
 on the old socket.
 """
 
+import math
 import socket
 import struct
 import sys
@@ -158,6 +159,14 @@ class BrokerConnection:
         arrived_bytes = self._staged_bytes if self._large_frame is None else self._large_frame_bytes
         renewed_ms = min(deadline_ms + 1000 * arrived_bytes / SLOWEST_BYTES_PER_S, self.received_ms + timeout_ms)
         return max(deadline_ms, renewed_ms)
+
+    @property
+    def silent_since_ms(self) -> float:
+        """Since when a response has been awaited without any data arriving; infinite if none is awaited."""
+        if not self._pending:
+            return math.inf
+        _, _, deadline_ms, timeout_ms, _ = self._pending[0]
+        return max(deadline_ms - timeout_ms, self.received_ms, self._responded_ms)
 
     @property
     def has_unsent_data(self) -> bool:

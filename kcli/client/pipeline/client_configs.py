@@ -22,6 +22,9 @@ LEVELS = {  # codec: name of the config, lowest and highest value
     LZ4: ("compression.lz4.level", 1, 17),
     ZSTD: ("compression.zstd.level", -131_072, 22),
 }
+PRODUCER_TIMEOUTS = frozenset(
+    {"request.timeout.ms", "delivery.timeout.ms"}
+)  # if the user sets one, both hold as they are
 RECOVERY = "metadata.recovery.strategy"
 RECOVERIES = ("none", "rebootstrap")
 ROUND_ROBIN = "org.apache.kafka.clients.producer.RoundRobinPartitioner"
@@ -174,7 +177,7 @@ class ProducerConfig(NamedTuple):
     rack: str | None = None  # records without a key go to leaders in this rack, if there are any
     transactional_id: str | None = None
     transaction_ms: int = 60_000  # when the coordinator aborts an open transaction
-    adapts_to_link: bool = False  # the timeouts allow for the time that records take to cross the link; not a config
+    adapts_to_link: bool = False  # not a config: large requests get more time, and leader_watch.py applies
 
     @classmethod
     def of(cls, texts: Mapping[str, str], *, transactions: bool = False) -> Self:

@@ -113,8 +113,12 @@ class Network:
         self._create_topics = False
         self._is_first_creating_request = False  # whether the next request is the first that may create these topics
         self._metadata_is_stale = False
-        self._metadata_requested = False
+        self._metadata_connection: BrokerConnection | None = None  # where the newest request awaits its response
+        self._metadata_requests = self._newest_metadata = 0  # their count, and the last one that got a response
         self._next_metadata_ms = 0.0
+        # A connection that awaits a response for this long is avoided, and no longer delays the next Metadata request.
+        self.silence_ms = NEVER
+        self._next_spare_ms = 0.0  # when one more connection may be opened because all are silent
         self.metadata_at = float("-inf")  # when the newest metadata arrived; -inf: never
         self._has_advised = False  # about a broker that hangs up before any metadata has arrived
         self._route = connection.route
@@ -211,6 +215,21 @@ class Network:
         """Whether a socket has not accepted all data yet."""
         return any(connection.has_unsent_data for connection in self._connections.values())
 
+    def silent_nodes(self) -> set[int]:
+        """The nodes whose responses have been awaited for `silence_ms`, without any data arriving."""
+        if self.silence_ms == NEVER:
+            return set()
+        now_ms = self.now_ms()
+        return {
+            node
+            for node, connection in self._connections.items()
+            if now_ms >= connection.silent_since_ms + self.silence_ms
+        }
+
+    def leave(self, node: int) -> None:
+        """Close the connection to a silent node. Its pending requests get no response."""
+        self._lose_silent_connection(self._connections[node])
+
     def poll(self, timeout_ms: float) -> set[int]:
         """Send, wait at most `timeout_ms` for an event, receive. Returns the watched files that are ready.
 
@@ -303,16 +322,20 @@ class Network:
         """Request metadata as soon as allowed."""
         self._metadata_is_stale = True
 
+    def _metadata_due_ms(self) -> float:
+        if self._metadata_connection:
+            return self._metadata_connection.silent_since_ms + self.silence_ms
+        refresh_ms = -NEVER if self._metadata_is_stale else self.metadata_at + self.configs.metadata_age_ms
+        return max(refresh_ms, self._next_metadata_ms)
+
     def _request_metadata(self) -> None:
         now_ms = self.now_ms()
-        is_due = self._metadata_is_stale or now_ms >= self.metadata_at + self.configs.metadata_age_ms
-        if self._metadata_requested or not is_due or now_ms < self._next_metadata_ms:
-            return
-        connection = self.any_connection()
+        connection = self.any_connection() if now_ms >= self._metadata_due_ms() else None
         if connection is None:
             return
         self._metadata_is_stale = False
-        self._metadata_requested = True
+        self._metadata_connection = connection
+        self._metadata_requests = request_number = self._metadata_requests + 1
         self._next_metadata_ms = now_ms + self.configs.retry_backoff_ms
         may_create = self._is_first_creating_request
         self._is_first_creating_request = False
@@ -324,10 +347,13 @@ class Network:
         )
 
         def on_response(response: MetadataResponse | None) -> None:
-            self._metadata_requested = False
+            if request_number < self._newest_metadata:  # a later request has overtaken this one
+                return
+            self._metadata_connection = None
             if response is None:
                 self._metadata_is_stale = True
                 return
+            self._newest_metadata = request_number
             self._pin.check(connection.named, response.cluster_id)
             if response.error_code == ErrorCode.REBOOTSTRAP_REQUIRED:
                 self._rebootstrap(
@@ -361,24 +387,36 @@ class Network:
                 self._lose_connection(connection, message)
 
     def any_connection(self) -> BrokerConnection | None:
-        """A connection to any broker; None if there is none yet."""
+        """A connection to any broker that is not silent; None if there is none yet."""
         if self.now_ms() - self.polled_ms >= QUIET_MS:
             self._drop_closed()
-        connections = [connection for node, connection in self._connections.items() if node > COORDINATOR]
+        connections = self._responsive_connections()
         idle_connections = [
             connection for connection in connections if not (connection.has_unsent_data or connection.muted_until_ms)
         ] or connections
         if idle_connections:
             return min(idle_connections, key=lambda connection: connection.in_flight)
-        if not any(node > COORDINATOR for node in self._opening):
+        if self.silent_nodes():
+            if self.now_ms() >= self._next_spare_ms:  # an attempt that is under way may lead to the silent broker
+                self._next_spare_ms = self.now_ms() + self.silence_ms
+                self._open_any_connection()
+        elif not any(node > COORDINATOR for node in self._opening):
             self._open_any_connection()
         return None
 
+    def _responsive_connections(self) -> list[BrokerConnection]:
+        silent = self.silent_nodes()
+        return [
+            connection for node, connection in self._connections.items() if node > COORDINATOR and node not in silent
+        ]
+
     def _open_any_connection(self) -> None:
-        """Without any connection, try the known nodes and the bootstrap servers in turn (KIP-899)."""
+        """Try the known nodes and the bootstrap servers in turn (KIP-899), except for the silent ones."""
         nodes = list(self.topology.nodes.items())
         if self.configs.rebootstrap or not nodes:
             nodes += [(SEED, address) for address in self._connection.bootstrap]
+        silent = {node: self._connections[node].address for node in self.silent_nodes()}
+        nodes = [(node, address) for node, address in nodes if node not in silent and address not in silent.values()]
         for _ in nodes:
             self._last_candidate = (self._last_candidate + 1) % len(nodes)
             if self._start_opening(*nodes[self._last_candidate]):
@@ -581,10 +619,13 @@ class Network:
                 connection.muted_until_ms = 0.0
             deadline_ms = connection.next_deadline_ms
             if deadline_ms is not None and now_ms >= deadline_ms:
-                # A late response may still arrive, so the connection cannot be reused.
-                self._lose_connection(connection, f"The broker at {connection.named} does not answer; trying again")
+                self._lose_silent_connection(connection)
         for connection in self._idle_connections.idle(self._connections.values(), now_ms):
             self._lose_connection(connection, f"The connection to {connection.named} was idle")
+
+    def _lose_silent_connection(self, connection: BrokerConnection) -> None:
+        """A late response may still arrive, so the connection cannot be reused."""
+        self._lose_connection(connection, f"The broker at {connection.named} does not answer; trying again")
 
     def _lose_connection(self, connection: BrokerConnection, message: str | None, *, hung_up: bool = False) -> None:
         node = next((node for node, candidate in self._connections.items() if candidate is connection), None)
@@ -630,7 +671,8 @@ class Network:
             connection.muted_until_ms for connection in self._connections.values() if connection.muted_until_ms
         ]
         # Metadata that cannot be requested now must not end the wait, for example during throttling.
-        if not self._metadata_requested and any(node > COORDINATOR for node in self._connections):
-            refresh_ms = float("-inf") if self._metadata_is_stale else self.metadata_at + self.configs.metadata_age_ms
-            times_ms.append(max(refresh_ms, self._next_metadata_ms))
+        if self._responsive_connections():
+            times_ms.append(self._metadata_due_ms())
+        elif self.silent_nodes():
+            times_ms.append(max(self._metadata_due_ms(), self._next_spare_ms))
         return max(0.0, min(min(times_ms) - now_ms, FOREVER_MS))

@@ -15,6 +15,7 @@ from kcli.client.pipeline.decoding import decompress_records
 from kcli.client.pipeline.encoding import Batch
 from kcli.client.pipeline.network import FOREVER_MS, Network
 from kcli.client.producer.partition_queue import TOO_LARGE, PartitionQueue, QueuedBatch
+from kcli.client.producer.partition_sender import MAX_TRANSFER_MS
 from kcli.client.producer.produce_request import ProduceResult
 from kcli.client.producer.sender import PARTLY_INVALID, FailedRecords, Sender
 from kcli.errors import BrokerError, Failure, Unreachable, error_message
@@ -90,7 +91,7 @@ class BatchProducer(Sender):
         self.flush()
         if self._rejections:
             # A batch that is still in flight must not collide with the sequence numbers of the next write.
-            self._network.wait_for_responses(self._configs.request_timeout_ms)
+            self._network.wait_for_responses(self._configs.request_timeout_ms + MAX_TRANSFER_MS)
         for partition, number in self._rejected_numbers.items():
             del self._queues[partition]
             self.continue_at(partition, number)

@@ -33,7 +33,7 @@ from kcli.client.model.uncertain_errors import UNCERTAIN
 from kcli.client.pipeline import decoding
 from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.pipeline.encoding import NO_PRODUCER, Batch, OpenBatch, marks_between
-from kcli.client.pipeline.topology import STALE_METADATA
+from kcli.client.pipeline.topology import NO_LEADER, STALE_METADATA
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import HEADER_SIZE, MAX_SEQUENCE
 
@@ -66,6 +66,7 @@ class QueuedBatch:
         "encoded",
         "in_flight",
         "is_part_of_uncertain",
+        "leader",
         "may_be_in_log",
         "number",
         "size",
@@ -77,6 +78,7 @@ class QueuedBatch:
         self.number = number  # producer id, epoch, and sequence number of the first record
         self.attempts = 0
         self.in_flight = False
+        self.leader = NO_LEADER  # the broker that it was last sent to
         self.may_be_in_log = False
         self.is_part_of_uncertain = False  # it was split from a batch that may be in the log
         self.size = batch.size  # kept, since it is read several times for each batch
@@ -169,6 +171,11 @@ class PartitionQueue:
     def unconfirmed_count(self) -> int:
         """How many of the queued records may already be in the log."""
         return sum(batch.encoded.count for batch in self._queue if batch.in_flight or batch.may_be_in_log)
+
+    @property
+    def awaited_leaders(self) -> set[int]:
+        """The brokers that have not responded to the batches in flight."""
+        return {batch.leader for batch in self._queue if batch.in_flight}
 
     @property
     def next_size(self) -> int:

@@ -21,44 +21,9 @@ from kcli_protocol.messages.produce import ProduceResponse
 # The result applies to each of the batches.
 OnResult = Callable[[PartitionQueue, Sequence[QueuedBatch], ProduceResult], None]
 
-# Until a response shows more, a link is assumed to be this slow. The first requests for 60 partitions then time out
-# before a crashed broker is fenced.
-FIRST_BYTES_PER_MS = 200.0
-SLOWEST_BYTES_PER_MS = 10.0
-
-
-class Uplink:
-    """Estimates how long the batches in flight take to reach the brokers.
-
-    Only responses show that: a tunnel accepts megabytes at once, long before it delivers them.
-    """
-
-    def __init__(self, timeout_ms: int) -> None:
-        self._timeout_ms = timeout_ms
-        self._bytes_per_ms = FIRST_BYTES_PER_MS  # half of the best throughput, since the link is shared
-        self._in_flight_bytes = 0
-        self._busy_since_ms = 0.0
-        self._confirmed_bytes = 0  # since then
-
-    def on_sent(self, batches: Iterable[QueuedBatch], now_ms: float) -> float:
-        """Return the time by which these batches should have arrived."""
-        if not self._in_flight_bytes:
-            self._busy_since_ms = now_ms
-            self._confirmed_bytes = 0
-        self._in_flight_bytes += sum(batch.size for batch in batches)
-        return now_ms + self._in_flight_bytes / self._bytes_per_ms
-
-    def on_result(self, batches: Iterable[QueuedBatch], result: ProduceResult, now_ms: float) -> None:
-        size = sum(batch.size for batch in batches)
-        self._in_flight_bytes -= size
-        busy_ms = max(now_ms - self._busy_since_ms, 1)
-        if result is not NO_RESPONSE:
-            self._confirmed_bytes += size
-            self._bytes_per_ms = max(self._bytes_per_ms, self._confirmed_bytes / busy_ms / 2)
-        elif busy_ms >= self._timeout_ms:  # once for all batches of a connection
-            self._bytes_per_ms = max(min(self._bytes_per_ms, FIRST_BYTES_PER_MS) / 2, SLOWEST_BYTES_PER_MS)
-            self._busy_since_ms = now_ms
-            self._confirmed_bytes = 0
+# A request's timeout is extended by the time that it takes on a slow link, but stays below the delivery timeout.
+SLOW_LINK_BYTES_PER_MS = 15
+MAX_TRANSFER_MS = 70_000
 
 
 class ProduceOptions(NamedTuple):
@@ -70,6 +35,12 @@ class ProduceOptions(NamedTuple):
     attributes: int  # attributes of every batch
     transactional_id: str | None
     wants_offsets: bool  # whether the offsets of batches are needed
+    adapts_to_link: bool  # whether a large request gets more time
+
+    def deadline_ms(self, now_ms: float, size: int) -> float:
+        """Return the time by which the response to a request of `size` bytes has to begin."""
+        transfer_ms = min(size / SLOW_LINK_BYTES_PER_MS, MAX_TRANSFER_MS) if self.adapts_to_link else 0
+        return now_ms + self.timeout_ms + transfer_ms
 
 
 class PartitionSender:
@@ -81,6 +52,7 @@ class PartitionSender:
     def __init__(
         self,
         queue: PartitionQueue,
+        leader: int,
         connection: BrokerConnection,
         version: int,
         topic: Topic,
@@ -88,6 +60,7 @@ class PartitionSender:
         on_result: OnResult,
     ) -> None:
         self.queue = queue
+        self.leader = leader
         self.connection = connection
         self.version = version
         self.topic = topic
@@ -108,14 +81,14 @@ class PartitionSender:
             return 0 if connection.has_unsent_data else self.options.in_flight
         return max(self.options.in_flight - connection.in_flight, 0)
 
-    def send(self, batches: Sequence[QueuedBatch], arrival_ms: float) -> None:
-        """Send record batches to the leader, each in a separate Produce request. The timeout begins at `arrival_ms`."""
+    def send(self, batches: Sequence[QueuedBatch], now_ms: float) -> None:
+        """Send record batches to the leader, each in a separate Produce request."""
         options = self.options
         encode = self._request.encode
         requests = [encode(batch.pieces(options.attributes)) for batch in batches]
         if options.acks:
             self._in_flight += batches
-            deadline_ms = arrival_ms + options.timeout_ms
+            deadline_ms = options.deadline_ms(now_ms, max([batch.size for batch in batches]))
             self.connection.request_encoded(ApiKey.PRODUCE, self.version, requests, deadline_ms, self._on_responses)
         else:
             self.connection.request_encoded(ApiKey.PRODUCE, self.version, requests, 0, None)
@@ -154,7 +127,7 @@ def _read_results(
     return produce_request.read_results(response, {topic.id: topic.name for topic in topics})
 
 
-def send_together(batches_to_send: Sequence[tuple[PartitionSender, QueuedBatch]], arrival_ms: float) -> None:
+def send_together(batches_to_send: Sequence[tuple[PartitionSender, QueuedBatch]], now_ms: float) -> None:
     """Send batches of several partitions with the same leader in one request."""
     (first_sender, _) = batches_to_send[0]
     version = min(sender.version for sender, _ in batches_to_send)
@@ -173,8 +146,7 @@ def send_together(batches_to_send: Sequence[tuple[PartitionSender, QueuedBatch]]
         (body,) = bodies
         pass_on(_read_results(connection, version, body, batches) if body is not None else {}, NO_RESPONSE)
 
-    connection.request_encoded(
-        ApiKey.PRODUCE, version, [body], arrival_ms + options.timeout_ms, on_response if options.acks else None
-    )
+    deadline_ms = options.deadline_ms(now_ms, sum([batch.size for _, batch in batches_to_send]))
+    connection.request_encoded(ApiKey.PRODUCE, version, [body], deadline_ms, on_response if options.acks else None)
     if not options.acks:
         pass_on({}, SENT)

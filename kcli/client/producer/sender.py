@@ -18,6 +18,7 @@ from kcli.client.pipeline.meter import CLIENT
 from kcli.client.pipeline.network import FOREVER_MS, Network
 from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.client.pipeline.topology import STALE_METADATA, leaderless_notice
+from kcli.client.producer.leader_watch import LeaderWatch
 from kcli.client.producer.partition_queue import (
     ABANDONED,
     IN_THE_LOG,
@@ -27,7 +28,7 @@ from kcli.client.producer.partition_queue import (
     PartitionQueue,
     QueuedBatch,
 )
-from kcli.client.producer.partition_sender import PartitionSender, ProduceOptions, Uplink, send_together
+from kcli.client.producer.partition_sender import PartitionSender, ProduceOptions, send_together
 from kcli.client.producer.produce_request import EXPIRED, ProduceResult
 from kcli.client.producer.producer_id import ProducerIdSource
 from kcli.errors import error_message
@@ -98,7 +99,8 @@ class Sender:
         self._has_new_results = False  # a batch was delivered or given up since `poll` was called
         self._producer_ids = identity or ProducerIdSource(network, config)
         self._max_burst = min(config.in_flight, MOST_AT_ONCE)
-        self._uplink = Uplink(config.request_timeout_ms) if config.adapts_to_link else None
+        self._leader_watch = LeaderWatch(network) if config.adapts_to_link else None
+        self.repeated_count = 0  # the delivered records that may be stored twice, since there is no idempotence
         self.hold: DeferredStop | None = None  # checked during every wait
         _keep_freed_memory()
 
@@ -153,6 +155,8 @@ class Sender:
             self._expire()
             wake_times = [time_ms for queue in self._active for time_ms in queue.wake_times()]
             wake_times.append(self._producer_ids.next_ms)
+            if self._leader_watch and self._active:
+                wake_times.append(self._leader_watch.next_ms)
             next_ms = [time_ms - now_ms for time_ms in wake_times if time_ms > now_ms]
             # The caller may be waiting for just these results, and nothing else would end the wait.
             timeout_ms = 0 if self._has_new_results else min([timeout_ms, *next_ms])
@@ -241,6 +245,8 @@ class Sender:
     def _expire(self) -> None:
         now_ms = self._network.now_ms()
         self._expire_ms = now_ms + EXPIRE_MS
+        if self._leader_watch:
+            self._leader_watch.check(self._active)
         for queue in list(self._active):
             for batch in queue.remove_expired(now_ms):
                 waited_ms = round(now_ms - batch.created_ms)
@@ -262,11 +268,13 @@ class Sender:
         now_ms = self._network.now_ms()
         any_sent = False
         self._network.receive_after_pause(now_ms)
+        if self._leader_watch:  # a new leader must get the batches that its predecessor has not acknowledged first
+            self._leader_watch.check(self._active)
         if len(self._active) == 1:
             (queue,) = self._active
             sender = self._ready_sender(queue, now_ms)
-            while sender and (room := sender.room) and (batches := self._next_batches(queue, now_ms, room)):
-                sender.send(batches, self._uplink.on_sent(batches, now_ms) if self._uplink else now_ms)
+            while sender and (room := sender.room) and (batches := self._next_batches(sender, now_ms, room)):
+                sender.send(batches, now_ms)
                 any_sent = True
             return any_sent
         while self._send_one_each(now_ms):
@@ -287,22 +295,22 @@ class Sender:
             size = sizes.get(sender.connection, 0) + queue.next_size + BATCH_OVERHEAD_BYTES + len(queue.topic)
             if size > self._configs.max_request and sender.connection in requests:
                 continue
-            for batch in self._next_batches(queue, now_ms, 1):
+            for batch in self._next_batches(sender, now_ms, 1):
                 self._active[queue] = self._active.pop(queue)
                 requests.setdefault(sender.connection, []).append((sender, batch))
                 sizes[sender.connection] = size
         for batches in requests.values():
-            arrival_ms = self._uplink.on_sent((batch for _, batch in batches), now_ms) if self._uplink else now_ms
             if len(batches) == 1:
-                batches[0][0].send([batches[0][1]], arrival_ms)
+                batches[0][0].send([batches[0][1]], now_ms)
             else:
-                send_together(batches, arrival_ms)
+                send_together(batches, now_ms)
         return bool(requests)
 
-    def _next_batches(self, queue: PartitionQueue, now_ms: float, max_batches: int) -> list[QueuedBatch]:
-        batches = queue.next_batches(now_ms, max_batches, self._linger_ms)
-        if self._network.meter:
-            for batch in batches:
+    def _next_batches(self, sender: PartitionSender, now_ms: float, max_batches: int) -> list[QueuedBatch]:
+        batches = sender.queue.next_batches(now_ms, max_batches, self._linger_ms)
+        for batch in batches:
+            batch.leader = sender.leader
+            if self._network.meter:
                 self._network.meter.add(CLIENT, "queue", now_ms - batch.created_ms)
         return batches
 
@@ -358,23 +366,23 @@ class Sender:
             producer_ids.attributes,
             producer_ids.transactional_id,
             self._wants_offsets,
+            configs.adapts_to_link,
         )
         sender = self._partition_senders[queue] = PartitionSender(
-            queue, connection, version, topic, options, self._on_result
+            queue, leader.node, connection, version, topic, options, self._on_result
         )
         return sender
 
     def _on_result(self, queue: PartitionQueue, batches: Sequence[QueuedBatch], result: ProduceResult) -> None:
         """Handle the broker's result for these batches, which may be NO_RESPONSE."""
-        if self._uplink:
-            now_ms = self._network.now_ms()
-            self._uplink.on_result(batches, result, now_ms)
-            if result.error in IN_THE_LOG:
-                queue.progress_ms = now_ms
         if result.error in IN_THE_LOG:
+            if self._leader_watch:
+                self._leader_watch.on_acknowledged(batches[-1].leader)
             queue.on_delivered(batches)
             self._has_new_results = True
             for batch in batches:
+                if batch.may_be_in_log and not self._configs.idempotence:
+                    self.repeated_count += batch.encoded.count
                 encoded = batch.encoded._replace(offset=result.base_offset) if self._wants_offsets else batch.encoded
                 self._delivered(queue.topic, queue.partition, encoded)
         else:

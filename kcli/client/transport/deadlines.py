@@ -11,6 +11,8 @@ from collections.abc import Callable
 from typing import Any
 
 PORTION_BYTES = 1 << 20
+# The shortest wait for a response after which a job may fail, or a change may do less. A slow peer is not a dead one.
+SILENCE_LIMIT_MS = 10_000
 SLOWEST_BYTES_PER_S = 1000  # of one connection; a hundred may share a narrow link
 
 

@@ -131,7 +131,12 @@ def _explain_values(words: Sequence[str]) -> str:
     help=f"The maximum number of retries per batch. Default: {RETRIES}, or {KAFKA_RETRIES} in Kafka's syntax.",
 )
 @click.option("--retry-backoff-ms", type=LONG, metavar="MS", help="The backoff before a retry. Default: 100.")
-@click.option("--request-timeout-ms", type=INT, metavar="MS", help="The request timeout. Default: 1500.")
+@click.option(
+    "--request-timeout-ms",
+    type=INT,
+    metavar="MS",
+    help="The request timeout. Default: 1500, or at least 30000 with kcli produce.",
+)
 @click.option(
     "--max-block-ms", type=LONG, metavar="MS", help="How long to wait for metadata or memory. Default: 60000."
 )

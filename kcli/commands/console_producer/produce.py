@@ -7,6 +7,7 @@ from kcli import guard
 from kcli.client.connection import Connection
 from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.producer.sender import FailedRecords
+from kcli.client.transport.deadlines import SILENCE_LIMIT_MS
 from kcli.command_line import confluent_scripts, dry_runs, options
 from kcli.commands.console_producer import render
 from kcli.commands.console_producer.line_format import read_line_format
@@ -31,7 +32,7 @@ def run(request: ProducerRequest, presentation: Presentation) -> Report:
     value = _single_value(request, config)
     # This comes before the plan, which may register a schema.
     if not request.dry_run:
-        _confirm(request, connection, presentation)
+        _confirm(request, connection, config, presentation)
     report = _dry_run_report if request.dry_run else partial(render.report, presentation=presentation)
     try:
         task = _plan(request, connection, value, reports_json=presentation.output == "json")
@@ -66,10 +67,14 @@ def _connect(request: ProducerRequest) -> tuple[Connection, ProducerConfig]:
     )
 
 
-def _confirm(request: ProducerRequest, connection: Connection, presentation: Presentation) -> None:
+def _confirm(
+    request: ProducerRequest, connection: Connection, config: ProducerConfig, presentation: Presentation
+) -> None:
     guard.approve_change(connection)
     if request.rejects_mistyped_topic and presentation.is_terminal and not request.yes:
-        _reject_mistyped_topic(connection, request.topic)
+        _reject_mistyped_topic(
+            connection, request.topic, SILENCE_LIMIT_MS if config.adapts_to_link else config.request_timeout_ms
+        )
 
 
 def _plan(request: ProducerRequest, connection: Connection, value: bytes | None, *, reports_json: bool) -> SendTask:
@@ -86,6 +91,7 @@ def _plan(request: ProducerRequest, connection: Connection, value: bytes | None,
         prints_offsets=request.print_offsets,
         reports_json=reports_json,
         has_schema_ids=has_schema_ids,
+        reports_repeats=request.tuning.adapts_to_link,
     )
 
 
@@ -135,12 +141,12 @@ def _single_value(request: ProducerRequest, config: ProducerConfig) -> bytes | N
     return content
 
 
-def _reject_mistyped_topic(connection: Connection, topic: str) -> None:
+def _reject_mistyped_topic(connection: Connection, topic: str, timeout_ms: int) -> None:
     """Raise Failure if the topic does not exist but resembles an existing topic, since brokers might create it.
 
     Names that differ only in their numbers, such as test-1 and test-2, are not treated as typos.
     """
-    with options.open_admin(connection) as admin:
+    with options.open_admin(connection) as admin, admin.within(timeout_ms):
         names = [listed.name for listed in admin.list_topics()]
     if topic in names:
         return

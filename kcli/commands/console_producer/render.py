@@ -16,6 +16,7 @@ LineRange = tuple[int, int | None]  # the first and the last line; None stands f
 class Outcome(NamedTuple):
     """How many records were acknowledged, are certainly not stored, and have an unknown outcome.
 
+    repeated        the acknowledged records that were sent again without idempotence, after an unknown outcome
     open_lines      the input lines without an acknowledgment, in order; empty if the input cannot be sent again
     has_text_lines  whether tail and sed number the lines in the same way
     has_acks        whether brokers acknowledge records; with acks=0, `sent` only counts what was written to them
@@ -26,6 +27,7 @@ class Outcome(NamedTuple):
     sent: int = 0
     not_sent: int = 0
     unconfirmed: int = 0
+    repeated: int = 0
     open_lines: Sequence[LineRange] = ()
     has_text_lines: bool = True
     has_acks: bool = True
@@ -36,8 +38,9 @@ class Outcome(NamedTuple):
 def report(topic: str, outcome: Outcome, presentation: Presentation) -> Report:
     failed = outcome.not_sent + outcome.unconfirmed
     data = {"topic": topic, "sent": outcome.sent, "failed": failed}
+    repeats = _describe_repeats(outcome.repeated)
     if not (failed or outcome.error or outcome.exit_code):
-        return Report(f"{_produced(topic, outcome)}\n" if presentation.is_terminal_view else "", data)
+        return Report(f"{_produced(topic, outcome)}\n" if presentation.is_terminal_view else "", data, advice=repeats)
     summary = []
     total = count_of(outcome.sent + failed, "record")
     if outcome.not_sent > 1:  # the error of a single record says enough
@@ -51,7 +54,7 @@ def report(topic: str, outcome: Outcome, presentation: Presentation) -> Report:
     produced = _produced(topic, outcome)
     if outcome.sent and not outcome.has_acks:
         produced += " With acks=0, no broker has confirmed them."
-    summary += filter(None, (produced, _how_to_continue(outcome)))
+    summary += filter(None, (produced, repeats, _how_to_continue(outcome)))
     if outcome.error is None:
         return Report("", data, tuple(summary), exit_code=outcome.exit_code)
     outcome.error.add_note("\n".join(summary))
@@ -63,6 +66,12 @@ def _produced(topic: str, outcome: Outcome) -> str:
     if not outcome.unconfirmed:
         return f"Produced {records} to {topic}."
     return f"Produced at least {records} to {topic}." if outcome.sent else "No record was confirmed."
+
+
+def _describe_repeats(count: int) -> str | None:
+    if not count:
+        return None
+    return f"{count_of(count, 'record')} may be stored twice, because a request was repeated without idempotence."
 
 
 def _how_to_continue(outcome: Outcome) -> str | None:

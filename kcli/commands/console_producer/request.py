@@ -3,14 +3,13 @@
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from kcli.client.pipeline.client_configs import ProducerConfig
+from kcli.client.pipeline.client_configs import PRODUCER_TIMEOUTS, ProducerConfig
 from kcli.records.consoles.format_options import FormatOptions
 
 CLIENT_ID = "console-producer"
 LINE_READERS = ("org.apache.kafka.tools.LineMessageReader", "LineMessageReader")
 KAFKA_RETRIES = 3
-# After a follower's crash, requests time out until it leaves the ISR: within 9 s if the controller fences it, and 45 s
-# at most otherwise. Kafka's retries end after 7 s, and these after about a minute.
+# After a broker's crash, requests may fail until the controller fences it, which takes 9 s. These retries outlast that.
 RETRIES = 25
 
 
@@ -75,7 +74,7 @@ def producer_configs(configs: Mapping[str, str], tuning: TuningOptions) -> dict[
         ("retry.backoff.ms", tuning.retry_backoff_ms, 100),
         ("linger.ms", tuning.timeout, 1000),
         ("acks", tuning.request_required_acks, "-1"),
-        ("request.timeout.ms", tuning.request_timeout_ms, 1500),
+        ("request.timeout.ms", tuning.request_timeout_ms, 30000 if adapts_to_link(configs, tuning) else 1500),
         ("metadata.max.age.ms", tuning.metadata_expiry_ms, 300000),
         ("max.block.ms", tuning.max_block_ms, 60000),
         ("buffer.memory", tuning.max_memory_bytes, 33554432),
@@ -95,5 +94,4 @@ def producer_configs(configs: Mapping[str, str], tuning: TuningOptions) -> dict[
 
 def adapts_to_link(configs: Mapping[str, str], tuning: TuningOptions) -> bool:
     """Whether the timeouts allow for a slow link. A timeout that the user has set holds as it is."""
-    has_timeout = tuning.request_timeout_ms is not None or {"request.timeout.ms", "delivery.timeout.ms"} & {*configs}
-    return tuning.adapts_to_link and not has_timeout
+    return tuning.adapts_to_link and tuning.request_timeout_ms is None and PRODUCER_TIMEOUTS.isdisjoint(configs)

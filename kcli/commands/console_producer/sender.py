@@ -47,6 +47,7 @@ class SendTask(NamedTuple):
     prints_offsets  whether to print a line on standard error for each acknowledged record
     reports_json    whether --output json was given, which is the format of the report
     has_schema_ids  whether records get schema ids, which may be invalid if the topic is recreated
+    reports_repeats whether the outcome counts the records that may be stored twice
     """
 
     topic: str
@@ -60,6 +61,7 @@ class SendTask(NamedTuple):
     prints_offsets: bool
     reports_json: bool
     has_schema_ids: bool
+    reports_repeats: bool
 
 
 class _SentLines:
@@ -101,6 +103,7 @@ class LineSender:
         """Send standard input, up to its end, a signal, or the first error that ends the run."""
         error = None
         exit_code = 0
+        transactions = None
         self._is_committed = configs.transactional_id is None
         try:
             with stop_on_signals(), Network(connection, notice=self._warn, check_metadata=self._check_topic) as network:
@@ -138,7 +141,8 @@ class LineSender:
         if self._editor_error:
             raise self._editor_error
         self._count_left_out()
-        return self._outcome()._replace(has_acks=configs.acks != 0, error=error, exit_code=exit_code)
+        repeated = transactions.producer.repeated_count if transactions and self._task.reports_repeats else 0
+        return self._outcome()._replace(repeated=repeated, has_acks=configs.acks != 0, error=error, exit_code=exit_code)
 
     def _outcome(self) -> Outcome:
         if self._is_committed is None:

@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from kcli.client.consumer.truncation import NO_EPOCH, LogPosition, LogTruncated
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.client_configs import ProducerConfig
+from kcli.client.pipeline.client_configs import PRODUCER_TIMEOUTS, ProducerConfig
 from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.client.pipeline.encoding import Batch
 from kcli.client.producer.batch_producer import BatchProducer, Number, RejectedRecords
@@ -67,7 +67,7 @@ def producer_configs(configs: Mapping[str, str]) -> ProducerConfig:
             "The client configs disable idempotence, so records could be lost or duplicated.",
             "Remove enable.idempotence, acks, retries and max.in.flight.requests.per.connection.",
         )
-    return result
+    return result._replace(adapts_to_link=PRODUCER_TIMEOUTS.isdisjoint(configs))
 
 
 class TargetWriter:

@@ -432,6 +432,35 @@ def test_producer_without_idempotence_keeps_kafkas_three_retries(kcli: Kcli) -> 
     assert kcli.cluster.values() == [b"a"] * 4
 
 
+@pytest.mark.parametrize(
+    ("line", "is_reported"),
+    [
+        ("produce t --acks 1", True),
+        ("produce t", False),
+        ("console-producer --topic t --request-required-acks 1", False),
+    ],
+)
+def test_short_form_counts_the_records_that_may_be_stored_twice(kcli: Kcli, line: str, is_reported: bool) -> None:
+    kcli.cluster.troubles.append(LOSE)
+    _, err, code = kcli(f"{line} {QUICK_RETRIES}", b"a\nb\n")
+    warning = "2 records may be stored twice, because a request was repeated without idempotence."
+    assert (err.splitlines()[-1] == warning, code) == (is_reported, 0)
+
+
+@pytest.mark.parametrize(
+    ("configs", "is_short_form", "timeout_ms"),
+    [
+        ({}, True, "30000"),
+        ({}, False, "1500"),
+        ({"request.timeout.ms": "700"}, True, "700"),
+        ({"delivery.timeout.ms": "5000"}, True, "1500"),
+    ],
+)
+def test_only_the_short_form_without_a_timeout_waits_30_s(configs, is_short_form, timeout_ms) -> None:
+    tuning = TuningOptions(*[None] * 12, adapts_to_link=is_short_form)
+    assert producer_configs(configs, tuning)["request.timeout.ms"] == timeout_ms
+
+
 def test_file_names_after_the_topic_get_advice_about_standard_input(kcli: Kcli) -> None:
     _, err, code = kcli("produce t a.txt b.json")
     assert ("cat a.txt b.json | kcli produce t" in err, code) == (True, 1)
