@@ -15,6 +15,7 @@ import pytest
 from tests.support.running.running_consumer import PROTOCOLS, WAIT_S, Consumer
 from tests.support.running.terminal import Terminal
 from tests.support.servers.broker import RunningKcli, kcli
+from tests.support.servers.link import Link
 from tests.support.servers.nodes import Node
 from tests.support.waiting import until
 from tests.support.workloads.clients import create_topic, produce
@@ -101,6 +102,18 @@ def test_exit_at_end_consumer_reports_partitions_of_other_members(node: Node) ->
         other_member.stop()
     assert (values, code) == ([], 0)
     assert re.match(rf"The backlog of {topic}-[01] is left to other members of the group g-{topic}.\n", messages)
+
+
+def test_a_timeout_before_the_end_of_the_backlog_is_a_failure(node: Node) -> None:
+    topic = create_topic(node.bootstrap, partitions=1)
+    produce(node.bootstrap, topic, VALUES, partition=0)
+    link = Link(round_trip_s=0.2)
+    rule = f"{node.bootstrap}={link.forward(int(node.bootstrap.rpartition(':')[2]))}"
+    line = f"consume {topic} -g g-{topic} -e --timeout-ms 1 -b {node.bootstrap} --connect-to {rule}"
+    with link, RunningKcli(*line.split()) as consumer:
+        result = consumer.wait(WAIT_S)
+    assert (result.stdout, result.returncode) == (b"", 1)
+    assert f"The timeout expired before the end of {topic}-0 was read." in result.stderr.decode()
 
 
 def test_exit_at_end_consumer_does_not_wait_for_a_missing_topic(node: Node) -> None:

@@ -5,6 +5,8 @@ Source: KIP-98 (v4), KIP-320 (v9: leader epochs), KIP-392 (v11), KIP-482 (v12), 
 """
 
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import groupby
+from operator import attrgetter
 from typing import NamedTuple
 from uuid import UUID
 
@@ -17,6 +19,7 @@ NO_REPLICA = -1
 class FetchPosition(NamedTuple):
     """The offset and leader epoch at which to fetch one partition."""
 
+    topic: Topic
     partition: int
     epoch: int
     offset: int
@@ -55,9 +58,8 @@ class FetchedPartition(NamedTuple):
     preferred_replica: int = NO_REPLICA
 
 
-def build_request(
-    limits: FetchLimits, committed: bool, positions: Mapping[Topic, Sequence[FetchPosition]]
-) -> FetchRequest:
+def build_request(limits: FetchLimits, committed: bool, positions: Sequence[FetchPosition]) -> FetchRequest:
+    """Brokers fill a response in the order of `positions`. To keep it, a topic may be listed repeatedly, as in Java."""
     topics = [
         FetchTopic(
             topic.name,
@@ -69,7 +71,7 @@ def build_request(
                 for position in topic_positions
             ],
         )
-        for topic, topic_positions in positions.items()
+        for topic, topic_positions in groupby(positions, attrgetter("topic"))
     ]
     return FetchRequest(
         max_wait_ms=limits.max_wait_ms,

@@ -5,7 +5,9 @@ request to a leader is sent when its last response is returned, so that the brok
 leader needs memory for two responses.
 
 The first responses are small, and later ones as large as the link carries in two seconds. So the first records arrive
-soon on a narrow link, and a reader that needs only a few does not pay for more.
+soon on a narrow link, and a reader that needs only a few does not pay for more. A slow broker is no narrow link, so the
+size also doubles after a response that took under a second from its first byte. It only doubles, because a response
+that has waited in the socket for a busy caller seems to take no time.
 
 With a client.rack, a leader may suggest a nearby replica (KIP-392). The fetcher reads from that replica until
 `metadata.max.age.ms` have passed or an error occurs. While the replica is unreachable, it reads from the leader.
@@ -19,6 +21,7 @@ Source: KIP-98 (read_committed), KIP-320 (leader epochs), KIP-516.
 from collections import Counter, deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
+from itertools import groupby
 from typing import NamedTuple
 
 from kcli.client.consumer import fetch_request, message_sets, truncation
@@ -29,10 +32,11 @@ from kcli.client.consumer.offset_lookup import RETRIABLE, FoundOffset, OffsetLoo
 from kcli.client.consumer.truncation import NO_EPOCH, EpochEnd, LogPosition, LogTruncated
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.api_versions import BY_DURATION, RESETS, TOPIC_IDS
+from kcli.client.pipeline.broker_connection import BrokerConnection
 from kcli.client.pipeline.client_configs import FetchConfig
 from kcli.client.pipeline.decoding import FetchedBatch, OldMessageFormat, last_header
 from kcli.client.pipeline.meter import CLIENT
-from kcli.client.pipeline.network import Network
+from kcli.client.pipeline.network import FOREVER_MS, NEVER, Network
 from kcli.client.pipeline.topology import STALE_METADATA, Topic
 from kcli.clock import wall_clock_ms
 from kcli.errors import BrokerError, Failure, error_message
@@ -119,6 +123,7 @@ class _PartitionState:
 class _FetchedData(NamedTuple):
     node: int
     partitions: Sequence[tuple[_PartitionState, FetchedPartition]]
+    size: int
 
 
 class Fetcher:
@@ -132,7 +137,7 @@ class Fetcher:
         self._config = config
         self._partitions: dict[TopicPartition, _PartitionState] = {}
         self._responses: deque[_FetchedData] = deque()
-        self._nodes_in_flight: set[int] = set()  # nodes with a request in flight
+        self._in_flight: dict[int, BrokerConnection] = {}  # the connections with a request in flight, by node
         self._nodes_with_data: set[int] = set()  # nodes with a response that has not been returned
         self._knows_offsets = False  # no partition needed an offset lookup in the last pass
         self._offset_requests = OffsetRequests(network, config.committed)
@@ -186,6 +191,27 @@ class Fetcher:
     def leaderless(self) -> list[TopicPartition]:
         """The partitions that cannot be read now, since they have no leader."""
         return sorted(partition for partition in self._partitions if self._network.topology.leader(*partition) is None)
+
+    @property
+    def held_bytes(self) -> int:
+        """The size of what has arrived, and has not been returned: whole responses, and the beginnings of others."""
+        buffered = sum(response.size for response in self._responses)
+        return buffered + sum(connection.arrived_bytes for connection in self._in_flight.values())
+
+    @property
+    def first_byte_ms(self) -> float:
+        """When the oldest unfinished response began to arrive; infinity if none has."""
+        return min((connection.first_byte_ms for connection in self._in_flight.values()), default=NEVER)
+
+    def idle_wait_ms(self, deadline_ms: float) -> float:
+        """Return how long a caller's idle timeout lets it wait for records; 0 if the timeout has expired.
+
+        A timeout that is due waits for the responses that had begun to arrive by then, each up to its request timeout.
+        It does not wait for later ones, which might never bring a record.
+        """
+        if (wait_ms := deadline_ms - self._network.now_ms()) > 0:
+            return wait_ms
+        return FOREVER_MS if self.first_byte_ms <= deadline_ms else 0
 
     # --- looking up
 
@@ -350,12 +376,12 @@ class Fetcher:
         """Send a request to every idle leader with partitions to read."""
         now_ms = self._network.now_ms()
         topology = self._network.topology
-        if self._knows_offsets and self._nodes_in_flight.issuperset(topology.nodes) and topology.nodes:
+        if self._knows_offsets and self._in_flight.keys() >= topology.nodes.keys() and topology.nodes:
             return  # a large response takes many polls, and there may be thousands of partitions
         self._knows_offsets = True
         unknown: dict[TopicPartition, int] = {}
         unconfirmed: list[_PartitionState] = []
-        positions_by_node: dict[int, dict[Topic, list[FetchPosition]]] = {}
+        positions_by_node: dict[int, list[FetchPosition]] = {}
         for partition, state in self._partitions.items():
             if state.next_fetch < 0:
                 self._knows_offsets = False
@@ -375,11 +401,11 @@ class Fetcher:
                     if state.preferred_replica == NO_REPLICA
                     else self._node_to_fetch_from(state, leader.node, now_ms)
                 )
-                if node not in self._nodes_in_flight and node not in self._nodes_with_data:
-                    positions = positions_by_node.setdefault(node, {}).setdefault(topic, [])
-                    positions.append(FetchPosition(partition.partition, leader.epoch, state.next_fetch))
-        for node, topics in positions_by_node.items():
-            self._send_fetch(node, topics, now_ms)
+                if node not in self._in_flight and node not in self._nodes_with_data:
+                    position = FetchPosition(topic, partition.partition, leader.epoch, state.next_fetch)
+                    positions_by_node.setdefault(node, []).append(position)
+        for node, positions in positions_by_node.items():
+            self._send_fetch(node, positions, now_ms)
         if unknown:
             self._request_positions(unknown, now_ms)
         if unconfirmed:
@@ -480,18 +506,15 @@ class Fetcher:
         state.misses += 1
         state.wait_until_ms = self._network.now_ms() + wait_ms
 
-    def _send_fetch(self, node: int, topics: Mapping[Topic, Sequence[FetchPosition]], now_ms: float) -> None:
+    def _send_fetch(self, node: int, positions: Sequence[FetchPosition], now_ms: float) -> None:
         connection = self._network.connection_to(node)
         if connection is None:
             return
-        max_version = TOPIC_IDS - 1 if any(topic.id == ZERO_UUID for topic in topics) else None
         configs = self._config
+        topics = [topic for topic, _ in groupby(position.topic for position in positions)]
         names = {topic.id: topic.name for topic in topics}
-        requested = {
-            TopicPartition(topic.name, position.partition): position
-            for topic, positions in topics.items()
-            for position in positions
-        }
+        max_version = TOPIC_IDS - 1 if ZERO_UUID in names else None
+        requested = {TopicPartition(position.topic.name, position.partition): position for position in positions}
         # With the rack, the leader would keep suggesting the unreachable replica.
         replica_is_unreachable = configs.rack and any(
             self._partitions[partition].preferred_replica not in (NO_REPLICA, node) for partition in requested
@@ -499,10 +522,10 @@ class Fetcher:
         rack = "" if replica_is_unreachable else configs.rack
         max_bytes = self._max_bytes()
         limits = FetchLimits(configs.max_wait_ms, configs.min_bytes, max_bytes, configs.partition_bytes, rack)
-        self._nodes_in_flight.add(node)
+        self._in_flight[node] = connection
 
         def on_response(response: FetchResponse | None) -> None:
-            self._nodes_in_flight.discard(node)
+            del self._in_flight[node]
             if response is None:
                 return
             if self._network.meter:
@@ -512,18 +535,24 @@ class Fetcher:
                 return
             partitions = [*fetch_request.fetched_partitions(response, names)]
             if max_bytes < configs.max_bytes:
-                bytes_per_ms = sum(len(data.records) for data in partitions) / max(self._network.now_ms() - now_ms, 1)
-                self._network.fetch_bytes = max(self._network.fetch_bytes, round(bytes_per_ms * FETCH_TIME_MS))
+                self._grow_fetches(sum(len(data.records) for data in partitions), now_ms, connection.first_byte_ms)
             self._on_fetched(node, partitions, requested)
 
         deadline_ms = now_ms + configs.max_wait_ms + self._network.configs.request_timeout_ms
         connection.request(
             ApiKey.FETCH,
-            fetch_request.build_request(limits, configs.committed, topics),
+            fetch_request.build_request(limits, configs.committed, positions),
             deadline_ms,
             on_response,
             newest=max_version,
         )
+
+    def _grow_fetches(self, response_bytes: int, sent_ms: float, first_byte_ms: float) -> None:
+        network = self._network
+        now_ms = network.now_ms()
+        carried_bytes = round(response_bytes * FETCH_TIME_MS / max(now_ms - sent_ms, 1))
+        doubled_bytes = 2 * response_bytes if 2 * (now_ms - first_byte_ms) < FETCH_TIME_MS else 0
+        network.fetch_bytes = max(network.fetch_bytes, carried_bytes, doubled_bytes)
 
     def _max_bytes(self) -> int:
         """The size limit of the next Fetch response."""
@@ -575,7 +604,7 @@ class Fetcher:
                 state.next_fetch = last.next_offset
                 with_data.append((state, data))
         if with_data:
-            self._responses.append(_FetchedData(node, with_data))
+            self._responses.append(_FetchedData(node, with_data, sum(len(data.records) for _, data in with_data)))
             self._nodes_with_data.add(node)
 
     def _leave_replica(self, state: _PartitionState) -> None:

@@ -178,11 +178,11 @@ def _check_last_record(
             result = end._replace(epoch=position.epoch) if _has_gap_before(position.offset, fetched) else end
         _report(network, on_ends, {partition: result})
 
-    last_record = FetchPosition(partition.partition, leader.epoch, position.offset - 1)
     topic = network.topology.topics[partition.topic].topic
+    last_record = FetchPosition(topic, partition.partition, leader.epoch, position.offset - 1)
     connection.request(
         ApiKey.FETCH,
-        fetch_request.build_request(ONE_BATCH, committed=False, positions={topic: [last_record]}),
+        fetch_request.build_request(ONE_BATCH, committed=False, positions=[last_record]),
         network.now_ms() + network.configs.request_timeout_ms,
         on_response,
         newest=TOPIC_IDS - 1 if topic.id == ZERO_UUID else None,

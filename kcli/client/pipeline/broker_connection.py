@@ -120,6 +120,7 @@ class BrokerConnection:
         self._large_frame_bytes = 0
         self._low_water_bytes = 1
         self.received_ms = now_ms()  # when data last arrived; set by the owner
+        self.first_byte_ms = math.inf  # of a response that has arrived in part; its callback still sees this time
         self._responded_ms = now_ms()  # when the last response was complete
         self.muted_until_ms = 0.0  # 0: not muted. The owner resets it
         self.mute(broker_versions.throttle_ms)
@@ -150,14 +151,18 @@ class BrokerConnection:
         return self._correlation
 
     @property
+    def arrived_bytes(self) -> int:
+        """How much of the next response has arrived."""
+        return self._staged_bytes if self._large_frame is None else self._large_frame_bytes
+
+    @property
     def next_deadline_ms(self) -> float | None:
         if not self._pending:
             return None
         # Responses arrive in order, so only the first deadline counts.
         _, _, deadline_ms, timeout_ms, _ = self._pending[0]
         deadline_ms = max(deadline_ms, self._responded_ms + timeout_ms)
-        arrived_bytes = self._staged_bytes if self._large_frame is None else self._large_frame_bytes
-        renewed_ms = min(deadline_ms + 1000 * arrived_bytes / SLOWEST_BYTES_PER_S, self.received_ms + timeout_ms)
+        renewed_ms = min(deadline_ms + 1000 * self.arrived_bytes / SLOWEST_BYTES_PER_S, self.received_ms + timeout_ms)
         return max(deadline_ms, renewed_ms)
 
     @property
@@ -405,6 +410,7 @@ class BrokerConnection:
         self._final_request = 0
         self._staged_bytes = 0
         self._large_frame = None
+        self.first_byte_ms = math.inf
 
     def drop(self) -> None:
         """Close the connection, and pass None to the callbacks of all pending requests."""
@@ -440,6 +446,8 @@ class BrokerConnection:
             self._staging[: staged - at] = received[at:]
         self._staged_bytes = staged - at
         self._deliver(complete_frames)
+        if self._staged_bytes or self._large_frame is not None:
+            self.first_byte_ms = min(self.first_byte_ms, self._now_ms())
 
     def _frame_buffer(self, size: int) -> memoryview:
         """Return a buffer for a large frame, reusing a buffer without live views, since allocation is expensive."""
@@ -475,6 +483,7 @@ class BrokerConnection:
             if frame is responses[-1] or not pending or pending[0][-1] != on_bodies:
                 on_bodies(bodies)
                 bodies = []
+                self.first_byte_ms = math.inf
 
 
 def _traced(

@@ -53,7 +53,8 @@ class DirectReader(TaskReader):
         has_started = False
         while printer.remaining > 0:
             subscription.discover()
-            wait_ms = min(subscription.wait_ms, read_range.look_up(fetcher, network.now_ms()), leaderless.check())
+            lookup_wait_ms = read_range.look_up(fetcher, network.now_ms(), network.notice)
+            wait_ms = min(subscription.wait_ms, lookup_wait_ms, leaderless.check())
             now_ms = network.now_ms()
             if not has_started and fetcher.has_positions:
                 has_started = True
@@ -70,19 +71,23 @@ class DirectReader(TaskReader):
                 for line in read_range.open_transactions():
                     network.notice(line)
                 return
-            chunks = self._poll(min(idle_since_ms + timeout_ms - now_ms, wait_ms), has_started=has_started)
+            chunks = self._poll(min(fetcher.idle_wait_ms(idle_since_ms + timeout_ms), wait_ms), has_started=has_started)
             for chunk in chunks:
                 if read_range.limit(chunk):
                     printer.print_chunk(chunk)
             printer.write()
             if chunks:
                 idle_since_ms = network.now_ms()
-            elif network.now_ms() >= idle_since_ms + timeout_ms:
-                leaderless.raise_if_unread()
-                self._report_timeout()
+            elif not fetcher.idle_wait_ms(idle_since_ms + timeout_ms):
+                self._on_timeout()
                 return
             elif self._output_poll.poll(0):
                 return
+
+    def _on_timeout(self) -> None:
+        if not self._task.until_end or self._leaderless.current():
+            self._leaderless.raise_if_unread()
+        self._end_after_timeout(self._task.range.unfinished(self._fetcher), knows_partitions=self._subscription.known)
 
     def _poll(self, wait_ms: float, *, has_started: bool) -> list[FetchedChunk]:
         if not has_started:

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from kcli.client.consumer.fetcher import Fetcher
 from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.group.group_reader import GroupReader
+from kcli.client.model import TopicPartition
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.nonblocking_output import Output
 from kcli.commands.console_consumer.backlog import Backlog
@@ -54,7 +55,7 @@ class MemberReader(TaskReader):
             now_ms=network.now_ms,
             skipped=skipped,
         )
-        fetcher = Fetcher(network, task.configs)
+        self._fetcher = fetcher = Fetcher(network, task.configs)
         self._leaderless = LeaderlessPartitions(network, fetcher, tuple)
         self.printer.member = self._member = GroupReader(
             network,
@@ -93,11 +94,11 @@ class MemberReader(TaskReader):
                 return
             if has_records:
                 idle_since_ms = self._now_ms()
-            elif self._now_ms() >= deadline_ms:
+            elif not self._fetcher.idle_wait_ms(deadline_ms):
                 if member.rejection:
                     raise Failure(f"Nothing could be read within {current_timeout_ms:g} ms.")
                 self._leaderless.raise_if_unread()
-                self._report_timeout()
+                self._end_after_timeout(self._unread(), knows_partitions=bool(member.selected_partitions()))
                 return
             elif self._out.is_closed:
                 return
@@ -105,7 +106,7 @@ class MemberReader(TaskReader):
     def _poll(self, deadline_ms: float) -> bool:
         """Wait for records, until the deadline at most. Returns whether there are any. Raises Failure."""
         member = self._member
-        wait_ms = min(deadline_ms - self._now_ms(), self._leaderless.check())
+        wait_ms = min(self._fetcher.idle_wait_ms(deadline_ms), self._leaderless.check())
         if self._backlog:
             wait_ms = min(wait_ms, self._backlog.look_up_ends())
         if not member.seen:
@@ -117,6 +118,12 @@ class MemberReader(TaskReader):
         if has_records := member.poll(max(wait_ms, 0)):
             self._wait.end()
         return has_records
+
+    def _unread(self) -> set[TopicPartition]:
+        """The partitions whose backlog is not known to be read; none without an end."""
+        if self._backlog is None:
+            return set()
+        return self._backlog.unread() if self._member.assignment else self._member.selected_partitions()
 
     def _has_read(self, backlog: Backlog) -> bool:
         """Return whether this member has printed its assigned partitions up to their end offsets.

@@ -70,11 +70,11 @@ class NewestReader(TaskReader):
         reader = self._source.read(ends, follow=True)
         idle_since_ms = network.now_ms()
         while printer.remaining > 0 and not reader.is_finished:
-            batches = reader.poll(max(0, idle_since_ms + self._task.timeout_ms - network.now_ms()))
+            batches = reader.poll(reader.idle_wait_ms(idle_since_ms + self._task.timeout_ms))
             for batch in batches:
                 printer.print_batch(batch)
             printer.write()
             if batches:
                 idle_since_ms = network.now_ms()
-            elif network.now_ms() >= idle_since_ms + self._task.timeout_ms:
+            elif not reader.idle_wait_ms(idle_since_ms + self._task.timeout_ms):
                 return

@@ -6,7 +6,8 @@ default partitioner chooses. The other partitions follow, because other producer
 """
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping, Sequence
+from enum import Enum, auto
 
 from kcli.client.consumer.fetched_chunks import FetchedChunk
 from kcli.client.consumer.fetcher import Fetcher
@@ -15,7 +16,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.pipeline.api_versions import RESETS
 from kcli.client.pipeline.network import FOREVER_MS
 from kcli.client.producer.partitioner import partition_for_key
-from kcli.errors import ConfigurationError, Failure
+from kcli.errors import ConfigurationError, Failure, few_of
 from kcli.records.plan import console as plan
 from kcli.records.ranges.last_records import LastRecords
 from kcli.records.ranges.offset_range import Bounds
@@ -27,6 +28,14 @@ END_WITH_OPEN_TRANSACTIONS = -100  # a key in the lookups; the other keys are ti
 KEY_PARTITION_WAIT_MS = 1_000.0  # for the offsets of a key's partition, before the others are read without it
 
 
+class MissingOffset(Enum):
+    """What to do if no partition has the start offset."""
+
+    FAIL = auto()
+    RESET = auto()  # as auto.offset.reset says
+    CONTINUE = auto()  # at the nearest offset
+
+
 class ReadRange:
     """Where the consumer starts and stops in each partition. Raises ConfigurationError for an invalid time.
 
@@ -36,7 +45,7 @@ class ReadRange:
     last          read only this many records before the end
     committed     whether records of open transactions are left out
     key           the bytes of the key that is searched
-    checks_offset whether to fail if no partition has the start offset
+    if_missing    None: the start offset is not checked
     """
 
     def __init__(
@@ -49,10 +58,11 @@ class ReadRange:
         last: int | None = None,
         committed: bool = False,
         key: bytes | None = None,
-        checks_offset: bool = False,
+        if_missing: MissingOffset | None = None,
     ) -> None:
         self._start = start
-        self._checked_offset = (start.at_least if start.offset is None else start.offset) if checks_offset else None
+        self._checked_offset = (start.at_least if start.offset is None else start.offset) if if_missing else None
+        self._if_missing = if_missing
         self._end_ms: int | None = None
         if until_time is not None:
             self._end_ms = parse_time(until_time, offset_option="--until-offset", start=start.when)
@@ -120,7 +130,7 @@ class ReadRange:
             self._others_wait = bool(self.key_partitions)
         return {}
 
-    def look_up(self, fetcher: Fetcher, now_ms: float) -> float:
+    def look_up(self, fetcher: Fetcher, now_ms: float, notice: Callable[[str], None]) -> float:
         """Start to read the partitions whose lookups are complete; return when to call this again, in ms.
 
         Raises Failure: a broker rejects a lookup, or the start offset does not exist.
@@ -135,7 +145,7 @@ class ReadRange:
             if all(partition in lookup.found for lookup in self._lookups.values())
         }
         if self._checked_offset is not None and complete == self._requested:
-            self._check_offset(self._checked_offset)
+            self._check_offset(self._checked_offset, fetcher, notice)
         if self._others_wait and self._waits_for_key_partitions(fetcher, now_ms):
             complete &= self.key_partitions
             wait_ms = 0 if complete else min(wait_ms, KEY_PARTITION_WAIT_MS)  # an empty partition is finished at once
@@ -146,17 +156,24 @@ class ReadRange:
         self._requested -= complete
         return wait_ms
 
-    def _check_offset(self, offset: int) -> None:
-        """Raise Failure if `offset` is beyond the end of all partitions, or before the start of the only one."""
+    def _check_offset(self, offset: int, fetcher: Fetcher, notice: Callable[[str], None]) -> None:
+        """Act on a start offset that no partition has. Raises Failure."""
         ends = self._lookups.get(END_WITH_OPEN_TRANSACTIONS, self._lookups[LATEST]).found
-        partition = max(sorted(ends), key=lambda candidate: ends[candidate].offset)
-        first = self._offset(EARLIEST, partition)
-        end = ends[partition].offset
-        if offset > end or (offset < first and self._start.offset is not None):
-            valid = f"has the offsets {first} to {end - 1}" if first < end else f"is empty, and continues at {end}"
-            if len(ends) > 1:
-                raise Failure(f"No partition has the offset {offset}: the longest, {partition}, {valid}")
-            raise Failure(f"There is no offset {offset}: {partition} {valid}")
+        logs = {
+            partition: range(self._offset(EARLIEST, partition), ends[partition].offset) for partition in sorted(ends)
+        }
+        if any(offset in log for log in logs.values()):
+            return
+        if starts := [f"offset {log.start} of {partition}" for partition, log in logs.items() if offset < log.start]:
+            if self._start.offset is not None:
+                raise _no_such_offset(offset, logs)
+            notice(f"Offset {offset} has been deleted. Reading starts at {few_of(starts)}.")
+        elif not self._until_end and all(offset > log.stop for log in logs.values()):
+            if self._if_missing is MissingOffset.FAIL:
+                raise _no_such_offset(offset, logs)
+            if self._if_missing is MissingOffset.RESET:
+                self._start = plan.StartOffset(offset=offset)
+                fetcher.assign(dict.fromkeys(logs, offset))  # it applies auto.offset.reset
 
     def _waits_for_key_partitions(self, fetcher: Fetcher, now_ms: float) -> bool:
         self._key_deadline_ms = self._key_deadline_ms or now_ms + KEY_PARTITION_WAIT_MS
@@ -235,3 +252,11 @@ class ReadRange:
         if end is not None:
             chunk.end = min(chunk.end, end)
         return self._last.take(chunk)
+
+
+def _no_such_offset(offset: int, logs: Mapping[TopicPartition, range]) -> Failure:
+    partition, log = max(logs.items(), key=lambda item: item[1].stop)
+    valid = f"has the offsets {log.start} to {log.stop - 1}" if log else f"is empty, and continues at {log.stop}"
+    if len(logs) > 1:
+        return Failure(f"No partition has the offset {offset}: the longest, {partition}, {valid}")
+    return Failure(f"There is no offset {offset}: {partition} {valid}")

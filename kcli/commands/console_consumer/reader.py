@@ -1,9 +1,11 @@
 """What the console consumer's readers share, with and without a group."""
 
+from collections.abc import Collection
 from typing import NamedTuple
 
 from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.topic_subscription import TopicSelection
+from kcli.client.model import TopicPartition
 from kcli.client.pipeline.client_configs import FetchConfig
 from kcli.client.pipeline.network import Network
 from kcli.commands.console_consumer.printer import Printer
@@ -14,6 +16,7 @@ from kcli.presentation import Presentation
 from kcli.records.consoles.decoding_formatter import DecodingFormatter
 from kcli.records.consoles.runs import ConsoleReader
 from kcli.records.plan.record_filter import RecordFilter
+from kcli.records.ranges.leaderless import partition_names
 from kcli.waits import Wait
 
 # The minimum time for joining a group or finding the start offsets, whatever --timeout-ms says: that is not idle time.
@@ -69,6 +72,15 @@ class TaskReader(ConsoleReader):
         self._wait.end()
         self.printer.write()
         super()._on_failure(failure)
+
+    def _end_after_timeout(self, unread: Collection[TopicPartition], *, knows_partitions: bool) -> None:
+        """Raise Failure if --timeout-ms has cut short a range with an end. `unread` are its unfinished partitions."""
+        advice = "Increase --timeout-ms, or omit it."
+        if unread:
+            raise Failure(f"The timeout expired before the end of {partition_names(sorted(unread))} was read.", advice)
+        if self._task.until_end and not knows_partitions:
+            raise Failure("The timeout expired before the partitions to read were known.", advice)
+        self._report_timeout()
 
     def _close(self) -> int:
         self._wait.end()

@@ -8,7 +8,7 @@ from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.topic_subscription import TopicSelection
 from kcli.client.pipeline.client_configs import FetchConfig, TypedConfigs
 from kcli.command_line import protection
-from kcli.commands.console_consumer.read_range import ReadRange
+from kcli.commands.console_consumer.read_range import MissingOffset, ReadRange
 from kcli.commands.console_consumer.reader import ReadTask
 from kcli.commands.console_consumer.request import ConsumerRequest
 from kcli.errors import ConfigurationError, UsageError
@@ -101,7 +101,7 @@ def plan_task(
             last=request.last,
             committed=config.committed,
             key=key,
-            checks_offset=request.peek and request.offset is not None,
+            if_missing=_if_offset_is_missing(request, config),
         ),
         formatter=formatter,
         filter=selected,
@@ -180,6 +180,17 @@ def _start(request: ConsumerRequest, config: FetchConfig) -> plan.StartOffset:
         # With a partition, Kafka's tool ignores auto.offset.reset.
         return plan.StartOffset(word=plan.EARLIEST if request.from_beginning else plan.LATEST)
     return plan.StartOffset(word=plan.LATEST if config.reset == "none" else config.reset)
+
+
+def _if_offset_is_missing(request: ConsumerRequest, config: FetchConfig) -> MissingOffset | None:
+    if request.offset is None:
+        return None
+    has_typed_reset = "auto.offset.reset" in properties.parse_pairs(request.config_pairs) and config.reset != "none"
+    if request.peek and not has_typed_reset:
+        return MissingOffset.FAIL
+    if request.partition is not None:  # the fetcher applies auto.offset.reset
+        return None
+    return MissingOffset.RESET if request.peek else MissingOffset.CONTINUE
 
 
 def _expression(text: str) -> re.Pattern[str]:

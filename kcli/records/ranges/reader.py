@@ -144,11 +144,15 @@ class RangeReader:
         if self._rate is not None:
             self._paused_until_ms = start_ms + 1000 * size / self._rate
         self._waited_ms = 0 if self._advance() else self._waited_ms + network.now_ms() - start_ms
-        if self._waited_ms >= self._timeout_ms and not self._follow:
+        if not self._follow and not self.idle_wait_ms(network.now_ms() + self._timeout_ms - self._waited_ms):
             self._leaderless.raise_if_unread()
             names = few_of([str(partition) for partition in self._unfinished])
             raise Unreachable(f"No records of {names} have arrived for {in_seconds(self._timeout_ms / 1000)}.")
         return batches
+
+    def idle_wait_ms(self, deadline_ms: float) -> float:
+        """See `Fetcher.idle_wait_ms`."""
+        return self._fetcher.idle_wait_ms(deadline_ms)
 
     def _cut(self, batch: FetchedBatch) -> bool:
         """Clip a batch to its range, and return whether any records remain."""

@@ -4,7 +4,7 @@
 place of a frame. ApiVersions is handled automatically, with `versions` or all versions that the server knows.
 
 Like a real broker, it stops reading for a response's throttle_time_ms, and closes a connection at the first request
-after the session_lifetime_ms. The next `away` connections are closed immediately.
+after the session_lifetime_ms. The next `away` connections are closed immediately. `send` writes each response.
 """
 
 import contextlib
@@ -13,7 +13,7 @@ import socket
 import struct
 import threading
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from types import TracebackType
 from typing import Any, Self
 
@@ -37,6 +37,7 @@ class ScriptedBroker:
         self._versions = {KEYS[name]: range_ for name, range_ in spoken.items()}
         self.requests: list[tuple[str, int, Any]] = []  # name, version, message
         self.away = 0
+        self.send: Callable[[str, socket.socket, bytes], None] = lambda name, peer, frame: peer.sendall(frame)
         self.connections = 0  # total accepted so far
         self._listener = socket.create_server(("127.0.0.1", 0))
         self.address: tuple[str, int] = self._listener.getsockname()
@@ -114,7 +115,8 @@ class ScriptedBroker:
             return end
         body = api.encode_response(key, version, response)
         tags = b"\0" if api.header_versions(key, version)[1] else b""
-        connection.sendall(struct.pack(">ii", len(body) + len(tags) + 4, header.correlation_id) + tags + body)
+        head = struct.pack(">ii", len(body) + len(tags) + 4, header.correlation_id)
+        self.send(APIS[key][1], connection, head + tags + body)
         time.sleep(getattr(response, "throttle_time_ms", 0) / 1000)
         lifetime_ms = getattr(response, "session_lifetime_ms", 0)
         return time.monotonic() + lifetime_ms / 1000 + self._slack_s if lifetime_ms else end

@@ -12,6 +12,7 @@ import jsonschema
 import pytest
 
 from kcli.client.model import TopicPartition
+from kcli_protocol.errors import ErrorCode
 from tests.support.fake_brokers.log_broker import LogCluster
 from tests.support.running.consoles import SCHEMAS, SECONDS, Kcli, fill, numbers
 from tests.support.waiting import until
@@ -400,6 +401,9 @@ def test_a_count_starts_at_the_beginning_unless_the_line_has_a_start(kcli: Kcli,
     ("options", "message"),
     [
         ("t -p 0 -o 21", "There is no offset 21: t-0 has the offsets 5 to 19"),
+        ("t -p 0 -o 4 -e", "There is no offset 4: t-0 has the offsets 5 to 19"),
+        ("t -p 0 -o 21 -X auto.offset.reset=none", "There is no offset 21: t-0 has the offsets 5 to 19"),
+        ("t -o 21 -X auto.offset.reset=none", "There is no offset 21: t-0 has the offsets 5 to 19"),
         ("t -p 0 -o 4", "There is no offset 4: t-0 has the offsets 5 to 19"),
         ("two -p 0 -o 1", "There is no offset 1: two-0 is empty, and continues at 0"),
         ("t two -o 21", "No partition has the offset 21: the longest, t-0, has the offsets 5 to 19"),
@@ -481,3 +485,49 @@ def test_offsets_topic_gets_advice_about_its_formatter(kcli: Kcli) -> None:
     fill(kcli.cluster, (b"k", b"\0\0\0\0\1v"), topic="__consumer_offsets")
     lines, _ = kcli.on_terminal("consume __consumer_offsets -e")
     assert lines[1:] == ["To decode the records of __consumer_offsets: --formatter OffsetsMessageFormatter"]
+
+
+@pytest.mark.parametrize(
+    ("options", "expected"),
+    [
+        ("-p 0 -o 40 -e", b""),
+        ("-o 40 -e", b""),
+        ("-p 0 -o 40 -e -X auto.offset.reset=earliest", b""),
+        ("-p 0 -o 0 -e -X auto.offset.reset=earliest", b"5\n6\n"),
+        ("-p 0 -o 0 -e -X auto.offset.reset=latest", b""),
+        ("-p 0 -o 40 -X auto.offset.reset=earliest", b"5\n6\n"),
+        ("-o 40 -X auto.offset.reset=earliest", b"5\n6\n"),
+    ],
+)
+def test_a_page_at_a_missing_offset_follows_its_end_or_a_typed_reset(kcli: Kcli, options: str, expected: bytes) -> None:
+    fill(kcli.cluster, *numbers(20))
+    kcli.cluster.log_start[TopicPartition("t", 0)] = 5
+    assert kcli(f"consume t {options} -n 2")[::2] == (expected, 0)
+
+
+@pytest.mark.parametrize(
+    ("options", "has_note"),
+    [("t -o 0 -n 1", True), ("t -o 0 --max 1 -e", True), ("t -o 5 -n 1", False), ("t --from-offset 0 -n 1", False)],
+)
+def test_a_deleted_start_offset_is_noted(kcli: Kcli, options: str, has_note: bool) -> None:
+    fill(kcli.cluster, *numbers(20))
+    kcli.cluster.log_start[TopicPartition("t", 0)] = 5
+    note = "Offset 0 has been deleted. Reading starts at offset 5 of t-0.\n" * has_note
+    assert kcli(f"consume {options}") == (b"5\n", f"{note}Processed a total of 1 messages\n", 0)
+
+
+@pytest.mark.parametrize(
+    ("options", "code"),
+    [
+        ("--until latest", 1),
+        ("--until-offset 7", 1),
+        ("--last 8", 1),
+        ("--from-beginning", 0),
+        ("--since 0", 0),
+    ],
+)
+def test_a_timeout_fails_a_range_that_has_unread_records(kcli: Kcli, options: str, code: int) -> None:
+    fill(kcli.cluster, *numbers(9))
+    kcli.cluster.fetch_error[TopicPartition("t", 0)] = [ErrorCode.KAFKA_STORAGE_ERROR] * 100
+    _, err, exit_code = kcli(f"consume t {options} --timeout-ms 200")
+    assert ("The timeout expired before the end of t-0 was read.\n" in err, exit_code) == (bool(code), code)

@@ -90,6 +90,17 @@ def test_no_partition_starves_when_a_response_fits_only_one_batch() -> None:
             assert all(abs(consumer.fetcher.position(partition) - offset) <= 10 for partition in partitions)
 
 
+def test_no_topic_starves_behind_one_with_an_idle_partition() -> None:
+    configs = {"max.partition.fetch.bytes": "1", "fetch.max.bytes": "1"}
+    other = TopicPartition("other", 0)
+    with LogCluster({"t": 2, "other": 1}) as cluster, reader(cluster, configs) as consumer:
+        filled(cluster)
+        filled(cluster, topic="other")
+        consumer.fetcher.assign({TopicPartition("t", 1): 50, T0: 0, other: 0})
+        consumer.until(T0, 40)
+        assert consumer.fetcher.position(other) >= 30
+
+
 def test_fetch_response_for_an_outdated_position_is_discarded() -> None:
     with LogCluster({"t": 1}) as cluster, reader(cluster) as consumer:
         values = filled(cluster)

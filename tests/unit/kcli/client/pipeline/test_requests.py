@@ -128,10 +128,11 @@ def test_produce_response_is_parsed_into_partition_results(names: tuple[str, UUI
 
 
 def test_fetch_request_is_built_from_positions_and_limits() -> None:
-    positions = {
-        Topic("a", ID): [FetchPosition(0, 5, 1 << 40), FetchPosition(3, 6, 0)],
-        Topic("b", OTHER_ID): [FetchPosition(1, 7, 9)],
-    }
+    positions = [
+        FetchPosition(Topic("a", ID), 0, 5, 1 << 40),
+        FetchPosition(Topic("a", ID), 3, 6, 0),
+        FetchPosition(Topic("b", OTHER_ID), 1, 7, 9),
+    ]
     topics = [
         FetchTopic("a", ID, [FetchPartition(0, 5, 1 << 40, -1, -1, 400), FetchPartition(3, 6, 0, -1, -1, 400)]),
         FetchTopic("b", OTHER_ID, [FetchPartition(1, 7, 9, -1, -1, 400)]),
