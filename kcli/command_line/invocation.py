@@ -31,8 +31,6 @@ class Invocation:
         self.is_journaled = False
         self.journal_entry: str | None = None
         self.journal_note: str | None = None
-        # The start of the JSON result, if it was printed before the work.
-        self.printed_start = ""
 
 
 def click_context() -> click.Context | None:

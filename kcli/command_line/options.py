@@ -217,7 +217,7 @@ def _print_report(report: Report, presentation: Presentation) -> None:
         data = report.data
         if call.is_journaled and isinstance(data, dict):
             data = {**data, "journal": call.journal_entry}
-        text = _serialize(data, presentation.output).removeprefix(call.printed_start)
+        text = _serialize(data, presentation.output)
         is_escaped = presentation.output == "json" and presentation.is_terminal
         print_result(printable_json(text) if is_escaped else text, nl=False)
     elif call.is_dry_run and presentation.is_terminal:
@@ -231,14 +231,6 @@ def _print_report(report: Report, presentation: Presentation) -> None:
         print_message(line)
     if report.advice:
         print_message(report.advice)
-
-
-def begin_json_result() -> None:
-    """Print the first line of the JSON result now, so that its reader can tell if the command never ends it."""
-    call = invocation.current()
-    if call.given.presentation.output == "json" and not call.given.presentation.is_terminal:
-        call.printed_start = "{\n"
-        print_result(call.printed_start, nl=False)
 
 
 def report_journal_entry(entry: str | None, note: str | None = None) -> None:

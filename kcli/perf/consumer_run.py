@@ -92,11 +92,12 @@ class _Consumer:
 
         receive = count_timestamps if self._task.measures_end_to_end else record_bytes
         enough = -(-missing_records // POLL_RECORDS) * POLL_RECORDS
-        count, _ = self._fetcher.count_records(
-            self._discover(wait_ms), enough, None if self._task.count_only else receive
-        )
+        fetcher = self._fetcher
+        count, _ = fetcher.count_records(self._discover(wait_ms), enough, None if self._task.count_only else receive)
         self.batches += count.batches
-        return Poll(count.records, count.bytes, timestamps)
+        return Poll(
+            count.records, count.bytes, timestamps, count.encoded_bytes, fetcher.held_bytes, fetcher.first_byte_ms
+        )
 
     def has_assignment(self) -> bool:
         if isinstance(self._source, GroupReader):

@@ -12,6 +12,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.clock import wall_clock_ms
 from kcli.errors import Failure
+from kcli.perf.arrivals import Arrival, Arrivals, spread
 from kcli.perf.log_offsets import has_reached_ends, read_offsets
 from kcli.perf.model import IDLE_SHARE, Interval, RunListener, RunStats, Schedule
 from kcli.perf.workers import RunResult, Worker, now_ms
@@ -72,11 +73,19 @@ class ConsumerResult(NamedTuple):
 
 
 class Poll(NamedTuple):
-    """The records of one poll. `timestamps` counts them by timestamp, if the task measures the end-to-end latency."""
+    """The records of one poll. `timestamps` counts them by timestamp, if the task measures the end-to-end latency.
+
+    encoded_bytes  their size in the responses; like the next two, only if the client reports it
+    held_bytes     what has arrived for later polls
+    first_byte_ms  when the oldest unfinished response began to arrive
+    """
 
     records: int
     bytes: int
     timestamps: Counter[int | None]
+    encoded_bytes: int = 0
+    held_bytes: int = 0
+    first_byte_ms: float = inf
 
 
 class MeasuredConsumer(Protocol):
@@ -130,6 +139,7 @@ def measure(
     except (Failure, KeyboardInterrupt) as error:
         stopped = error
     worker.done[worker.number] = True
+    worker.first_byte_ms[worker.number] = 0
     result = stats.finish(late_ms, stopped, has_run_out)
     if task.group and stopped is None:
         # Leaving starts a rebalance, in which a member that still polls could not commit.
@@ -162,6 +172,9 @@ class ConsumerStats:
         self._deadline_ms = start_ms + (max(task.timeout_ms, JOIN_MS) if task.group else task.timeout_ms)
         self._assigned_ms: float | None = None
         self._waiting_since_ms = start_ms
+        self._arrivals = Arrivals()
+        self._counted_until_ms = start_ms  # when the last byte of the counted records arrived
+        self._steady_began_ms = inf  # later than its start, if responses were arriving then
         self._records_of_all = 0
         self._timed_out = False
 
@@ -185,17 +198,20 @@ class ConsumerStats:
         if self._assigned_ms is None and consumer.has_assignment():
             self._assigned_ms = self._waiting_since_ms = time_ms
             self._deadline_ms = time_ms + self._task.timeout_ms
-        wait_ms = max(min(min(self._deadline_ms, self._end_ms) - time_ms, MAX_WAIT_MS), 0)
+        until_ms = self._end_ms if self._awaits_response() else min(self._deadline_ms, self._end_ms)
+        wait_ms = max(min(until_ms - time_ms, MAX_WAIT_MS), 0)
         polled = consumer.poll(wait_ms, self._task.records - self._records_of_all)
         if polled.records and self._assigned_ms is None:  # it has joined during this poll
             self._assigned_ms = self._waiting_since_ms = time_ms
         time_ms = self._clock()
+        arrivals = self._arrivals.release(time_ms, polled.encoded_bytes, polled.held_bytes)
         if polled.records:
-            self._add(polled, time_ms)
-        elif not self._records_of_all and consumer.is_at_end():
+            self._add(polled, time_ms, arrivals or [Arrival(time_ms, 1)])
+        elif not (self._records_of_all or polled.held_bytes) and consumer.is_at_end():
             # The producers have not begun.
             self._total = RunStats(time_ms, self._task.schedule.interval_ms)
             self._waiting_since_ms = time_ms
+        self._worker.first_byte_ms[self._worker.number] = int(polled.first_byte_ms) if polled.first_byte_ms < inf else 0
         if (backlog := self._task.backlog) is not None:
             positions = consumer.positions()
             # The first assignment of a group may be empty, so a member without partitions relies on the others.
@@ -203,26 +219,37 @@ class ConsumerStats:
             self._worker.done[self._worker.number] = has_begun and has_reached_ends(positions, backlog)
         self._check_progress(time_ms)
 
-    def _add(self, polled: Poll, time_ms: float) -> None:
+    def _awaits_response(self) -> bool:
+        """Whether any consumer of the run is still receiving a response that began to arrive before the timeout."""
+        return any(0 < first_byte_ms <= self._deadline_ms for first_byte_ms in self._worker.first_byte_ms)
+
+    def _add(self, polled: Poll, time_ms: float, arrivals: Sequence[Arrival]) -> None:
         schedule = self._task.schedule
         received_ms = wall_clock_ms()
+        latency_ms = time_ms - self._waiting_since_ms
+        parts = [*zip(arrivals, spread(polled.records, arrivals), spread(polled.bytes, arrivals), strict=True)]
         for stats in filter(None, (self._total, self._steady)):
-            stats.add(time_ms, time_ms - self._waiting_since_ms, polled.records, polled.bytes)
+            stats.latencies.add(latency_ms, polled.records)
+            for arrival, records, size in parts:
+                stats.add_to_throughput(arrival.time_ms, latency_ms, records, size)
             for timestamp, count in polled.timestamps.items():
                 if timestamp is not None and timestamp in VALID_TIMESTAMPS:
                     stats.end_to_end.add(received_ms - timestamp, count)
-        # The steady state begins between two polls: on a narrow link, these records were on their way for seconds.
-        if self._steady is None and time_ms >= self._total.start_ms + (schedule.warmup_ms or inf):
-            self._steady = RunStats(time_ms, schedule.interval_ms)
+        self._counted_until_ms = arrivals[-1].time_ms
+        if self._steady is None and self._counted_until_ms >= self._total.start_ms + (schedule.warmup_ms or inf):
+            self._steady = RunStats(self._counted_until_ms, schedule.interval_ms)
+            self._steady_began_ms = time_ms
         self._waiting_since_ms = time_ms
         self._worker.record_counts[self._worker.number] = self._total.records
 
     def _check_progress(self, time_ms: float) -> None:
         """Report if any consumer of the run has received records, or else check the timeout."""
         total = self._total
+        # A worker publishes its records before the end of their response, so these are read in the opposite order.
+        is_due = self._deadline_ms <= time_ms < self._end_ms and not self._awaits_response()
         records_of_all = sum(self._worker.record_counts)
         if records_of_all == self._records_of_all:
-            self._timed_out = self._deadline_ms <= time_ms < self._end_ms and not self._is_complete
+            self._timed_out = is_due and not self._is_complete
             return
         self._records_of_all = records_of_all
         if window := total.report_if_due(time_ms):
@@ -238,13 +265,14 @@ class ConsumerStats:
         may_be_idle = self._records_of_all and not (self._is_complete or isinstance(stopped, Failure))
         was_idle = was_waiting and may_be_idle and has_run_out()
         ends_with_last_record = self._total.records and (was_idle or self._is_complete)
-        # Without one finished poll, the throughput is unknown: records may be on their way.
-        steady = self._steady if self._steady and self._steady.records else None
-        for stats in filter(None, (self._total, steady)):
-            stats.end_ms = self._waiting_since_ms if ends_with_last_record else time_ms
-        if steady and not ends_with_last_record:
-            # It also ends between two polls. Only a wait beyond the usual one is an outage, which counts.
-            steady.end_ms -= min(waited_ms, steady.latencies.average_ms)
+        self._total.end_ms = self._waiting_since_ms if ends_with_last_record else time_ms
+        # The throughput is unknown if only those records are counted that were on their way at the beginning.
+        steady = self._steady if self._counted_until_ms > self._steady_began_ms else None
+        if steady:
+            # Unfinished responses are left out. Only a silence beyond the usual wait is an outage, which counts.
+            silence_ms = time_ms - (self._arrivals.last_ms or self._waiting_since_ms)
+            outage_ms = 0 if ends_with_last_record else max(silence_ms - steady.latencies.average_ms, 0)
+            steady.end_ms = self._counted_until_ms + outage_ms
         started_ms = round(self._epoch_offset_ms + self._total.start_ms)
         run = RunResult(self._total, steady, started_ms, late_ms, stopped, measurements={})
         return ConsumerResult(run, self._joined_ms, self._timed_out, idle_ms=waited_ms if was_idle else 0.0)

@@ -15,7 +15,8 @@ from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 TIMEOUT_MS = 10_000.0
 # Logs that have not grown for this long have received and replicated all records that will arrive.
-SETTLED_S = 2.0
+# A request of 1 MB takes as long at 100 kB/s.
+SETTLED_S = 10.0
 CHECK_INTERVAL_S = 0.2
 
 

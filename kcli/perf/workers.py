@@ -83,6 +83,7 @@ class Worker(NamedTuple):
     done: memoryview
     ended: memoryview
     record_counts: memoryview
+    first_byte_ms: memoryview  # of a consumer's oldest unfinished response; 0 if it has none
 
     def wait_for_start(
         self, start_at_ms: int | None, poll: Callable[[float], object], is_ready: Callable[[], bool] = lambda: True
@@ -113,8 +114,8 @@ class Worker(NamedTuple):
 
 
 def new_workers(count: int) -> list[Worker]:
-    ready, done, ended, record_counts = (memoryview(mmap.mmap(-1, LONG_BYTES * count)).cast("q") for _ in range(4))
-    return [Worker(number, ready, done, ended, record_counts) for number in range(count)]
+    arrays = [memoryview(mmap.mmap(-1, LONG_BYTES * count)).cast("q") for _ in Worker._fields[1:]]
+    return [Worker(number, *arrays) for number in range(count)]
 
 
 def connect_to_leaders(network: Network, topics: Iterable[str]) -> bool:

@@ -141,15 +141,26 @@ def test_a_killed_worker_makes_the_concatenated_results_incomplete(cluster, kcli
         worker.kill()
     finished, _, _ = kcli(f"perf {line} --json")
     merge = in_process.kcli(["perf", "merge"], f"{unfinished}{finished}{unfinished}".encode(), tmp_path)
-    assert json.loads(merge.stdout)["complete"] is False
-    assert b"result 1 of standard input, result 3 of standard input failed or ended early" in merge.stderr
+    assert (json.loads(merge.stdout)["complete"], merge.returncode) == (False, 1)
+    assert b"2 workers of standard input failed or ended early" in merge.stderr
 
 
 def test_workers_may_share_one_pipe(kcli, tmp_path):
     outputs = [kcli("perf produce orders --num-records 2 --json --start-at +0s")[0] for _ in range(2)]
     first_lines, rests = zip(*(output.split("\n", 1) for output in outputs), strict=True)
-    merged = json.loads(in_process.kcli(["perf", "merge"], "\n".join(first_lines + rests).encode(), tmp_path).stdout)
-    assert (merged["records"], merged["complete"]) == (4, True)
+    assert [line.isspace() for line in first_lines] == [True, True]
+    assert [json.loads(output)["records"] for output in outputs] == [2, 2]
+    merge = in_process.kcli(["perf", "merge"], "\n".join(first_lines + rests).encode(), tmp_path)
+    merged = json.loads(merge.stdout)
+    assert (merged["records"], merged["complete"], merge.returncode) == (4, True, 0)
+
+
+def test_a_sweep_waits_for_the_records_of_acks_0_before_its_next_run(cluster, kcli):
+    kcli("topics create swept --partitions 1")
+    with cluster.fault("Produce", delay=1, times=1):
+        assert kcli("perf sweep swept --num-records 3 --record-size 10 --acks 0,1 --batch-sizes 1000")[2] == 0
+    timestamps = kcli("consume swept --until latest --format %T,")[0].split(",")[:-1]
+    assert (len(timestamps), timestamps) == (6, sorted(timestamps))
 
 
 def test_a_producer_gets_its_id_before_the_start(cluster, kcli):

@@ -21,6 +21,7 @@ from kcli.perf.consumer_run import run_consumer
 from kcli.perf.consumer_stats import ConsumerResult, ConsumerTask
 from kcli.perf.log_offsets import read_offsets
 from kcli.perf.model import RunListener
+from kcli.perf.progress import print_start_mark
 from kcli.perf.target_topics import topic_names
 from kcli.perf.workers import Worker, run_workers
 from kcli.presentation import Presentation
@@ -38,7 +39,7 @@ Offsets = Mapping[TopicPartition, range]
 
 def consume(request: ConsumerPerfRequest, presentation: Presentation) -> Report:
     if request.start.start_at:
-        options.begin_json_result()  # for perf merge
+        print_start_mark(presentation)
     connection = _connection(request)
     run = _client(request, connection)
     task = _task(request, connection.configs)

@@ -75,7 +75,7 @@ class _SingleRun(NamedTuple):
 def merge_runs(runs: Sequence[NamedResult], unfinished: Sequence[str] = ()) -> dict[str, Any]:
     """Merge results, each paired with its file name. Raises ConfigurationError if they cannot be merged.
 
-    unfinished  the names of further results, whose workers were killed or could not start
+    unfinished  the workers that have left no result, because they were killed or could not start
     """
     _check_mergeable(runs)
     results = [result for _, result in runs]

@@ -1,11 +1,17 @@
 """Comparing two runs or two searches: ratios, and whether the differences are larger than the noise.
 
-The noise of a rate comes from the run's own intervals: it is twice the standard error of their mean. Latencies have no
-such series: they count as longer or shorter only if their ratio exceeds what two identical runs usually show.
+The noise of a rate comes from the run's own intervals. Records arrive in batches, so short intervals differ even in a
+steady run. They are therefore joined into a few parts, each of which ends with an arrival. The noise is twice the
+standard error of the parts' rates, combined with the effect of the run's end, which may cut off a batch.
+
+Latencies have no such series: they count as longer or shorter only if their ratio exceeds what two identical runs
+usually show.
 """
 
 from collections.abc import Mapping, Sequence
-from math import sqrt
+from itertools import accumulate, pairwise
+from math import hypot, sqrt
+from statistics import stdev
 from typing import Any, NamedTuple
 
 from kcli.commands.perf.max_rate.model import Cause, Outcome
@@ -15,6 +21,8 @@ from kcli.perf.latency_kinds import MAX_TOOL, Period, measured_latencies
 LATENCIES = {"avg": "avg", "p50": "50th", "p95": "95th", "p99": "99th", "p999": "99.9th", "max": "max"}
 # The JSON output identifies a latency by its field, whichever tool has measured it.
 FIELD_NAMES = {"latency_ms": "latency", "corrected_latency_ms": "corrected latency", "end_to_end_ms": "end to end"}
+PARTS = 6  # fewer parts estimate the noise poorly, and shorter ones take batches for noise
+MIN_PARTS = 3
 MIN_LATENCY_RATIO = 1.5  # below it, latencies count as equal
 MAX_SPEED_DIFFERENCE = 0.15  # the largest relative difference of the machines' CRC-32C speeds that causes no warning
 
@@ -148,13 +156,19 @@ def _ratio(first: float | None, second: float | None) -> float | None:
 
 
 def _noise(series: Sequence[Mapping[str, Any]]) -> float | None:
-    """Twice the standard error of the mean rate, as a fraction; None with fewer than three complete intervals."""
-    rates = [interval["records"] / interval["elapsed_ms"] for interval in series[:-1] if interval["elapsed_ms"]]
-    mean = sum(rates) / len(rates) if rates else 0.0
-    if len(rates) < 3 or not mean:
+    """The uncertainty of a run's rate, as a fraction; None if too few of its intervals have records."""
+    records = [0, *accumulate(interval["records"] for interval in series)]
+    times_ms = [0.0, *accumulate(interval["elapsed_ms"] for interval in series)]
+    # The last interval with records may be incomplete.
+    ends = [end for end, interval in enumerate(series, 1) if interval["records"] and interval["elapsed_ms"]][:-1]
+    if len(ends) < MIN_PARTS:
         return None
-    spread = sum((rate - mean) ** 2 for rate in rates) / (len(rates) - 1)
-    return 2 * sqrt(spread / len(rates)) / mean
+    count = min(len(ends), PARTS)
+    edges = [0, *(ends[len(ends) * part // count - 1] for part in range(1, count + 1))]
+    rates = [(records[end] - records[start]) / (times_ms[end] - times_ms[start]) for start, end in pairwise(edges)]
+    mean = records[edges[-1]] / times_ms[edges[-1]]
+    effect_of_end = records[-1] / times_ms[-1] - mean
+    return hypot(2 * stdev(rates) / sqrt(count), effect_of_end) / mean
 
 
 def _differences(first: Mapping[str, Any], second: Mapping[str, Any]) -> list[tuple[str, str, str]]:

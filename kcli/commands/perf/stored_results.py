@@ -4,12 +4,13 @@ import json
 import re
 import sys
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, NamedTuple
 
 from kcli.errors import ConfigurationError
 from kcli.files import documents
 from kcli.perf.client_option import KCLI
 from kcli.perf.latency_kinds import MAX_TOOL
+from kcli.perf.model import START_MARK
 
 STDIN = "-"
 TOOLS_WITH_CLIENT = ("producer-perf-test", "consumer-perf-test")
@@ -19,58 +20,72 @@ MAX_MEASURED = 1 << 53
 # Options and configs may have Java's largest long, for "no limit".
 MAX_OPTION = 1 << 63
 OPTION_SECTIONS = ("run", "client")
-# A worker prints the first line of its result when it starts. If it is killed, nothing else follows.
-UNFINISHED = re.compile(r"\{\s*(?=\{|$)")
+# Between two results. A worker of release 0.8 has printed the opening brace of its result as its start mark.
+GAP = re.compile(r"[\s{]*(?=\{|\Z)|\s*")
+# Such workers may have shared a pipe. Then a result follows another one without its opening brace.
+MISSING_BRACE = re.compile(r'\n\}\s*(?=")')
+
+
+class StoredResults(NamedTuple):
+    """The results in a file, each with a name, and the number of workers that have left none there."""
+
+    source: str
+    results: list[tuple[str, dict[str, Any]]]
+    missing: int
 
 
 def load_result(path: str) -> dict[str, Any]:
     """Read the result of a run or of a search. Raises ConfigurationError."""
-    (name, result), *others = load_results(path)
-    if others:
+    source, results, missing = load_results(path)
+    if len(results) + missing > 1:
         raise ConfigurationError(f"{path} holds several results.", "Combine them with 'kcli perf merge'.")
-    if result is None:
-        raise ConfigurationError(f"The run of {name} failed or has not ended.", "See its standard error.")
-    return result
+    if missing:
+        raise ConfigurationError(f"The run of {source} failed or has not ended.", "See its standard error.")
+    return results[0][1]
 
 
-def load_results(path: str) -> list[tuple[str, dict[str, Any] | None]]:
-    """Read the concatenated results in a file or in standard input, each with a name. Raises ConfigurationError.
-
-    A result is None if its worker did not finish it.
-    """
+def load_results(path: str) -> StoredResults:
+    """Read the concatenated results in a file or in standard input. Raises ConfigurationError."""
     source = "standard input" if path == STDIN else path
     advice = "The result of a run has a few kB."
     if path == STDIN:
         data = documents.read_limited(sys.stdin.buffer, source, documents.MAX_BYTES, advice)
     else:
         data = documents.read_bytes(path, documents.MAX_BYTES, advice)
-    parts = _split_documents(data)
-    names = [f"result {number} of {source}" for number in range(1, len(parts) + 1)] if parts[1:] else [source]
-    return [
-        (name, None if part is None else _checked(documents.parse(part, "perf-result", name, lacking=OTHER_TOOL), name))
-        for name, part in zip(names, parts, strict=True)
-    ]
+    text, repaired = MISSING_BRACE.subn("\n}{", data.decode(errors="surrogateescape"))
+    gaps, parts = _split_documents(text)
+    results = []
+    open_marks = 0
+    for number, (gap, part) in enumerate(zip(gaps, parts, strict=False), 1):
+        name = f"result {number} of {source}" if len(parts) > 1 else source
+        document = documents.parse(part.encode(errors="surrogateescape"), "perf-result", name, lacking=OTHER_TOOL)
+        results.append((name, _checked(document, name)))
+        has_printed_mark = "start_at_ms" in document["run"] and "merged" not in document
+        open_marks = max(open_marks + gap.count(START_MARK) - has_printed_mark, 0)
+    open_braces = max(sum(gap.count("{") for gap in gaps) - repaired, 0)
+    missing = open_marks + gaps[-1].count(START_MARK) + open_braces
+    return StoredResults(source, results, missing if results else max(missing, 1))
 
 
-def _split_documents(data: bytes) -> list[bytes | None]:
-    """Split concatenated JSON documents. An invalid rest is the last part, so that parsing it explains the mistake."""
-    parts: list[bytes | None] = []
-    rest = data.decode(errors="surrogateescape").lstrip()
-    while rest:
-        if unfinished := UNFINISHED.match(rest):
-            parts.append(None)
-            rest = rest[unfinished.end() :]
-            continue
-        if rest.startswith('"') and None in parts:  # workers that share a pipe all begin before the first one ends
-            parts.remove(None)
-            rest = "{" + rest
+def _split_documents(text: str) -> tuple[list[str], list[str]]:
+    """Return the gaps around concatenated JSON documents, and the documents.
+
+    An invalid rest is the last document, so that parsing it explains the mistake.
+    """
+    gaps: list[str] = []
+    parts: list[str] = []
+    decoder = json.JSONDecoder()
+    end = 0
+    while gap := GAP.match(text, end):
+        gaps.append(gap[0])
+        if gap.end() == len(text):
+            break
         try:
-            _, end = json.JSONDecoder().raw_decode(rest)
+            _, end = decoder.raw_decode(text, gap.end())
         except (ValueError, RecursionError):
-            end = len(rest)
-        parts.append(rest[:end].encode(errors="surrogateescape"))
-        rest = rest[end:].lstrip()
-    return parts or [data]
+            end = len(text)
+        parts.append(text[gap.end() : end])
+    return gaps, parts
 
 
 def _checked(result: dict[str, Any], path: str) -> dict[str, Any]:

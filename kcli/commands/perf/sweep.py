@@ -19,6 +19,7 @@ from kcli.errors import Failure, UsageError
 from kcli.perf import json_results, payloads, reporting
 from kcli.perf.disk_use import Room, Writing
 from kcli.perf.limits import Limits, limits_data, with_complaints
+from kcli.perf.log_offsets import LogGrowth
 from kcli.perf.model import RunListener, Schedule
 from kcli.perf.producer_run import CLIENT_ID, ProducerLoad, ProducerResult, run_producer
 from kcli.perf.progress import ProgressBar
@@ -27,6 +28,7 @@ from kcli.presentation import Presentation
 from kcli.printing import print_message, print_result
 from kcli.report import Report
 from kcli.text.quantities import plain_config
+from kcli.text.units import count_of
 from kcli_protocol.records.batch import CODECS
 
 MAX_RUNS = 200
@@ -85,10 +87,15 @@ def sweep(
             for number, combination in enumerate(combinations, 1):
                 announce(f"{number} of {runs}: {combination}")
                 run_connection = connection._replace(configs={**connection.configs, **combination.configs})
+                # Unacknowledged records may still fill the link, and would slow down the next run.
+                is_awaited = combination.acks == "0" and number < runs
+                growth = LogGrowth(connection, [request.topic_name]) if is_awaited else None
                 with ProgressBar(presentation, request.records, request.limits.duration_ms) as bar:
                     results.append(_measure(run_connection, request, room.limit(request.records, runs), bar))
                 if stopped := results[-1].run.stopped:
                     break
+                if growth and (missing := growth.shortfall(results[-1].run.total.records, print_message)):
+                    print_message(f"Warning: The topic lacks {count_of(missing, 'record')} of this run.")
     except (Failure, Stopped) as error:  # a run could not begin
         if not results:
             raise

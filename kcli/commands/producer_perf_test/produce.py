@@ -18,7 +18,7 @@ from kcli.perf import disk_check, record_options, target_topics
 from kcli.perf.client_option import KAFKA_PYTHON
 from kcli.perf.model import RunListener
 from kcli.perf.producer_run import CLIENT_ID, ProducerLoad, ProducerResult, run_producer
-from kcli.perf.progress import ProgressBar, print_kafka_notice, print_produced
+from kcli.perf.progress import ProgressBar, print_kafka_notice, print_produced, print_start_mark
 from kcli.perf.workers import Worker, run_workers
 from kcli.presentation import Presentation
 from kcli.report import Report
@@ -29,7 +29,7 @@ RunProducer = Callable[[ProducerLoad, Worker, RunListener], ProducerResult]
 def produce(request: ProducerPerfRequest, presentation: Presentation) -> Report:
     schedule = request.start.schedule(request.limits.duration_ms, request.reporting_interval)
     if request.start.start_at:
-        options.begin_json_result()  # for perf merge
+        print_start_mark(presentation)
     connection = _connection(request)
     config = ProducerConfig.of(connection.configs, transactions=True)
     options.warn_of_ignored_configs("producer", consumer_only_configs(connection.configs))

@@ -7,9 +7,10 @@ from typing import Any
 import pytest
 
 from kcli.commands.perf.merging import merge_runs, summary
+from kcli.commands.perf.stored_results import load_results
 from kcli.errors import ConfigurationError
 from kcli.perf import json_results
-from kcli.perf.model import Latencies, RunStats, StatsWindow
+from kcli.perf.model import START_MARK, Latencies, RunStats, StatsWindow
 from tests.support import ROOT
 from tests.support.fake_admin.world import run
 from tests.support.project.schemas import validate
@@ -216,3 +217,35 @@ def test_implausibly_large_number_in_a_result_file_is_reported(
     _, err, code = run(["perf", command, "b.json", "a.json"], None, tmp_path)
     assert (code, err.splitlines()[0]) == (1, "b.json is invalid")
     assert err.splitlines()[1].startswith(f"{field}: 1")
+
+
+@pytest.mark.parametrize(
+    ("layout", "missing"),
+    [
+        ("MARK WHOLE MARK WHOLE", 0),
+        ("MARK MARK WHOLE WHOLE", 0),
+        ("MARK MARK WHOLE MARK WHOLE", 1),
+        ("WHOLE WHOLE MARK", 1),
+        ("BRACE BRACE BRACE REST REST REST", 0),  # workers of release 0.8 that share a pipe
+        ("BRACE BRACE REST BRACE REST REST", 0),
+        ("BRACE BRACE BRACE REST REST", 1),
+        ("BRACE WHOLE MARK WHOLE BRACE", 2),
+    ],
+)
+def test_workers_without_a_result_are_counted(tmp_path, layout, missing):
+    result = json.loads((RELEASED / "producer-perf-test.jsonl").read_text().splitlines()[0])
+    result["run"]["start_at_ms"] = 1000
+    whole = json.dumps(result, indent=2)
+    lines = {"MARK": START_MARK, "WHOLE": whole, "BRACE": "{", "REST": whole.removeprefix("{\n")}
+    (tmp_path / "all.json").write_text("".join(f"{lines[word]}\n" for word in layout.split()))
+    stored = load_results(str(tmp_path / "all.json"))
+    assert (len(stored.results), stored.missing) == (layout.count("WHOLE") + layout.count("REST"), missing)
+
+
+@pytest.mark.parametrize("text", ["", "{\n", f"{START_MARK}\n", "{" * 4_000_000], ids=["empty", "0.8", "mark", "large"])
+def test_a_file_without_a_result_fails_the_merge_of_the_others(tmp_path, text):
+    (tmp_path / "lost.json").write_text(text)
+    finished = (RELEASED / "producer-perf-test.jsonl").read_bytes().splitlines()[0]
+    merge = in_process.kcli(["perf", "merge", "-", "lost.json"], finished, tmp_path)
+    assert (json.loads(merge.stdout)["complete"], merge.returncode) == (False, 1)
+    assert b"of lost.json failed or ended early" in merge.stderr

@@ -41,11 +41,26 @@ def test_very_different_latencies_are_called_longer_or_shorter() -> None:
 def test_perf_compare_treats_a_difference_within_two_standard_errors_as_noise() -> None:
     """For 80, 100, 120 and 100 the standard error is 8.165, twice that 16.3 %; the last interval is incomplete."""
     noisy = run(rates=(80, 100, 120, 100, 7))
+    noisy["series"][-1]["elapsed_ms"] = 70.0
     row = compare_runs(noisy, run(110.0)).rows[0]
     assert row.noise is not None
     assert abs(row.noise - 0.16330) < 1e-5
     assert row.verdict == "within the noise"
     assert compare_runs(noisy, run(80.0)).rows[0].verdict == "slower"
+
+
+def batched(period_s: int, duration_s: int = 25) -> dict[str, Any]:
+    """Return a run over a steady link, on which 300 records arrive together every few seconds."""
+    counts = tuple(0 if second % period_s else 300 for second in range(1, duration_s + 1))
+    return run(sum(counts) / duration_s, rates=counts)
+
+
+def test_batches_that_are_longer_than_an_interval_are_no_noise() -> None:
+    assert compare_runs(batched(2), batched(3)).rows[0].verdict == "slower"
+
+
+def test_a_last_batch_that_only_one_run_has_finished_is_noise() -> None:
+    assert compare_runs(batched(3, 24), batched(3, 23)).rows[0].verdict == "within the noise"
 
 
 def test_a_short_run_gives_no_verdict() -> None:
