@@ -125,6 +125,8 @@ def _log_dirs(
         topics = [DescribableLogDirTopic(*topic) for topic in partitions_by_topic(partitions).items()]
     response: DescribeLogDirsResponse = kafka.request_from(broker, DescribeLogDirsRequest(topics))
     response_values.raise_error(response)
+    if not response.results:  # before Kafka 3.2, a denial has no error code
+        raise BrokerError(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
     return tuple(
         LogDirectory(
             path=directory.log_dir,

@@ -6,12 +6,13 @@ import pytest
 
 from kcli.client.admin import routing
 from kcli.client.model import TopicPartition
+from kcli.client.model.moves import LogDirectory
 from kcli.client.model.results import successes
 from kcli.errors import Unreachable
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages import list_offsets, metadata
 from kcli_protocol.messages.api_versions import ApiVersion, ApiVersionsResponse
-from kcli_protocol.messages.describe_log_dirs import DescribeLogDirsResponse
+from kcli_protocol.messages.describe_log_dirs import DescribeLogDirsResponse, DescribeLogDirsResult
 from kcli_protocol.special_timestamps import LATEST
 from tests.support.fake_brokers.log_broker import LogCluster
 from tests.support.fake_brokers.scripted import HANG_UP, ScriptedBroker
@@ -77,12 +78,14 @@ def test_failing_brokers_are_awaited_together_and_cost_only_their_results():
 
     with (
         ScriptedBroker({"DescribeLogDirs": hang_up_together}) as failing,
-        ScriptedBroker({"DescribeLogDirs": DescribeLogDirsResponse()}) as healthy,
+        ScriptedBroker(
+            {"DescribeLogDirs": DescribeLogDirsResponse(results=[DescribeLogDirsResult(0, "/data")])}
+        ) as healthy,
         ScriptedBroker({"Metadata": cluster_of(failing, failing, healthy)}) as bootstrap,
         admin(bootstrap) as kafka,
     ):
         results = kafka.describe_log_dirs(range(5))
-    assert successes(results) == {2: ()}
+    assert successes(results) == {2: (LogDirectory("/data", 0, ()),)}
     assert [broker for broker in results if isinstance(results[broker], Unreachable)] == [0, 1, 3, 4]
     assert names(bootstrap) == ["ApiVersions", "Metadata"]
 

@@ -10,10 +10,11 @@ from kcli.client.admin.blocking_connection import NoResponse
 from kcli.client.connection import Connection
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset
+from kcli.client.model.moves import LogDirectory
 from kcli.client.model.results import broker_errors, require_all
 from kcli_protocol.messages import offset_commit
 from kcli_protocol.messages.api_versions import ApiVersion, ApiVersionsRequest, ApiVersionsResponse
-from kcli_protocol.messages.describe_log_dirs import DescribeLogDirsResponse
+from kcli_protocol.messages.describe_log_dirs import DescribeLogDirsResponse, DescribeLogDirsResult
 from kcli_protocol.messages.find_coordinator import FindCoordinatorResponse
 from kcli_protocol.messages.metadata import MetadataResponse, MetadataResponseBroker
 from kcli_protocol.messages.offset_fetch import OffsetFetchResponse
@@ -57,7 +58,7 @@ def slow_coordinator(closes_at=(), configs=None, *, limits_calls=False):
         "FindCoordinator": lambda _: FindCoordinatorResponse(node_id=0, host=broker.address[0], port=broker.address[1]),
         "OffsetFetch": slowly(OffsetFetchResponse()),
         "OffsetCommit": slowly(COMMITTED),
-        "DescribeLogDirs": DescribeLogDirsResponse(),
+        "DescribeLogDirs": DescribeLogDirsResponse(results=[DescribeLogDirsResult(0, "/data")]),
     }
     with ScriptedBroker(responses, VERSIONS) as broker:
         timeouts = {"request.timeout.ms": "200000"} | (configs or {})
@@ -103,7 +104,7 @@ def test_a_broker_that_closes_new_connections_is_tried_again(closed):
     with slow_coordinator() as (kafka, _, broker):
         kafka.list_topics()
         broker.away = closed
-        assert kafka.describe_log_dirs([0]) == {0: ()}
+        assert kafka.describe_log_dirs([0]) == {0: (LogDirectory("/data", 0, ()),)}
 
 
 def test_a_query_for_features_is_repeated_although_it_has_the_api_of_the_handshake():

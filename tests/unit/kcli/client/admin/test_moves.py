@@ -122,12 +122,20 @@ def test_describe_log_dirs_is_sent_to_the_requested_broker() -> None:
 
 
 def test_describe_log_dirs_is_retried_on_the_same_broker_after_a_disconnect() -> None:
-    replies = [HANG_UP, directories()]
+    replies = [HANG_UP, directories(describing.DescribeLogDirsResult(0, "/data/a"))]
     with ScriptedBroker({"DescribeLogDirs": lambda _: replies.pop(0)}) as second:
         responses = {"Metadata": lambda _: known((2, second))}
         with ScriptedBroker(responses) as first, admin(first) as kafka:
-            assert require(kafka.describe_log_dirs([2])[2]) == ()
+            assert require(kafka.describe_log_dirs([2])[2]) == (LogDirectory("/data/a", 0, ()),)
     assert [name for name, _, _ in second.requests].count("DescribeLogDirs") == 2
+
+
+def test_an_empty_list_of_log_directories_is_a_denial() -> None:
+    """Before version 3, the response has no error code."""
+    with ScriptedBroker({"DescribeLogDirs": directories()}) as second:
+        responses = {"Metadata": lambda _: known((2, second))}
+        with ScriptedBroker(responses) as first, admin(first) as kafka:
+            assert kafka.describe_log_dirs([2])[2].name == "CLUSTER_AUTHORIZATION_FAILED"
 
 
 def test_alter_replica_log_dirs_returns_a_result_for_each_partition() -> None:
@@ -154,7 +162,7 @@ def test_alter_replica_log_dirs_returns_a_result_for_each_partition() -> None:
 
 def test_closing_the_admin_client_closes_every_connection() -> None:
     with (
-        ScriptedBroker({"DescribeLogDirs": directories()}) as second,
+        ScriptedBroker({"DescribeLogDirs": directories(describing.DescribeLogDirsResult(0, "/data/a"))}) as second,
         ScriptedBroker({"Metadata": lambda _: known((2, second))}) as first,
         admin(first) as kafka,
     ):
