@@ -1,7 +1,7 @@
 """Runs an election: read the partitions, preview and confirm the changes, send them, and report the results."""
 
 import time
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 
 from kcli import guard
 from kcli.access.hidden import has_hidden_topics
@@ -12,7 +12,7 @@ from kcli.command_line import confirmation, prompts
 from kcli.command_line.suggestions import failure_text, suggest_command
 from kcli.commands.leader_election import plan, render
 from kcli.commands.leader_election.plan import ElectionPreview, ElectionRequest, ElectionResults, Selection
-from kcli.errors import BrokerError, Failure
+from kcli.errors import BrokerError, Failure, few_of
 from kcli.files import documents
 from kcli.polling import Polling
 from kcli.presentation import Presentation
@@ -46,6 +46,9 @@ def elect(admin: Admin, request: ElectionRequest, presentation: Presentation) ->
     results = {**plan.unsent_results(request, preview), **results}
     if request.waits_for_replicas:
         results = _retry_unavailable(admin, results, polling)
+    elif not request.is_unclean and (preview or presentation.is_terminal_view or presentation.is_short_form):
+        unavailable = plan.with_error(results, ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE)
+        _explain_new_replicas(admin, preview.skipped if preview else unavailable)
     return _report(admin, request, preview, results, presentation)
 
 
@@ -71,6 +74,7 @@ def _read_selection(admin: Admin, request: ElectionRequest) -> Selection:
 def _wait_until_in_sync(admin: Admin, selection: Selection, polling: Polling) -> None:
     """Wait for all preferred replicas, so that a broker gets no leaders while it is still catching up."""
     guard.approve_change()  # a read-only or protected context must not stop the command after a long wait
+    explained = set[TopicPartition]()
     with Wait("the preferred replicas") as wait:
         while True:
             try:
@@ -82,9 +86,21 @@ def _wait_until_in_sync(admin: Admin, selection: Selection, polling: Polling) ->
             else:
                 if not skipped:
                     return
+                _explain_new_replicas(admin, skipped.keys() - explained)
+                explained.update(skipped)
                 wait.begin(render.by_reason(skipped)[0])
             if not polling.pause():
                 return
+
+
+def _explain_new_replicas(admin: Admin, unavailable: Collection[TopicPartition]) -> None:
+    """Say which of these preferred replicas a reassignment is still copying, which may take hours."""
+    if not unavailable:
+        return
+    moves = if_available(admin, admin.list_partition_reassignments)
+    if not isinstance(moves, Unknown) and (partitions := plan.with_new_preferred_replica(moves) & {*unavailable}):
+        print_message(f"A reassignment is adding the preferred replica of {few_of(sorted(partitions))}.")
+        print_message(f"To see its progress: {suggest_command('reassign', 'status')}")
 
 
 def _needs_preview(request: ElectionRequest) -> bool:

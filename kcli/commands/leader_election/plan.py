@@ -4,7 +4,7 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any, NamedTuple
 
-from kcli.client.model import Partition, Topic, TopicPartition
+from kcli.client.model import Partition, Reassignment, Topic, TopicPartition
 from kcli.client.model.moves import ReplicaKey
 from kcli.errors import BrokerError, Failure
 from kcli_protocol.errors import ErrorCode
@@ -123,6 +123,10 @@ def _obstacle(election_type: str, partition: Partition, live_replicas: Collectio
     if preferred not in live_replicas:
         return f"its preferred leader {preferred} is not alive"
     return None if preferred in partition.isr else f"its preferred leader {preferred} is not in sync"
+
+
+def with_new_preferred_replica(moves: Iterable[Reassignment]) -> set[TopicPartition]:
+    return {move.topic_partition for move in moves if not {*move.adding}.isdisjoint(move.replicas[:1])}
 
 
 def _unknown_partitions(
