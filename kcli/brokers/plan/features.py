@@ -8,6 +8,7 @@ from kcli.errors import Failure
 
 METADATA_VERSION = "metadata.version"
 # A node of these releases supports at least this metadata.version. Nodes of 4.3 can be configured to support 4.4-IV0.
+FIRST_LEVEL_OF_3_9 = 21  # 3.9-IV0
 FIRST_LEVEL_OF_4_3 = 30  # 4.3-IV0
 FIRST_LEVEL_OF_4_4 = 32  # 4.4-IV1
 SHORT = 1 << 15

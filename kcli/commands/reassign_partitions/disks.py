@@ -10,7 +10,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, LogDirectory, ReassignmentPlan, TargetReplicas
 from kcli.commands.reassign_partitions.placement.balance_scope import BalanceScope
 from kcli.commands.reassign_partitions.plan_input import moves_in_progress
-from kcli.commands.reassign_partitions.planning import PlanOptions, read_cluster, write_and_execute
+from kcli.commands.reassign_partitions.planning import PlanOptions, lower_rate_notes, read_cluster, write_and_execute
 from kcli.errors import Failure, UsageError
 from kcli.reassignments.model import ClusterLayout
 from kcli.reassignments.planner.disks import DiskMove, balance_directories, drain_directories
@@ -19,7 +19,8 @@ from kcli.reassignments.planner.obstacles import left_out_brokers
 from kcli.reassignments.rules.copies import Copy, copy_seconds, throttle_warnings
 from kcli.reassignments.rules.disk_order import DiskSpace, disk_spaces, order_by_disks
 from kcli.reassignments.rules.partition_status import replica_sizes
-from kcli.reassignments.runs.apply_options import ApplyOptions, Task
+from kcli.reassignments.runs.apply_options import Task
+from kcli.reassignments.throttles.throttle_claims import ThrottleUse
 from kcli.report import Report
 from kcli.text.tables import table_text
 from kcli.text.units import count_of, format_duration, format_size
@@ -160,7 +161,11 @@ def _show_and_execute(
         )
         for move in moves
     ]
-    plan_options.show(_preview_text(title, _costs(copies, apply_options), changes))
+    use = ThrottleUse(relocating=frozenset(move.broker for move in moves))
+    lower_rate = lower_rate_notes(admin, use, destinations, apply_options)
+    notes = [*notes, *lower_rate]
+    costs = _costs(copies, None if lower_rate else apply_options.fixed_rate, apply_options.pace.moves_per_broker)
+    plan_options.show(_preview_text(title, costs, changes))
     spaces = {(change.broker, change.path): change.spaces[-1] for change in changes if change.spaces}
     warnings = [*full_disk_warnings(spaces, cluster.layout.policy.max_disk)]
     # An executed plan prints its own warnings, with the current write rates.
@@ -206,12 +211,11 @@ def _directory_changes(
     return changes
 
 
-def _costs(copies: Sequence[Copy], apply_options: ApplyOptions) -> str:
+def _costs(copies: Sequence[Copy], throttle: int | None, moves_per_broker: int) -> str:
     if not copies:
         return "nothing has to move"
     costs = f"{count_of(len(copies), 'replica')} to move, {format_size(sum(copy.size for copy in copies))} to copy"
-    throttle = apply_options.fixed_rate
-    if throttle and (seconds := copy_seconds(copies, throttle, apply_options.pace.moves_per_broker)):
+    if throttle and (seconds := copy_seconds(copies, throttle, moves_per_broker)):
         costs += f", at least {format_duration(seconds)} at {format_size(throttle)}/s"
     return costs
 

@@ -67,7 +67,7 @@ def execute(admin: Admin, request: ExecuteRequest, presentation: Presentation) -
     limits = preflight.parse_limits(request)
     execution = _prepare(admin, plan, limits, request, presentation)
     preview = preflight.read_preview(admin, plan.targets, execution.cluster, execution.observed, execution.limits)
-    preflight.show_preview("Plan", preview, request, presentation)
+    preflight.show_preview("Plan", preview, presentation, throttle=request.throttle, dry_run=request.dry_run)
     _warn_of_other_moves(admin, execution)
     if request.dry_run:
         return _dry_run_report(execution, presentation)
@@ -101,10 +101,10 @@ def _prepare(
         if observed.controller.cordoned and (request.respects_cordons or request.dry_run):
             planning.check_cordons(plan, observed, query_release(admin))
     checks.check_log_dirs(plan, observed.log_dirs)
-    execution = planning.plan_execution(
-        plan, cluster, observed, preflight.with_default_throttle(limits, request, observed)
-    )
-    replaced = [key for key in execution.throttles if observed.configs.get(key)]
+    if request.uses_context_throttle and request.throttle is None:
+        limits = preflight.with_default_throttle(limits, observed)
+    execution = planning.plan_execution(plan, cluster, observed, limits)
+    replaced = [key for key in execution.throttles if throttle_configs.value_in_force(key, observed.configs)]
     if replaced and request.keeps_used_throttles:
         own = {target.topic_partition for target in plan.targets}
         return execution.keeping(throttles.used_by_others(admin, throttle_claims.places(replaced), own))

@@ -50,13 +50,13 @@ def generate(admin: Admin, request: GenerateRequest, presentation: Presentation)
     cluster = admin.describe_cluster()
     observed = _observe(admin, cluster, topics, selection)
     targets = _propose(request, selection, topics, cluster, observed)
-    limits = preflight.with_default_throttle(PlanLimits(), request, observed)
+    limits = preflight.with_default_throttle(PlanLimits(), observed) if request.uses_context_throttle else PlanLimits()
     preview = preflight.read_preview(admin, targets, cluster, observed, limits)
     if request.plan_file is not None:
         previous = {partition: observed.replicas(partition) for partition in observed.partitions}
         write_plan(request.plan_file, ReassignmentPlan(targets, cluster.id, previous))
 
-    preflight.show_preview("Proposal", preview, request, presentation, LISTING_ADVICE)
+    preflight.show_preview("Proposal", preview, presentation, listing_advice=LISTING_ADVICE)
     current = current_targets(targets, replicas_by_partition(topics), observed.log_dirs)
     data = {
         "action": "generate",

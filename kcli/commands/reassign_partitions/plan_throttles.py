@@ -51,7 +51,8 @@ def read(admin: Admin, plan: ReassignmentPlan, *, keeps_used: bool) -> PlanThrot
     in_use = throttles.NOWHERE
     if keeps_used and in_force != throttles.NOWHERE:
         own = {target.topic_partition for target in plan.targets}
-        in_use = throttle_claims.places(throttles.used_by_others(admin, in_force, own))
+        used = throttles.used_by_others(admin, in_force, own)
+        in_use = throttle_claims.places([key for key, value in used.items() if value])
     return PlanThrottles(
         cluster.id,
         brokers.difference(in_use.brokers),

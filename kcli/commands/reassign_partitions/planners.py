@@ -236,7 +236,9 @@ class BalanceRequest(NamedTuple):
         if self.by == "replicas":
             return
         yield from obstacles.unknown_weights(comparison.after.layout)
-        restriction = " and ".join([*self.scope.restrictions(), *(["--leaders-only"] if self.leaders_only else [])])
+        restriction = " and ".join(
+            [*self.scope.restrictions(comparison.before.layout), *(["--leaders-only"] if self.leaders_only else [])]
+        )
         if not restriction:
             yield from obstacles.expansion_costs(comparison)
         yield from obstacles.missed_goals(comparison.after, restriction or None, leaders_only=self.leaders_only)

@@ -1,6 +1,6 @@
 """Shared by all planners: their options, and the steps from reading a cluster or a snapshot to carrying out a plan."""
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Set
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Set
 from functools import partial, wraps
 from typing import NamedTuple
 
@@ -35,11 +35,14 @@ from kcli.reassignments.rates import current_write_rates
 from kcli.reassignments.rules.directories import layout_after, order_moves
 from kcli.reassignments.rules.end_state import EndState, with_wrong_leader
 from kcli.reassignments.rules.partition_status import leaders_by_partition, partitions_of
-from kcli.reassignments.runs import journal, live_entry, policy, render_runs
+from kcli.reassignments.runs import journal, live_entry, policy, render_runs, throttles
 from kcli.reassignments.runs.apply_options import ApplyOptions, Task
 from kcli.reassignments.runs.applying import apply_plan
+from kcli.reassignments.runs.decisions.preview import lower_rate_notice
 from kcli.reassignments.runs.options import with_apply_options
 from kcli.reassignments.runs.policy import RulesFile
+from kcli.reassignments.throttles.throttle_claims import ThrottleUse
+from kcli.reassignments.throttles.throttle_configs import ReplicationRoute
 from kcli.report import Report
 from kcli.text.quantities import parse_duration_ms
 from kcli.waits import Wait
@@ -301,7 +304,13 @@ def _show_preview(
     is_limit_given = plan_options.apply_options.disk_limit is not None
     disk_warnings = disk_limit_warnings(planned_layout, effects.brokers, is_limit_given=is_limit_given)
     warnings = (*factor_warnings(layout, moves), *effects.warnings, *copy_warnings(layout, moves), *disk_warnings)
-    effects = effects._replace(warnings=warnings)
+    routes = {
+        partition: ReplicationRoute(frozenset(layout.partitions[partition]), destinations)
+        for partition, replicas in moves.items()
+        if (destinations := frozenset(replicas).difference(layout.partitions[partition]))
+    }
+    lower_rate = lower_rate_notes(admin, ThrottleUse(routes), moves, plan_options.apply_options)
+    effects = effects._replace(warnings=warnings, seconds=None if lower_rate else effects.seconds)
     with Wait("the preview"):
         comparison = compare(layout, planned_layout)
     notes = [
@@ -309,9 +318,20 @@ def _show_preview(
         *_origin_of_rules(plan_options.rules_file),
         *obstacles.brokers_in_maintenance(layout.policy, {*planner.demoted, *planner.promoted}, planner.cordons),
         *planner.explain(comparison),
+        *lower_rate,
     ]
     plan_options.show(render_effects.preview_text(planner.title, effects, comparison, notes, throttle))
     return {"action": planner.action, "preview": render_effects.preview_data(effects, comparison, notes)}
+
+
+def lower_rate_notes(
+    admin: Admin | None, use: ThrottleUse, partitions: Collection[TopicPartition], apply_options: ApplyOptions
+) -> list[str]:
+    """Return a sentence if the run would keep the lower rate of another copy. A snapshot has no throttles."""
+    rate = apply_options.first_throttle().rate
+    if admin is None or rate is None or not use.rate_keys:
+        return []
+    return [*lower_rate_notice(throttles.lower_rates(admin, use, partitions, rate))]
 
 
 def _adopt(

@@ -7,7 +7,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import Cluster, Reassignment, Topic
 from kcli.client.model.moves import TargetReplicas
 from kcli.command_line.protection import current_connection
-from kcli.commands.reassign_partitions.request import ExecuteRequest, GenerateRequest
+from kcli.commands.reassign_partitions.request import ExecuteRequest
 from kcli.presentation import Presentation
 from kcli.printing import print_message, print_result
 from kcli.reassignments import queries
@@ -39,19 +39,13 @@ def _parse_rate(option: str, text: str | None) -> int | None:
     return None if rate < 0 else rate
 
 
-def with_default_throttle(
-    limits: PlanLimits, request: GenerateRequest | ExecuteRequest, observed: Observation
-) -> PlanLimits:
-    """Give a short form the throttle of its context. That never replaces the rate of reassignments in progress."""
-    default = _default_throttle(request)
-    if not (request.uses_context_throttle and isinstance(default, int)):
+def with_default_throttle(limits: PlanLimits, observed: Observation) -> PlanLimits:
+    """Add the throttle of the context. That never replaces the rate of reassignments in progress."""
+    default = policy.default_throttle(current_connection())
+    if not isinstance(default, int):
         return limits
     rate_in_use = lowest_rate(claims_of_listed_moves(observed.moves.values(), observed.configs))
     return limits._replace(rate=default if rate_in_use is None else rate_in_use)
-
-
-def _default_throttle(request: GenerateRequest | ExecuteRequest) -> int | str | None:
-    return policy.default_throttle(current_connection()) if request.throttle is None else None
 
 
 def observe(
@@ -88,19 +82,23 @@ def read_preview(
 def show_preview(
     title: str,
     preview: PlanPreview,
-    request: GenerateRequest | ExecuteRequest,
     presentation: Presentation,
+    *,
+    throttle: str | None = None,
+    dry_run: bool = False,
     listing_advice: str = render_runs.LISTING_ADVICE,
 ) -> None:
-    """Print the moves in the terminal view, and the throttle and the warnings on standard error."""
+    """Print the moves in the terminal view, and the throttle and the warnings on standard error.
+
+    throttle  the value of --throttle
+    """
+    default = policy.default_throttle(current_connection()) if throttle is None else None
     if presentation.is_terminal_view:
         print_result(wrapped_text([render_runs.moves(title, preview.moves, listing_advice)]), nl=False)
     # A script in Kafka's syntax gets nothing on standard error that it already knows.
     is_kafka_script = presentation.is_script or not (presentation.is_short_form or presentation.is_terminal)
-    is_quiet = (
-        is_kafka_script and not request.dry_run and preview.rate in (preview.limits.rate, preview.limits.log_dir_rate)
-    )
+    is_quiet = is_kafka_script and not dry_run and preview.rate in (preview.limits.rate, preview.limits.log_dir_rate)
     for line in preview.warnings if is_quiet else preview.notices:
         print_message(line)
-    if preview.throttle and preview.limits.rate is None and _default_throttle(request) not in (None, NO_THROTTLE):
+    if preview.throttle and preview.limits.rate is None and default not in (None, NO_THROTTLE):
         print_message("The context's throttle does not apply to this command. 'kcli reassign apply' uses it.")

@@ -53,9 +53,9 @@ def _read(admin: Admin, cluster: Cluster, moves: Sequence[Reassignment], *, only
 class StatusWatch:
     """Reads the status of the whole cluster, with the journal of this machine. `current` is the last one."""
 
-    def __init__(self, admin: Admin) -> None:
+    def __init__(self, admin: Admin, *, ignore_cordons: bool = False) -> None:
         self._admin = admin
-        self._meter = StatusMeter()
+        self._meter = StatusMeter(ignore_cordons=ignore_cordons)
         self.current = self._read_status()
 
     def refresh(self) -> None:
@@ -65,7 +65,7 @@ class StatusWatch:
     def wait_while(self, is_busy: Callable[[Status], bool], timeout_s: float | None = None) -> None:
         """Wait until the cluster has not been busy for some polls, or until the timeout.
 
-        Without a timeout, the wait ends when nothing has been copied for the broker timeout.
+        Without a timeout, the wait ends when no run has been active, and nothing copied, for the broker timeout.
         """
         polling = Polling(BROKER_TIMEOUT_MS / 1000 if timeout_s is None else timeout_s, STATUS_POLL_S)
         quiet_polls = 0 if is_busy(self.current) else QUIET_POLLS
@@ -81,7 +81,7 @@ class StatusWatch:
                         raise
                     continue
                 quiet_polls = 0 if is_busy(self.current) else quiet_polls + 1
-                if timeout_s is None and (self.current.is_copying or self.current.is_running):
+                if timeout_s is None and (self.current.may_advance or self.current.is_running):
                     polling = Polling(BROKER_TIMEOUT_MS / 1000, STATUS_POLL_S)
 
     def _read_status(self) -> Status:
@@ -93,10 +93,12 @@ class StatusWatch:
         running = [entry for entry in entries if live_entry.is_running(entry.id)]
         interrupted = [entry for entry in entries[:1] if entry.outcome in (None, "interrupted")]
         directories = [directory for described in reading.log_dirs.values() for directory in described or ()]
+        drains = policy.drain_entries(cluster.id)
         reading = reading._replace(
             layout=policy.with_maintenance(with_confirmed_health(admin, reading.layout), cluster.id),
             run=next(iter(running or filter(is_unfinished, interrupted)), None),
             is_running=bool(running),
+            drains=frozenset(broker for broker in drains if drains[broker][-1].outcome != "done"),
             has_hidden_topics=has_hidden_topics(admin, directories, {topic for topic, _ in reading.partitions}),
         )
         return self._meter.status(reading)

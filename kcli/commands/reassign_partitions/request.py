@@ -24,15 +24,6 @@ class GenerateRequest(NamedTuple):
     respects_cordons: bool
     keeps_replica_counts: bool
 
-    # A proposal is previewed like an `execute` without these options.
-    @property
-    def throttle(self) -> None:
-        return None
-
-    @property
-    def dry_run(self) -> bool:
-        return False
-
 
 class ExecuteRequest(NamedTuple):
     reassignment_json_file: str

@@ -25,6 +25,7 @@ from kcli.text.units import count_of, format_size
 EXAMPLES = """
     kcli reassign status
     kcli reassign status --watch --timeout 1h
+    kcli reassign status --watch --ignore-cordons
     kcli reassign status --json
 """
 UNKNOWN_THROTTLE = "Throttle: unknown, because the configs of some brokers cannot be read."
@@ -47,10 +48,17 @@ VERDICTS = {
     metavar="S",
     help="With --watch: how long to wait, such as 1h. Default: until nothing has been copied for five minutes.",
 )
+@click.option(
+    "--ignore-cordons",
+    is_flag=True,
+    help="Take cordons as intended, not as unfinished drains. A drain in this machine's journal still counts.",
+)
 @options.connection
 @options.output
 @options.presented
-def status(admin: Admin, watch: bool, timeout_s: float | None, presentation: Presentation) -> Report:
+def status(
+    admin: Admin, watch: bool, timeout_s: float | None, ignore_cordons: bool, presentation: Presentation
+) -> Report:
     """Show the progress of reassignments, the throttles, and brokers that are drained, demoted or catching up.
 
     A run that was started on this machine is shown as a whole. With --watch, the exit code is 0 only at rest: every
@@ -58,7 +66,7 @@ def status(admin: Admin, watch: bool, timeout_s: float | None, presentation: Pre
     """
     if timeout_s is not None and not watch:
         raise UsageError("--timeout requires --watch")
-    cluster = StatusWatch(admin)
+    cluster = StatusWatch(admin, ignore_cordons=ignore_cordons)
     if cluster.current.has_hidden_topics:
         print_message(f"Warning: these results are incomplete. {HIDDEN_TOPICS}.")
     if cluster.current.rates is None and not presentation.is_text:
@@ -97,19 +105,35 @@ def _lines(current: Status) -> Iterator[str]:
     if current.slowest:
         yield f"Slowest: {', '.join(f'{partition} ({format_size(size)} left)' for partition, size in current.slowest)}."
     yield from _throttle_lines(current)
-    for broker, states, refill in current.brokers:
-        yield f"Broker {broker} is {' and '.join(states)}{f': {render_runs.progress(refill)}' if refill else ''}."
+    yield from _broker_lines(current)
     yield from current.problems
+    is_drain_idle = current.draining and current.state is State.IN_PROGRESS and not (current.run or current.moving)
     if current.silent:
         yield f"Counted as down because unreachable from this machine: {brokers_text(current.silent)}."
     if current.silent and current.state is State.BROKER_DOWN:
         yield "Check the brokers, and any tunnel that leads to them."
+    elif current.is_copying:
+        yield "Wait: replicas are being copied."
+    elif is_drain_idle and current.in_doubt == current.draining.keys():
+        yield "Not at rest. If the cordon is on purpose, add --ignore-cordons."
     else:
-        yield "Wait: replicas are being copied." if current.is_copying else VERDICTS[current.state]
-    if current.draining and current.state is State.IN_PROGRESS and not (current.run or current.moving):
+        yield VERDICTS[current.state]
+    if is_drain_idle:
         drain = ("reassign", "drain", *place_arguments(current.draining))
-        yield f"If no other machine is running the drain, finish it: {suggestions.suggest_command(*drain, '--execute')}"
-        yield f"Or end it: {suggestions.suggest_command(*drain, '--end', '--execute')}"
+        finish = suggestions.suggest_command(*drain, "--execute")
+        yield f"To finish a drain that no other machine is running: {finish}"
+        yield f"To end it instead: {suggestions.suggest_command(*drain, '--end', '--execute')}"
+
+
+def _broker_lines(current: Status) -> Iterator[str]:
+    for broker, states, refill in current.brokers:
+        if known := [state for state in states if state != "draining" or broker not in current.in_doubt]:
+            yield f"Broker {broker} is {' and '.join(known)}{f': {render_runs.progress(refill)}' if refill else ''}."
+        if "demoted" in states and current.state is State.IDLE:
+            command = suggestions.suggest_command("reassign", "demote", str(broker), "--end", "--execute")
+            yield f"Only this machine's journal says so. If that maintenance is over: {command}"
+        if broker in current.in_doubt:
+            yield f"Broker {broker} has a cordon and replicas. That may be an unfinished drain, or a cordon on purpose."
 
 
 def _throttle_lines(current: Status) -> Iterator[str]:

@@ -1,20 +1,20 @@
 """kcli reassign stop: cancel all reassignments in progress."""
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 
 import click
 
 from kcli.client.admin import Admin
-from kcli.client.model import Reassignment
+from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import ReplicaKey
-from kcli.command_line import confirmation, dry_runs, options
+from kcli.command_line import confirmation, dry_runs, options, suggestions
 from kcli.errors import Failure, few_of
 from kcli.printing import print_message
 from kcli.reassignments import queries, render
 from kcli.reassignments.rules.partition_status import partitions_of, replicas_if_cancelled
 from kcli.reassignments.runs import live_entry, render_runs, stopping
 from kcli.reassignments.runs.decisions.cancellations import below_min_isr_if_cancelled
-from kcli.reassignments.runs.decisions.entries import previous_orders
+from kcli.reassignments.runs.decisions.entries import Entries, previous_orders
 from kcli.reassignments.runs.journal import recent_entries
 from kcli.reassignments.runs.log_dir_moves import log_dir_moves_in_progress
 from kcli.reassignments.runs.output import with_kafka_errors
@@ -34,6 +34,7 @@ def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
     """Cancel all reassignments in progress, whoever started them. Partitions keep their original replicas.
 
     A run of 'apply' on this machine ends first, so that it starts no further batch. So does an interrupted run.
+    A drain keeps its cordon, and the same 'drain' command continues it.
     """
     runs = live_entry.running_entries(admin.cluster_id())
     moves = stopping.active_moves(admin)
@@ -87,6 +88,18 @@ def _warn_of_min_isr(admin: Admin, moves: Collection[Reassignment]) -> None:
             print_message(f"Warning: {render_runs.below_min_isr(endangered)}")
 
 
+def _order_notes(reasons: Mapping[TopicPartition, str], history: Entries) -> Iterator[str]:
+    """Explain why some partitions have not got their order back. The controller rejects an order with a cordon."""
+    others = dict(reasons)
+    for entry in history:
+        partitions = sorted(others.keys() & {target.topic_partition for target in entry.plan})
+        if partitions and entry.previous_cordons and entry.outcome != "done" and not entry.ended:
+            others = {partition: others[partition] for partition in others.keys() - partitions}
+            yield f"The cordon stays, so {render_runs.names(partitions)} did not get the former order of replicas."
+            yield f"To undo the whole drain: {suggestions.suggest_command('reassign', 'rollback', entry.id)}"
+    yield from render_runs.failures(others)
+
+
 def _stop_report(
     stop: stopping.Stop, cleared: ClearedThrottles, moves: Iterable[Reassignment], relocating: Mapping[ReplicaKey, str]
 ) -> Report:
@@ -117,9 +130,10 @@ def _stop_report(
         for partition, reason in reasons.items()
         if partition not in run.cancelled or partition in run.state.cancelling
     }
+    unordered = {partition: reasons[partition] for partition in reasons.keys() - unstopped.keys()}
     notes = [
         *render_runs.skipped_partitions(run.decision.skipped),
-        *render_runs.failures({partition: reasons[partition] for partition in reasons.keys() - unstopped.keys()}),
+        *_order_notes(unordered, stop.history),
         *cleared.notes,
         *(render.throttle_of_dead_broker(broker, unthrottle_command()) for broker in stop.dead),
     ]

@@ -67,21 +67,25 @@ def throttles(snapshot: Snapshot) -> Iterator[Finding]:
         config_values[ConfigResource("broker", str(broker))] = tuple(broker_configs.values())
     configs = throttle_configs(config_values)
     refills = refill_copies(dict(snapshot.partitions), (), snapshot.alive)
-    relocating = {replica.broker for replica in future_replica_sizes(snapshot.directories)}
-    if any(map(configs.get, throttle_claims.throttles_in_use(configs, (), refills, relocating).keys)):
+    if throttle_claims.throttles_in_use(configs, (), refills, future_replica_sizes(snapshot.directories)).values(
+        configs
+    ):
         return
     if own := throttle_claims.left_behind(snapshot.throttle_owners, configs):
         message = "A finished reassignment left throttles behind, which slow down replication "
         yield _throttles(message, throttle_claims.places(own), None, (*UNTHROTTLE, "--leftovers"))._replace(
             fixable=True
         )
-    directories = chain(*snapshot.directories.values())
-    if any(directory.is_cordoned and directory.replicas for directory in directories):
-        return  # a drain on another machine may be between two batches
-    if others := [key for key in configs.keys() - {*own} if configs[key]]:
-        message = "No reassignment is in progress, but replication is throttled "
+    others = throttle_claims.places([key for key in configs.keys() - {*own} if configs[key]])
+    if not any(others):
+        return
+    message = "No reassignment is in progress, but replication is throttled "
+    if any(directory.is_cordoned and directory.replicas for directory in chain(*snapshot.directories.values())):
+        advice = "There is also a cordon, so a drain on another machine may be between two batches. To see the state:"
+        yield _throttles(message, others, advice, STATUS)._replace(severity=NOTE)
+    else:
         advice = "These throttles are not in the local journal, so they may be intentional. To clear them all:"
-        yield _throttles(message, throttle_claims.places(others), advice, UNTHROTTLE)
+        yield _throttles(message, others, advice, UNTHROTTLE)
 
 
 def _throttles(start: str, throttled: LeftoverThrottles, advice: str | None, command: tuple[str, ...]) -> Finding:

@@ -76,14 +76,17 @@ def lagging_replicas(layout: ReplicaLayout) -> list[ReplicaKey]:
 def refill_copies(
     partitions: Mapping[TopicPartition, Partition], moves: Iterable[Reassignment], alive: Collection[int]
 ) -> list[Copy]:
-    """Return a copy for each replica that is catching up with its leader, apart from those that `moves` are adding."""
+    """Return a copy for each replica that is catching up with its leader, apart from those that `moves` are adding.
+
+    A replica on a dead broker or a failed disk is not catching up.
+    """
     added = {(move.topic_partition, broker) for move in moves for broker in move.adding}
     return [
         Copy(partition, state.leader, frozenset({broker}))
         for partition, state in partitions.items()
         if len(state.isr) < len(state.replicas) and state.leader is not None
         for broker in state.replicas
-        if broker in alive and broker not in state.isr and (partition, broker) not in added
+        if broker in alive and broker not in (*state.isr, *state.offline) and (partition, broker) not in added
     ]
 
 

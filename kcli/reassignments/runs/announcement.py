@@ -1,15 +1,17 @@
 """What the user sees before a reassignment run: its moves, its warnings, and the confirmation prompt."""
 
 from kcli.client.admin import Admin
-from kcli.command_line import dry_runs, prompts
+from kcli.client.model.moves import RecordedReassignment
+from kcli.command_line import dry_runs, prompts, suggestions
 from kcli.command_line.confirmation import Subject, prompt_yes_no
 from kcli.errors import ConfigurationError
 from kcli.printing import print_message
 from kcli.reassignments import cordons, render
 from kcli.reassignments.model import MAX_DISK
 from kcli.reassignments.rules.copies import throttle_warnings
-from kcli.reassignments.runs import render_runs, throttles
-from kcli.reassignments.runs.decisions import first_look, reconcile
+from kcli.reassignments.rules.partition_status import replicas_by_partition
+from kcli.reassignments.runs import live_entry, render_runs, throttles
+from kcli.reassignments.runs.decisions import entries, first_look, reconcile
 from kcli.reassignments.runs.decisions.cancellations import below_min_isr_if_cancelled
 from kcli.reassignments.runs.decisions.next_batch import NEVER
 from kcli.reassignments.runs.decisions.preview import PlanLimits, PlanPreview, preview_plan
@@ -90,7 +92,22 @@ def _show_preview(admin: Admin, run: PreparedRun, *, with_table: bool) -> PlanPr
         print_message(render_runs.moves(f"{run.task.title} {where}", preview.moves))
     for line in preview.notices:
         print_message(line)
+    if run.task.undone and not run.task.of_manifest:
+        _name_earlier_attempt(run, run.task.undone)
     return preview
+
+
+def _name_earlier_attempt(run: PreparedRun, undone: RecordedReassignment) -> None:
+    """kcli cannot know whether an unfinished run and the next one were one job, so a rollback lets the user decide."""
+    topics = run.observer.surveyed_topics
+    present = replicas_by_partition(topics) | {
+        partition: run.first.replicas(partition) for partition in run.first.moves
+    }
+    topic_ids = {topic.name: topic.id for topic in topics}
+    entry = entries.unfinished_predecessor(run.history, undone, present, topic_ids, run.first.controller.alive)
+    if entry and not live_entry.is_running(entry.id):
+        print_message(f"This does not revert the unfinished run before it:\n  {render.entry(entry)}")
+        print_message(f"To revert that afterwards: {suggestions.suggest_command('reassign', 'rollback', entry.id)}")
 
 
 def _preview(admin: Admin, run: PreparedRun) -> PlanPreview:

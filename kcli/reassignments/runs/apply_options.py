@@ -10,6 +10,8 @@ from kcli.errors import Failure
 from kcli.reassignments.model import MAX_DISK
 from kcli.reassignments.runs.decisions.next_batch import Pace
 from kcli.reassignments.runs.journal import AUTO
+from kcli.reassignments.throttles.auto_throttle import AutoThrottle
+from kcli.reassignments.throttles.throttle_claims import Throttle
 from kcli.text.quantities import parse_rate
 
 NO_THROTTLE = "none"
@@ -80,6 +82,14 @@ class ApplyOptions(NamedTuple):
     def fixed_rate(self) -> int | None:
         """The throttle in bytes per second, unless there is none or it is automatic."""
         return self.effective_throttle if isinstance(self.effective_throttle, int) else None
+
+    def first_throttle(self) -> Throttle:
+        """Return the throttle of a run that has not measured any traffic yet."""
+        return (
+            Throttle().with_auto(AutoThrottle.above(0))
+            if self.effective_throttle == AUTO
+            else Throttle(self.fixed_rate)
+        )
 
     def inheriting(self, entry: RecordedReassignment | None) -> "ApplyOptions":
         """Return these options, with unspecified limits taken from the journal entry of an earlier reassignment."""

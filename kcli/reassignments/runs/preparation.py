@@ -18,10 +18,8 @@ from kcli.reassignments.runs.decisions import entries, first_look, reconcile
 from kcli.reassignments.runs.decisions.observation import Observation, partition_sizes
 from kcli.reassignments.runs.decisions.run_state import ClusterHealth, Decision, Goal, RunState
 from kcli.reassignments.runs.decisions.stages import is_moving_to
-from kcli.reassignments.runs.journal import AUTO
 from kcli.reassignments.runs.observer import Observer
 from kcli.reassignments.throttles import throttle_claims
-from kcli.reassignments.throttles.auto_throttle import AutoThrottle
 from kcli.reassignments.throttles.throttle_claims import Throttle
 
 
@@ -191,5 +189,4 @@ def _first_throttle(
             moves += [cluster.moves[partition] for partition in goal.to_cancel.keys() & cluster.moves.keys()]
         listed = throttle_claims.claims_of_listed_moves(moves, cluster.configs)
         claims = {**{key: inherited.get(key, claim) for key, claim in listed.items()}, **claims}
-    throttle = Throttle(options.fixed_rate, claims=claims, inherited=inherited)
-    return throttle.with_auto(AutoThrottle.above(0)) if options.effective_throttle == AUTO else throttle
+    return options.first_throttle()._replace(claims=claims, inherited=inherited)

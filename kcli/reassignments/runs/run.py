@@ -146,6 +146,8 @@ class Run:
         # Commands change the entry before the cluster. So an entry that is read last explains what the cluster shows.
         self._follow_entry()
         previous = self.state
+        claims = {**previous.throttle.inherited, **previous.throttle.claims}
+        cluster = cluster._replace(configs=throttle_claims.with_hidden_rates(cluster.configs, claims))
         self.decision = reconcile.decide(self._goal, previous, cluster, time_ms)
         self.state = self.decision.state
         self._report(previous, cluster)
@@ -212,10 +214,9 @@ class Run:
         self._reported_waits = {*waits}
         if throttle.was_lifted and throttle.rate is not None:
             lines.append(render_runs.throttle_restored(throttle.rate, _throttle_command("RATE")))
-        lower_rates = throttle_claims.lower_rates(throttle, cluster.configs)
-        if {*lower_rates.values()} - self._reported_lower_rates:
-            self._reported_lower_rates.update(lower_rates.values())
-            lines.append(render_runs.lower_throttles(lower_rates, _throttle_command(str(throttle.rate))))
+        if {*throttle.lower.values()} - self._reported_lower_rates:
+            self._reported_lower_rates.update(throttle.lower.values())
+            lines.append(render_runs.lower_throttles(throttle.lower, _throttle_command(str(throttle.rate))))
         for partition, disk in self.decision.overflows.items():
             if partition not in self._reported_overflows:
                 lines.append(render_runs.overflow(partition, disk.describe(self._goal.max_disk)))

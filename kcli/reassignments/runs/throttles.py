@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from kcli import guard
 from kcli.brokers.offered import NOT_OFFERED, is_not_offered
+from kcli.brokers.plan.features import FIRST_LEVEL_OF_3_9, METADATA_VERSION
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigChange, ConfigEntry, ConfigResource, Reassignment, TopicPartition
 from kcli.client.model.moves import ConfigKey, LeftoverThrottles, RecordedReassignment
@@ -15,15 +16,23 @@ from kcli.printing import print_message
 from kcli.reassignments import render
 from kcli.reassignments.queries import QUERY_TIMEOUT_MS, is_transient
 from kcli.reassignments.rates import current_write_rates
-from kcli.reassignments.rules.broker_health import refill_copies
+from kcli.reassignments.rules.broker_health import brokers_text, refill_copies
 from kcli.reassignments.rules.copies import Copy, joint_throttle_warnings
 from kcli.reassignments.rules.partition_status import leaders_by_partition, partitions_of
 from kcli.reassignments.rules.rates import MIN_SAMPLED_BYTES
 from kcli.reassignments.runs import journal, live_entry
+from kcli.reassignments.runs.decisions.entries import unreleased_claims
 from kcli.reassignments.runs.log_dir_moves import log_dir_moves_in_progress
 from kcli.reassignments.throttles import throttle_claims, throttle_configs
-from kcli.reassignments.throttles.throttle_claims import NO_CLAIMS, Claims, ConfigChanges, ThrottlesInUse
-from kcli.reassignments.throttles.throttle_configs import Routes, ThrottleConfigs
+from kcli.reassignments.throttles.throttle_claims import (
+    NO_CLAIMS,
+    Claims,
+    ConfigChanges,
+    Throttle,
+    ThrottlesInUse,
+    ThrottleUse,
+)
+from kcli.reassignments.throttles.throttle_configs import DEFAULT, Routes, ThrottleConfigs
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 
@@ -44,36 +53,64 @@ def read_throttles(admin: Admin, brokers: Collection[int], topics: Collection[st
             if resource.kind == "topic":
                 raise rejection
             unresponsive.add(int(resource.name))
-    return throttle_configs.throttle_configs(configs), unresponsive
+    throttles = throttle_configs.throttle_configs(configs)
+    if any(key.kind == DEFAULT for key in throttles) and not _applies_default_rates(admin):
+        throttles = {key: value for key, value in throttles.items() if key.kind != DEFAULT}
+    return throttles, unresponsive
+
+
+def _applies_default_rates(admin: Admin) -> bool:
+    """Before Kafka 3.9, brokers accept and list a default rate, but it limits nothing (KAFKA-10190)."""
+    features = admin.describe_features().features
+    return any(feature.name == METADATA_VERSION and feature.highest >= FIRST_LEVEL_OF_3_9 for feature in features)
 
 
 def _read_use(
-    admin: Admin, moves: Collection[Reassignment], places: LeftoverThrottles, own: Collection[TopicPartition]
+    admin: Admin,
+    moves: Collection[Reassignment],
+    places: LeftoverThrottles,
+    own: Collection[TopicPartition],
+    claims: Claims = NO_CLAIMS,
 ) -> tuple[ThrottleConfigs, ThrottlesInUse, dict[int, Failure]]:
     """Read the throttles of `places` and of all copies, which of them are in use, and why some brokers are unread.
 
-    The replicas of the `own` partitions do not count as catching up: a broker may still show their finished moves.
+    claims  those of the job of `own`, if that is ending. Its copies that go on then count, too
     """
     alive = {broker.id for broker in admin.describe_cluster().brokers}
     refills = refill_copies(partitions_of(admin.describe_topics()), moves, alive)
-    refills = [copy for copy in refills if copy.topic_partition not in own]
     brokers = {*places.brokers, *(broker for move in moves for broker in move.replicas)}
     topics = {*places.topics, *(move.topic for move in moves), *(copy.topic_partition.topic for copy in refills)}
     configs, unresponsive = read_throttles(admin, brokers & alive, topics)
-    has_directory_rate = any(map(configs.get, throttle_configs.rate_keys(brokers, [throttle_configs.DIRECTORY_RATE])))
-    relocating = {replica.broker for replica in log_dir_moves_in_progress(admin)} if has_directory_rate else set()
+    configs = throttle_claims.with_hidden_rates(configs, claims)
+    has_directory_rate = any(value for key, value in configs.items() if key.config == throttle_configs.DIRECTORY_RATE)
+    relocating = log_dir_moves_in_progress(admin) if has_directory_rate else {}
+    if claims:
+        own = {*own} - {copy.topic_partition for copy in moves} - {replica.topic_partition for replica in relocating}
     unread = dict.fromkeys(brokers - alive, Failure("it is not alive"))
     unread |= dict.fromkeys(unresponsive, Unreachable("it does not respond"))
-    return configs, throttle_claims.throttles_in_use(configs, moves, refills, relocating), unread
+    return configs, throttle_claims.throttles_in_use(configs, moves, refills, relocating, own), unread
 
 
-def used_by_others(
-    admin: Admin, places: LeftoverThrottles, own: Collection[TopicPartition] = ()
-) -> dict[ConfigKey, str]:
-    """Return the throttles that are set, and limit the copy of a partition other than `own`. `places` are all read."""
-    moves = [move for move in admin.list_partition_reassignments() if move.topic_partition not in own]
-    configs, in_use, _ = _read_use(admin, moves, places, own)
-    return {key: value for key in in_use.keys if (value := configs.get(key))}
+def used_by_others(admin: Admin, places: LeftoverThrottles, own: Collection[TopicPartition] = ()) -> ThrottleConfigs:
+    """Return the throttles that limit the copy of a partition other than `own`. `places` are all read."""
+    configs, in_use, _ = _read_use(admin, admin.list_partition_reassignments(), places, own)
+    return in_use.values(configs)
+
+
+def lower_rates(admin: Admin, use: ThrottleUse, own: Collection[TopicPartition], rate: int) -> Mapping[int, int]:
+    """Return the brokers on which a run of the `own` partitions would keep a rate below its own, with that rate.
+
+    Planners use this, so no other reassignment is in progress.
+    """
+    places = throttle_claims.places(use.rate_keys)
+    alive = {broker.id for broker in admin.describe_cluster().brokers}
+    configs, _ = read_throttles(admin, alive.intersection(places.brokers), ())
+    if not any(configs.values()):
+        return {}
+    configs, others, _ = _read_use(admin, (), places, own)
+    throttle = Throttle(rate, inherited=unreleased_claims(journal.recent_entries(admin.cluster_id())))
+    claimed, _ = throttle_claims.claim_throttles(throttle, use, configs, others, ())
+    return claimed.lower
 
 
 def describe_throttles(
@@ -85,9 +122,8 @@ def describe_throttles(
         return {}
     try:
         with admin.within(QUERY_TIMEOUT_MS):
-            return dict(
-                admin.describe_configs(resources, [*throttle_configs.BROKER_CONFIGS, *throttle_configs.TOPIC_CONFIGS])
-            )
+            names = [*throttle_configs.BROKER_CONFIGS, *throttle_configs.TOPIC_CONFIGS]
+            return dict(admin.describe_configs(resources, names, synonyms=True))
     except BrokerError as error:
         return dict.fromkeys(resources, error)
 
@@ -99,6 +135,14 @@ def require_known(admin: Admin, keys: Collection[ConfigKey], configs: ThrottleCo
     """
     brokers, topics = throttle_claims.places({*keys} - configs.keys())
     live_brokers = {*brokers} & {*alive}
+    if hidden := {int(key.name) for key in {*keys} - configs.keys() if throttle_configs.is_hidden(key, configs)}:
+        # This is retried, because the broker may still list a rate that was just cleared.
+        raise BrokerError(
+            ErrorCode.REQUEST_TIMED_OUT,
+            f"The throttle of {brokers_text(hidden)} is listed without its value, so kcli could not restore it.",
+            "Repeat the command with --throttle none, or clear all throttles first:",
+            command=("reassign", "unthrottle"),
+        )
     if live_brokers or topics:
         raise _cause_of_failed_read(admin, live_brokers, topics)
 
@@ -233,7 +277,7 @@ def release(
     is_late  whether that reassignment ended earlier; values that another client has set since then are kept
     """
     moves = admin.list_partition_reassignments()
-    configs, others, unread = _read_use(admin, moves, throttle_claims.places(claims), partitions)
+    configs, others, unread = _read_use(admin, moves, throttle_claims.places(claims), partitions, claims)
     changes, in_use = throttle_claims.release_claims(
         claims, partitions, configs, moves=moves, others=others, is_late=is_late
     )

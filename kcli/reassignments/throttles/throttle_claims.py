@@ -8,23 +8,27 @@ The lists are shared, so a run adds and removes only the replicas of its own par
 Apache Kafka counts all replication of a listed partition, so writes to a waiting partition would use up the rate.
 
 A broker has one rate for all copies. A release leaves the rate in place while another throttled copy needs it.
-`throttles_in_use` decides that, for runs and for every command that reports or clears throttles.
+`throttles_in_use` decides that, for runs and for every command that reports or clears throttles. A default rate of
+the cluster is only read.
 """
 
 from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple
 
 from kcli.client.model import ConfigChange, Reassignment, TopicPartition
-from kcli.client.model.moves import ConfigKey, LeftoverThrottles, RecordedReassignment, ThrottleClaim
+from kcli.client.model.moves import ConfigKey, LeftoverThrottles, RecordedReassignment, ReplicaKey, ThrottleClaim
 from kcli.reassignments.rules.copies import Copy
 from kcli.reassignments.throttles import throttle_configs
 from kcli.reassignments.throttles.auto_throttle import AutoThrottle
 from kcli.reassignments.throttles.throttle_configs import (
     ALL_REPLICAS,
+    DEFAULT,
     DIRECTORY_RATE,
     MAX_LIST_BYTES,
     ReplicationRoute,
     ThrottleConfigs,
+    key_in_force,
+    value_in_force,
 )
 
 Claims = Mapping[ConfigKey, ThrottleClaim]
@@ -62,6 +66,7 @@ class Throttle(NamedTuple):
     use         the data transfers that had to be throttled in the previous iteration
     listed      the partitions that the previous iteration found in the throttled replicas lists
     was_lifted  whether the previous iteration found the throttle cleared or raised by another client
+    lower       the brokers on which the previous iteration kept a lower rate, with that rate
     seen_rates  the rates that the run has seen on other operators' moves. Between their batches, these are no more
                 permanent than during them
     """
@@ -73,6 +78,7 @@ class Throttle(NamedTuple):
     use: ThrottleUse = ThrottleUse()
     listed: frozenset[TopicPartition] = frozenset()
     was_lifted: bool = False
+    lower: Mapping[int, int] = {}
     seen_rates: frozenset[str] = frozenset()
 
     @property
@@ -100,15 +106,26 @@ class ThrottlesInUse(NamedTuple):
     def keys(self) -> frozenset[ConfigKey]:
         return self.of_moves | self.of_refills
 
+    def values(self, configs: ThrottleConfigs) -> ThrottleConfigs:
+        """Return the part of `configs` that limits a copy. A default rate has its own key."""
+        keys = {key for key in self.keys if value_in_force(key, configs)}
+        return {key: configs[key] for key in keys.union(key_in_force(key, configs) for key in keys)}
+
 
 def throttles_in_use(
     configs: ThrottleConfigs,
     moves: Iterable[Reassignment],
     refills: Iterable[Copy] = (),
-    relocating: Collection[int] = (),
+    relocating: Iterable[ReplicaKey] = (),
+    own: Collection[TopicPartition] = (),
 ) -> ThrottlesInUse:
-    """Return the throttles of these copies. `relocating` has the brokers that copy between their log directories."""
-    routes = throttle_configs.replication_routes(moves, (), {})
+    """Return the throttles of all copies, except those of the `own` partitions. A move counts even while it waits.
+
+    relocating  the replicas that are being copied to another log directory
+    """
+    routes = throttle_configs.replication_routes([move for move in moves if move.topic_partition not in own], (), {})
+    refills = [copy for copy in refills if copy.topic_partition not in own]
+    relocating_brokers = frozenset(replica.broker for replica in relocating if replica.topic_partition not in own)
     listed = throttle_configs.listed_routes(routes, configs)
     rates = {value for key in ThrottleUse(listed).rate_keys if (value := configs.get(key))}
     # The move of a topic whose configs cannot be read may be throttled.
@@ -119,9 +136,17 @@ def throttles_in_use(
     for copy, limiting in throttle_configs.limiting_rates(refills, configs).items():
         if limiting:
             lists = (ConfigKey("topic", copy.topic_partition.topic, name) for name in throttle_configs.TOPIC_CONFIGS)
-            of_refills.update(filter(configs.get, (*limiting.values(), *lists)))
-    of_moves = ThrottleUse(throttled, frozenset(relocating)).config_keys
+            of_refills.update(key for key in (*limiting.values(), *lists) if value_in_force(key, configs))
+    of_moves = ThrottleUse(throttled, relocating_brokers).config_keys
     return ThrottlesInUse(frozenset(of_moves), frozenset(of_refills), frozenset(rates))
+
+
+def with_hidden_rates(configs: ThrottleConfigs, claims: Claims) -> ThrottleConfigs:
+    """Fill in the rates that brokers list without a value, where these claims say what kcli has set."""
+    own_rates = {
+        key: claim.value for key, claim in claims.items() if claim.value and throttle_configs.is_hidden(key, configs)
+    }
+    return {**configs, **own_rates}
 
 
 def claim_throttles(
@@ -165,19 +190,22 @@ def claim_throttles(
             claims[key] = claim
     listed_moves = frozenset(throttle_configs.listed_routes(use.routes, configs, wildcard=True))
     was_lifted = bool((throttle.listed & use.routes.keys()) - listed_moves)
+    lower = dict[int, int]()
     for key in sorted(use.rate_keys & configs.keys()):
         value = configs[key]
         claim = claims[key] = _rate_claim(throttle, key, value)
         is_own = value in (claim.value, claim.stale_value)
-        is_in_use = value != claim.value and (key in keys_in_use or value in others.rates)
-        is_set_since = claim.value is not None and not is_own
-        if value is not None and int(value) < (throttle.rate or 0) and (is_in_use or is_set_since):
+        rate = value_in_force(key, configs)
+        is_in_use = (value is None or value != claim.value) and (key in keys_in_use or value in others.rates)
+        is_set_since = None not in (value, claim.value) and not is_own
+        if rate is not None and int(rate) < (throttle.rate or 0) and (is_in_use or is_set_since):
+            lower[int(key.name)] = min(int(rate), lower.get(int(key.name), int(rate)))
             continue
         claims[key] = claim._replace(value=str(throttle.rate), stale_value=value)
         if value != str(throttle.rate):
             changes[key] = _config_change(key, str(throttle.rate))
             was_lifted |= key in previously_needed and claim.value is not None and not is_own
-    throttle = throttle._replace(claims=claims, use=use, listed=listed_moves, was_lifted=was_lifted)
+    throttle = throttle._replace(claims=claims, use=use, listed=listed_moves, was_lifted=was_lifted, lower=lower)
     return throttle, (removals, changes)
 
 
@@ -199,16 +227,6 @@ def _rate_claim(throttle: Throttle, key: ConfigKey, value: str | None) -> Thrott
     if inherited and inherited.knows(value):
         return ThrottleClaim(inherited.original, foreign_rate=value) if foreign_rate else inherited
     return ThrottleClaim(None if foreign_rate else value, foreign_rate=foreign_rate)
-
-
-def lower_rates(throttle: Throttle, configs: ThrottleConfigs) -> dict[int, int]:
-    """Return the brokers of the run's moves on which another client has set a lower rate, with that rate."""
-    claims = throttle.claims
-    return {
-        int(key.name): int(value)
-        for key in throttle.use.rate_keys & claims.keys()
-        if (value := configs.get(key)) and value not in (claims[key].value, claims[key].stale_value)
-    }
 
 
 def _own_replicas(
@@ -248,11 +266,12 @@ def release_claims(
     for key in sorted(claims.keys() & configs.keys()):
         claim = claims[key]
         value = configs[key]
-        if claim.foreign_rate and claim.value is None:  # the run has never changed this rate of another operator
-            continue
         if key.kind == "broker":
+            if claim.value is None and (claim.foreign_rate or claim.original is None):
+                continue  # the run has never changed this rate of another operator, or this default
             # A refill gets back the rate that it had before the run.
-            is_restorable = claim.original is not None and value in (claim.original, claim.value)
+            had_rate = claim.original is not None or key._replace(kind=DEFAULT) in configs
+            is_restorable = had_rate and value in (claim.original, claim.value)
             is_needed = key in others.of_moves or (key in others.of_refills and not is_restorable)
             change = _release_rate(key, claim, value, is_needed=is_needed, is_late=is_late)
         elif claim.value is not None and value == claim.value:  # the whole list was replaced
@@ -332,12 +351,12 @@ def left_behind(entries: Iterable[RecordedReassignment], configs: ThrottleConfig
         for key, change in release_claims(
             entry.claims,
             {target.topic_partition for target in entry.plan},
-            configs,
+            with_hidden_rates(configs, entry.claims),
             moves=(),
             others=ThrottlesInUse(),
             is_late=True,
         ).changes.items()
-        if change.operation == "subtract" or change.value != configs[key]
+        if change.operation == "subtract" or key not in configs or change.value != configs[key]
     ]
 
 

@@ -27,13 +27,17 @@ TOPIC_CONFIGS = (LEADERS, FOLLOWERS)
 RATE_OF_DIRECTION = {"sends": LEADER_RATE, "receives": FOLLOWER_RATE, "relocates": DIRECTORY_RATE}
 LIST_OF_DIRECTION = {"sends": LEADERS, "receives": FOLLOWERS}
 DYNAMIC_SOURCES = frozenset({"DYNAMIC_TOPIC_CONFIG", "DYNAMIC_BROKER_CONFIG"})
+DEFAULT_SOURCE = "DYNAMIC_DEFAULT_BROKER_CONFIG"
 ALL_REPLICAS = "*"
 # The controller rejects a longer value. A list that would be longer is replaced by ALL_REPLICAS.
 MAX_LIST_BYTES = 32_767
 
 Changes = dict[ConfigResource, list[ConfigChange]]
-# The dynamic values of throttles; None for one that is not set.
+# The dynamic values of throttles; None for one that is not set. One that is unknown is absent.
 ThrottleConfigs = Mapping[ConfigKey, str | None]
+# Besides "broker" and "topic", its keys have two kinds that are only read, and never changed:
+DEFAULT = "default"  # the cluster's default rate, which holds while the broker has none of its own
+HIDDEN = "hidden"  # a rate that the broker lists without its value, as before Kafka 2.5.1 (KAFKA-9625)
 
 
 class ReplicationRoute(NamedTuple):
@@ -119,6 +123,20 @@ def listed_routes(routes: Routes, configs: ThrottleConfigs, *, wildcard: bool = 
     }
 
 
+def key_in_force(key: ConfigKey, configs: ThrottleConfigs) -> ConfigKey:
+    """Return the key of the default rate for a broker that is known to have no rate of its own, and otherwise `key`."""
+    is_unset = key.kind == "broker" and key in configs and configs[key] is None
+    return key._replace(kind=DEFAULT) if is_unset else key
+
+
+def value_in_force(key: ConfigKey, configs: ThrottleConfigs) -> str | None:
+    return configs.get(key_in_force(key, configs))
+
+
+def is_hidden(key: ConfigKey, configs: ThrottleConfigs) -> bool:
+    return key._replace(kind=HIDDEN) in configs
+
+
 def limiting_rates(copies: Iterable[Copy], configs: ThrottleConfigs) -> dict[Copy, dict[Link, ConfigKey]]:
     """Return the broker configs that limit each copy if they are set: between brokers, only for listed replicas."""
     lists = {(key.name, key.config): parse_list(text) for key, text in configs.items() if key.kind == "topic" and text}
@@ -170,17 +188,22 @@ def rate_keys(brokers: Iterable[int], configs: Collection[str] = RATE_CONFIGS) -
 def throttle_configs(
     config_values: Mapping[ConfigResource, tuple[ConfigEntry, ...] | BrokerError],
 ) -> dict[ConfigKey, str | None]:
-    """Return the throttles in a DescribeConfigs result, omitting resources that failed and values that are hidden."""
+    """Return the throttles in a DescribeConfigs result, omitting resources that failed."""
     configs = dict[ConfigKey, str | None]()
     for resource, entries in config_values.items():
         if isinstance(entries, BrokerError):
             continue
-        values = {
-            config_entry.name: config_entry.value for config_entry in entries if config_entry.source in DYNAMIC_SOURCES
+        names = BROKER_CONFIGS if resource.kind == "broker" else TOPIC_CONFIGS
+        values = {entry.name: entry.value for entry in entries if entry.source in DYNAMIC_SOURCES}
+        for name in names:
+            kind = HIDDEN if name in values and values[name] is None else resource.kind
+            configs[ConfigKey(kind, resource.name, name)] = values.get(name)
+        configs |= {
+            ConfigKey(DEFAULT, resource.name, entry.name): level.value
+            for entry in entries
+            for level in entry.synonyms or (entry,)
+            if entry.name in BROKER_CONFIGS and level.source == DEFAULT_SOURCE and level.value
         }
-        for config in BROKER_CONFIGS if resource.kind == "broker" else TOPIC_CONFIGS:
-            if values.get(config, "") is not None:
-                configs[ConfigKey(*resource, config)] = values.get(config)
     return configs
 
 
@@ -209,7 +232,7 @@ def throttled_brokers(configs: Mapping[ConfigResource, tuple[ConfigEntry, ...] |
 
 
 def find_leftover(configs: Mapping[ConfigResource, tuple[ConfigEntry, ...] | BrokerError]) -> LeftoverThrottles:
-    """The brokers and topics with throttles, from their configs. An empty list of replicas is not a throttle."""
+    """The brokers and topics with throttles, from their configs. A hidden value counts, and an empty list does not."""
     brokers = set()
     topics = set()
     for resource, entries in configs.items():
@@ -218,7 +241,7 @@ def find_leftover(configs: Mapping[ConfigResource, tuple[ConfigEntry, ...] | Bro
         names = {
             config_entry.name
             for config_entry in entries
-            if config_entry.source in DYNAMIC_SOURCES and config_entry.value not in (None, "")
+            if config_entry.source in DYNAMIC_SOURCES and config_entry.value != ""
         }
         if resource.kind == "broker" and not names.isdisjoint(BROKER_CONFIGS):
             brokers.add(int(resource.name))

@@ -80,8 +80,8 @@ class Stage(ABC):
         describe = "topics --describe --topic orders --under-replicated-partitions"
         self.until(lambda: "orders" in self.run(describe, OTHER)[1], "the failure of the disk")
 
-    def status(self, machine):
-        self.run("reassign status --json > status.json", machine)
+    def status(self, machine, option=""):
+        self.run(f"reassign status {option} --json > status.json", machine)
         return json.loads((self.directory / "status.json").read_text())
 
 
@@ -116,8 +116,11 @@ def _read_state(stage, state):
                 reports.extend(f"{reader} on the {machine} machine {fault}:\n{output}" for fault in faults)
                 if reader in ("status", "list", "doctor"):
                     advice.extend((machine, command.strip()) for command in ADVICE.findall(output))
-        if state is states.STATES["refill"]:
-            reports.extend(_lifted_throttles(stage))
+        for machine, expected in zip((OWN, OTHER), state.on_purpose or state.status, strict=True):
+            if (actual := stage.status(machine, "--ignore-cordons")["state"]) != expected:
+                reports.append(f"with --ignore-cordons, the {machine} machine has '{actual}' instead of '{expected}'")
+        for check in state.checks:
+            reports.extend(check(stage))
 
     _visit(stage, state, read)
     missing = [start for start in state.advice if not any(command.startswith(start) for _, command in advice)]
@@ -184,20 +187,6 @@ def _faults(state, reader, code, output):
         yield "takes a throttle for unused"
     if "Traceback" in output:
         yield "crashes"
-
-
-def _lifted_throttles(stage):
-    """Check that other jobs neither raise nor clear the throttle of a copy."""
-    throttles = stage.status(OTHER)["throttles"]
-    for line in (
-        f"reassign execute small.json --throttle {FAST}",
-        "reassign verify small.json --wait",
-        f"reassign set-rf small 3 --throttle {FAST} --yes",
-    ):
-        code, output = stage.run(line, OTHER)
-        is_silent = FAST in line and "lower throttle of 1.0 kB/s" not in output
-        if code or is_silent or throttles[0] not in stage.status(OTHER)["throttles"]:
-            yield f"'{line}' does not keep the throttle:\n{output}"
 
 
 def _unrest(stage, when, machines=(OWN, OTHER)):

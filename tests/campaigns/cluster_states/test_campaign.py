@@ -8,7 +8,7 @@ import pytest
 from tests.support import ROOT
 from tests.support.thorough import IS_THOROUGH
 
-SAMPLE = ["--without-advice", "--only", "refill|disk|destination|pause|stopped run|silent|that moves"]
+SAMPLE = ["--without-advice", "--only", "refill|disk|destination|pause|cordon|stalled|stopped run|silent|that moves"]
 
 
 @pytest.mark.timeout(1800 if IS_THOROUGH else 600)

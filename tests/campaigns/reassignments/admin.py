@@ -42,6 +42,7 @@ class ModelAdmin:
         self.cluster = cluster
         self.interfere = interfere
         self.rows_read = 0
+        self.hides_rates = False  # as before Kafka 2.5.1
 
     def __enter__(self):
         return self
@@ -198,17 +199,21 @@ class ModelAdmin:
         if broker not in self.cluster.alive:
             raise Unreachable(f"Broker {broker} is not in the cluster, or not alive")
 
+    def _config_entry(self, resource, name, value):
+        is_hidden = self.hides_rates and resource.kind == "broker"
+        return ConfigEntry(name, None if is_hidden else value, SOURCES[resource.kind], sensitive=is_hidden)
+
     def _rejection(self, resource):
         if resource.kind == "topic":
             return None if resource.name in self.cluster.topics else BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
         return None if int(resource.name) in self.cluster.alive else BrokerError(ErrorCode.NETWORK_EXCEPTION)
 
     @request
-    def describe_configs(self, resources, names):
+    def describe_configs(self, resources, names, *, synonyms=False):
         return {
             resource: self._rejection(resource)
             or tuple(
-                ConfigEntry(name, value, SOURCES[resource.kind])
+                self._config_entry(resource, name, value)
                 for name, value in (DEFAULTS[resource.kind] | self.cluster.configs[resource]).items()
                 if name in names
             )

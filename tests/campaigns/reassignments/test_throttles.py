@@ -64,6 +64,27 @@ def test_a_lower_throttle_yields_when_its_reassignment_has_finished(story):
     assert story.configs() == standing
 
 
+def test_a_run_of_several_batches_clears_its_rates_although_brokers_hide_them(story):
+    story.topic("t", (0,), (0,), megabytes=10)
+    story.ann.admin.hides_rates = True
+    story.ann.apply(plan(t=[(1,), (1,)]), options(4, batch_size=1))
+    assert not story.finish(story.ann).failed
+    assert story.configs() == {}
+
+
+def test_a_run_does_not_replace_a_hidden_rate_but_unthrottle_clears_it(story):
+    story.topic("t", (0,))
+    story.ann.admin.hides_rates = True
+    story.cluster.configs["broker", "1"][FOLLOWER_RATE] = str(70 * MB)
+    story.ann.apply(plan(t=[(1,)]), options(4))
+    story.play(3, story.ann)
+    assert (story.cluster.moving, story.configs()["1"][FOLLOWER_RATE]) == ({}, str(70 * MB))
+    assert "broker 1 is listed without its value" in story.ann.output[-1]
+    with story.bob.machine():
+        unthrottle_cluster(story.ann.admin, force=False)
+    assert story.configs() == {}
+
+
 def test_the_option_wins_over_a_lower_rate_that_no_move_uses(story):
     story.topic("t", (0,))
     story.cluster.configs["broker", "1"][FOLLOWER_RATE] = str(1 * MB)

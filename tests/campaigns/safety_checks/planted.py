@@ -584,7 +584,7 @@ MOVING = (
     GuardBug(
         name="the-higher-rate-wins",
         file="kcli/reassignments/throttles/throttle_claims.py",
-        old="if value is not None and int(value) < (throttle.rate or 0) and (is_in_use or is_set_since):",
+        old="if rate is not None and int(rate) < (throttle.rate or 0) and (is_in_use or is_set_since):",
         new="if False:",
         harm="a second run raises the throttle of the first",
         tests=(THROTTLE_TESTS,),

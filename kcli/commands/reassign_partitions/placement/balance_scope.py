@@ -1,6 +1,7 @@
 """The options that limit what `kcli reassign balance` changes."""
 
 from collections.abc import Iterator
+from math import inf
 from typing import NamedTuple
 
 from kcli.errors import Failure
@@ -44,9 +45,12 @@ class BalanceScope(NamedTuple):
         """Return the topics whose replicas may be moved, according to --topic and --exclude-topic."""
         return replica_placement.selected_topics(layout, self.topic, self.exclude_topic)
 
-    def restrictions(self) -> Iterator[str]:
+    def restrictions(self, layout: ReplicaLayout) -> Iterator[str]:
         """Yield the names of the specified options that may prevent a fully balanced plan, such as --max-bytes."""
-        if self.max_bytes is not None:
+        total = sum(
+            layout.sizes.get(partition, inf) * len(replicas) for partition, replicas in layout.partitions.items()
+        )
+        if self.max_bytes is not None and self.max_bytes < total:
             yield "--max-bytes"
         if self.topic is not None:
             yield "--topic"

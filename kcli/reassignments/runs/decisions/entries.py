@@ -1,10 +1,12 @@
 """How a run relates to the earlier entries of the journal. The entries are those of one cluster, the newest first."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
+from itertools import dropwhile
 
 from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import ANY, Cordons, ReassignmentPlan, RecordedReassignment, TargetReplicas
 from kcli.reassignments.model import Replicas
+from kcli.reassignments.rules.checks import changed_partitions
 from kcli.reassignments.throttles.throttle_claims import Claims
 
 Entries = Sequence[RecordedReassignment]
@@ -100,11 +102,12 @@ def continued_entry(
     planner      None for a plan file. Its entry names no planner, and neither do those of version 0.6
     serves_goal  recognizes the moves of such an entry
     """
-    entry = _last_related_entry(entries, plan) if plan.cordons else next(iter(entries), None)
-    if entry is None or not is_unfinished(entry) or entry.cordons != plan.cordons:
+    if plan.cordons:  # they identify a drain, even one that `stop` has paused
+        drain = _last_related_entry(entries, plan)
+        return drain if drain and drain.cordons == plan.cordons and drain.outcome != "done" else None
+    entry = next(iter(entries), None)
+    if entry is None or not is_unfinished(entry) or entry.cordons:
         return None
-    if plan.cordons:  # they identify a drain, whatever has happened since
-        return entry
     previous = plan_of(entry).former
     moves = (_as_move(target, previous.get(target.topic_partition, ())) for target in entry.plan)
     is_same_goal = entry.planner == planner or (entry.planner is None and serves_goal and all(map(serves_goal, moves)))
@@ -118,6 +121,10 @@ def continued_entry(
     }
     if not outstanding and not any(target.directories for target in entry.plan):
         return None  # the cluster has finished the job by itself
+    # Metadata does not show whether a move between log directories has ended.
+    relocating = _relocating_partitions(entry.plan, previous) & _relocating_partitions(plan.targets, plan.former)
+    if planner is None and not {target.topic_partition for target in plan.targets} <= outstanding | relocating:
+        return None  # a file does not say which job it is for, so it must be the rest of this one
     unbegun = {partition for partition in outstanding if present[partition] == previous.get(partition)}
     return entry._replace(
         plan=tuple(target for target in entry.plan if target.topic_partition not in unbegun),
@@ -125,10 +132,50 @@ def continued_entry(
     )
 
 
+def _relocating_partitions(
+    targets: Sequence[TargetReplicas], previous: Mapping[TopicPartition, Replicas]
+) -> set[TopicPartition]:
+    """Return the partitions that keep their replicas, and only change log directories."""
+    return {
+        target.topic_partition
+        for target in targets
+        if target.directories and target.replicas == previous.get(target.topic_partition)
+    }
+
+
 def _as_move(target: TargetReplicas, previous: Replicas) -> Reassignment:
     adding = tuple({*target.replicas}.difference(previous))
     removing = tuple({*previous}.difference(target.replicas))
     return Reassignment(*target.topic_partition, (*target.replicas, *removing), adding, removing)
+
+
+def unfinished_predecessor(
+    entries: Entries,
+    undone: RecordedReassignment,
+    present: Mapping[TopicPartition, Replicas],
+    topic_ids: Mapping[str, str],
+    alive: Collection[int],
+) -> RecordedReassignment | None:
+    """Return the entry just before `undone` for the same topics, if it may be an earlier attempt at that job.
+
+    It is a run that never finished, has moved something, and can be rolled back after `undone`.
+    """
+    topics = {target.topic for target in undone.plan}
+    older = [*dropwhile(lambda entry: entry.id != undone.id, entries)][1:]
+    entry = next((entry for entry in older if any(target.topic in topics for target in entry.plan)), None)
+    if entry is None or entry.action != "apply" or entry.outcome == "done" or entry.of_manifest:
+        return None
+    if any(later.undoes == entry.id for later in entries) or not (entry.topic_ids or {}).items() <= topic_ids.items():
+        return None
+    replicas = {**present, **plan_of(undone).former}
+    rollback = rollback_plan(entry)
+    moves = [
+        target
+        for target in rollback.targets
+        if target.directories or replicas.get(target.topic_partition) != target.replicas
+    ]
+    is_possible = all(broker in alive for target in moves for broker in target.replicas)
+    return entry if moves and is_possible and not changed_partitions(rollback, replicas) else None
 
 
 def is_purpose_recorded(entries: Entries, plan: ReassignmentPlan) -> bool:

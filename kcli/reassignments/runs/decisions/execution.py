@@ -52,15 +52,16 @@ class Execution(NamedTuple):
             log_dir_rate=self.limits.log_dir_rate if throttle_configs.DIRECTORY_RATE in configs else None,
         )
 
-    def keeping(self, in_use: Mapping[ConfigKey, str]) -> "Execution":
+    def keeping(self, in_use: throttle_configs.ThrottleConfigs) -> "Execution":
         """Return the execution with no higher rate, and no shorter list of replicas, than other copies are using."""
         throttles = dict(self.throttles)
         lower_rates = {}
         for key in in_use.keys() & throttles.keys():
+            value = throttle_configs.value_in_force(key, in_use)
             if key.kind == "topic":
-                throttles[key] = throttle_configs.joined_list(throttle_configs.parse_list(throttles[key]), in_use[key])
-            elif int(in_use[key]) < int(throttles[key]):
-                lower_rates[int(key.name)] = int(in_use[key])
+                throttles[key] = throttle_configs.joined_list(throttle_configs.parse_list(throttles[key]), value)
+            elif value and int(value) < int(throttles[key]):
+                lower_rates[int(key.name)] = int(value)
                 del throttles[key]
         return self._replace(throttles=throttles, limits=self.limits._replace(lower_rates=lower_rates))
 

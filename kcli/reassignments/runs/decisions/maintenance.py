@@ -35,7 +35,8 @@ def _by_broker(pairs: Iterable[tuple[int, RecordedReassignment]]) -> EntriesByBr
 
 
 def demoted_brokers(demotions: EntriesByBroker, layout: ReplicaLayout) -> frozenset[int]:
-    return frozenset(broker for broker in demotions if not _leads_again(broker, demotions, layout))
+    members = demotions.keys() & (layout.brokers.keys() | layout.dead_brokers)
+    return frozenset(broker for broker in members if not _leads_again(broker, demotions, layout))
 
 
 def _leads_again(broker: int, demotions: EntriesByBroker, layout: ReplicaLayout) -> bool:

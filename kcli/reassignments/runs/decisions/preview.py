@@ -4,6 +4,7 @@
 """
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from itertools import chain
 from typing import NamedTuple
 
 from kcli.client.model import Broker, TopicPartition
@@ -16,7 +17,7 @@ from kcli.reassignments.rules.broker_health import brokers_text
 from kcli.reassignments.rules.copies import Copy, duration_notice, joint_throttle_warnings, throttle_warnings
 from kcli.reassignments.runs.decisions.observation import Observation, partition_sizes
 from kcli.reassignments.throttles import throttle_configs
-from kcli.reassignments.throttles.throttle_configs import ThrottleConfigs
+from kcli.reassignments.throttles.throttle_configs import ThrottleConfigs, value_in_force
 from kcli.text.units import format_size
 
 
@@ -162,10 +163,7 @@ class _Throttle(NamedTuple):
 def _throttle(copies: Sequence[Copy], configs: ThrottleConfigs, limits: PlanLimits) -> _Throttle:
     if not copies:
         return _Throttle()
-    lower = []
-    if limits.lower_rates:
-        lowest = _per_second(min(limits.lower_rates.values()))
-        lower = [f"A lower throttle of {lowest} is in use on {brokers_text(sorted(limits.lower_rates))}, and stays."]
+    lower = [*lower_rate_notice(limits.lower_rates)]
     if limits.is_auto:
         return _Throttle(["Throttle: automatic.", *lower])
     throttle = _Throttle()
@@ -182,13 +180,21 @@ def _throttle(copies: Sequence[Copy], configs: ThrottleConfigs, limits: PlanLimi
     return throttle._replace(sentences=[*throttle.sentences, *lower])
 
 
+def lower_rate_notice(rates: Mapping[int, int]) -> Iterator[str]:
+    if rates:
+        yield f"A lower throttle of {_per_second(min(rates.values()))} is in use on {brokers_text(rates)}, and stays."
+
+
 def _existing_throttle(copies: Collection[Copy], configs: ThrottleConfigs) -> _Throttle:
     """Find the throttle that limits a command which sets none: a permanent one, or one that was left behind."""
     limiting = throttle_configs.limiting_rates(copies, configs)
     rate_keys = {copy: [key for (_, way), key in limiting[copy].items() if way != "relocates"] for copy in copies}
-    if rates := [int(rate) for keys in rate_keys.values() for key in keys if (rate := configs.get(key))]:
-        lowest = min(rates)
-        throttled = [copy for copy, keys in rate_keys.items() if str(lowest) in map(configs.get, keys)]
+    rates = {
+        copy: [int(rate) for key in keys if (rate := value_in_force(key, configs))] for copy, keys in rate_keys.items()
+    }
+    if any(rates.values()):
+        lowest = min(chain(*rates.values()))
+        throttled = [copy for copy in copies if lowest in rates[copy]]
         names = few_of([copy.topic_partition for copy in throttled])
         rest = "" if len(throttled) == len(copies) else " It does not limit the other partitions."
         return _Throttle(
@@ -199,8 +205,6 @@ def _existing_throttle(copies: Collection[Copy], configs: ThrottleConfigs) -> _T
     }
     if is_unread or any(key not in configs for keys in rate_keys.values() for key in keys):
         return _Throttle(["Throttle: none from this command; those of the cluster could not be read."])
-    if any(rate_keys.values()):
-        return _Throttle(["Throttle: none, unless the cluster has a default rate for throttled replicas."])
     return _Throttle(["Throttle: none. To limit the copying, run the plan with --throttle 50MB."])
 
 
@@ -209,7 +213,7 @@ def _log_dir_throttle(copies: Sequence[Copy], configs: ThrottleConfigs, rate: in
         {broker for copy in copies for broker in copy.relocating}, [throttle_configs.DIRECTORY_RATE]
     )
     if rate is None:
-        rate = min((int(value) for key in keys if (value := configs.get(key))), default=None)
+        rate = min((int(value) for key in keys if (value := value_in_force(key, configs))), default=None)
     if rate is None:
         return _Throttle([f"Throttle between log directories: {'none' if keys <= configs.keys() else 'unknown'}."])
     return _Throttle([f"Throttle between log directories: {_per_second(rate)}."], rate, copies)

@@ -168,23 +168,18 @@ def _throttle(moving: Collection[Copy], starts: Starts, view: RoundView) -> tupl
 
 def lower_rates_at_start(
     throttle: Throttle, copies: Mapping[TopicPartition, Copy], cluster: Observation
-) -> dict[int, int]:
+) -> Mapping[int, int]:
     """Return the brokers that would keep a lower rate if these copies started now, with that rate."""
     others = _other_throttles(copies, disk_order.replica_places(cluster.log_dirs, future=True), cluster)
     use = _throttle_use(copies.values(), cluster)
     claimed, _ = throttle_claims.claim_throttles(throttle, use, cluster.configs, others, ())
-    return throttle_claims.lower_rates(claimed, cluster.configs)
+    return claimed.lower
 
 
 def _other_throttles(
     own: Collection[TopicPartition], futures: Iterable[ReplicaKey], cluster: Observation
 ) -> ThrottlesInUse:
-    return throttle_claims.throttles_in_use(
-        cluster.configs,
-        moves=[move for partition, move in cluster.moves.items() if partition not in own],
-        refills=[copy for copy in cluster.refills if copy.topic_partition not in own],
-        relocating={replica.broker for replica in futures if replica.topic_partition not in own},
-    )
+    return throttle_claims.throttles_in_use(cluster.configs, cluster.moves.values(), cluster.refills, futures, own)
 
 
 def _throttle_use(copies: Iterable[Copy], cluster: Observation) -> ThrottleUse:

@@ -24,7 +24,7 @@ from kcli.reassignments.model import BrokerProblem, ReplicaLayout
 from kcli.reassignments.rules.broker_health import problem_sentences, refill_copies
 from kcli.reassignments.rules.copies import Copy, Link
 from kcli.reassignments.rules.disk_order import replica_places
-from kcli.reassignments.rules.partition_status import LogDirs, future_replica_sizes
+from kcli.reassignments.rules.partition_status import LogDirs, future_replica_sizes, replica_sizes
 from kcli.reassignments.runs.decisions.progress import ProgressMeter, sizes_at
 from kcli.reassignments.throttles import throttle_claims, throttle_configs
 from kcli.reassignments.throttles.throttle_configs import ThrottleConfigs
@@ -48,6 +48,7 @@ class ClusterReading(NamedTuple):
 
     layout  its brokers are those that have responded
     silent  the brokers that count as alive, but have not responded
+    drains  the brokers that have an unfinished drain in this machine's journal
     """
 
     time_ms: int
@@ -60,6 +61,7 @@ class ClusterReading(NamedTuple):
     run: RecordedReassignment | None = None
     is_running: bool = False
     has_hidden_topics: bool = False
+    drains: frozenset[int] = frozenset()
 
     def leader(self, partition: TopicPartition) -> int | None:
         return self.partitions[partition].leader if partition in self.partitions else None
@@ -77,20 +79,23 @@ class BrokerStatus(NamedTuple):
 class Status(NamedTuple):
     """The result of `kcli reassign status`.
 
-    is_copying  whether any copy can proceed
-    progress    of the run and all other moves in flight; None if there are none, or their sizes are unknown
-    slowest     the moving partitions with the most bytes left to copy
-    rates       the lowest throttle of each broker whose copies are throttled; None if some throttles cannot be read
-    draining    the cordoned or drained brokers and log directories that still have replicas
-    problems    sentences about unhealthy disks, and partitions without a leader
-    obstacles   sentences about what keeps some moves from proceeding
-    silent      the brokers that are reported as down only because they have not responded
+    is_copying   whether any copy can proceed
+    may_advance  whether such a copy has changed its size since the last reading, or its size cannot be read
+    progress     of the run and all other moves in flight; None if there are none, or their sizes are unknown
+    slowest      the moving partitions with the most bytes left to copy
+    rates        the lowest throttle of each broker whose copies are throttled; None if some throttles cannot be read
+    draining     the cordoned or drained brokers and log directories that still have replicas
+    in_doubt     the brokers in `draining` whose cordon may be on purpose, since the journal does not explain it
+    problems     sentences about unhealthy disks, and partitions without a leader
+    obstacles    sentences about what keeps some moves from proceeding
+    silent       the brokers that are reported as down only because they have not responded
     """
 
     state: State
     run: RecordedReassignment | None
     is_running: bool
     is_copying: bool
+    may_advance: bool
     moving: int
     progress: PlanProgress | None
     slowest: list[tuple[TopicPartition, int]]
@@ -98,6 +103,7 @@ class Status(NamedTuple):
     unused_throttles: LeftoverThrottles
     brokers: list[BrokerStatus]
     draining: Cordons
+    in_doubt: frozenset[int]
     problems: list[str]
     obstacles: list[str]
     silent: frozenset[int]
@@ -107,10 +113,13 @@ class Status(NamedTuple):
 class StatusMeter:
     """Turns readings into a Status. Speeds are known from the second reading on.
 
-    planned  partitions that count as done unless they are moving
+    planned         partitions that count as done unless they are moving
+    ignore_cordons  whether the cordons that the journal does not explain are on purpose
     """
 
-    def __init__(self, planned: Iterable[TopicPartition] = ()) -> None:
+    def __init__(self, planned: Iterable[TopicPartition] = (), *, ignore_cordons: bool = False) -> None:
+        self._ignore_cordons = ignore_cordons
+        self._sizes = dict[ReplicaKey, int]()
         self._run_id: str | None = None
         self._moves = ProgressMeter(Copy(partition, None, frozenset()) for partition in planned)
         self._refills = defaultdict[int, ProgressMeter](lambda: ProgressMeter(()))
@@ -128,10 +137,14 @@ class StatusMeter:
         proceeding = _proceeding(moving.values(), cluster)
         is_blocked = len(proceeding) < len(moving)
 
-        refills = _proceeding(refill_copies(cluster.partitions, cluster.moves.values(), layout.brokers), cluster)
+        all_refills = refill_copies(cluster.partitions, cluster.moves.values(), layout.brokers.keys() | cluster.silent)
+        refills = _proceeding(all_refills, cluster)
         draining = _draining_places(cluster)
         down = layout.dead_brokers | cluster.silent
         drained = (layout.cordoned | layout.policy.drained).difference(draining)
+        in_doubt = frozenset(draining) - cluster.drains - layout.policy.drained
+        if self._ignore_cordons:
+            draining = {broker: paths for broker, paths in draining.items() if broker not in in_doubt}
         states = {"down": down, "draining": draining.keys(), "drained": drained, "demoted": layout.policy.demoted}
         failed = cluster.brokers_with(BrokerProblem.OFFLINE_DIRECTORY) - drained
         unlisted = cluster.brokers_with(BrokerProblem.UNLISTED_REPLICAS)
@@ -152,18 +165,28 @@ class StatusMeter:
             run=run,
             is_running=cluster.is_running,
             is_copying=bool(proceeding or refills),
+            may_advance=self._may_advance([*proceeding, *refills], cluster),
             moving=len(moving),
             progress=progress._replace(seconds=None) if progress and is_blocked else progress,
             slowest=self._moves.bytes_left().most_common(MAX_SLOWEST),
             rates=_lowest_rates([*moving.values(), *refills], cluster),
-            unused_throttles=_unused_throttles(cluster, refills),
+            unused_throttles=_unused_throttles(cluster, all_refills),
             brokers=[*self._brokers(states, refills, cluster)],
             draining=draining,
+            in_doubt=in_doubt.intersection(draining),
             problems=problems,
             obstacles=[*(f"Broker {broker} is down." for broker in sorted(down)), *problems] if is_blocked else [],
             silent=cluster.silent,
             has_hidden_topics=cluster.has_hidden_topics,
         )
+
+    def _may_advance(self, copies: Collection[Copy], cluster: ClusterReading) -> bool:
+        sizes = {**replica_sizes(cluster.log_dirs), **future_replica_sizes(cluster.log_dirs)} if copies else {}
+        replicas = [ReplicaKey(*copy.topic_partition, broker) for copy in copies for broker in copy.receivers]
+        previous = self._sizes
+        self._sizes = {replica: sizes[replica] for replica in replicas if replica in sizes}
+        is_unreadable = any(copy.topic_partition not in cluster.layout.sizes for copy in copies)
+        return is_unreadable or not self._sizes.items() <= previous.items()
 
     def _brokers(
         self, states: Mapping[str, Collection[int]], refills: Iterable[Copy], cluster: ClusterReading
@@ -223,7 +246,7 @@ def _lowest_rates(copies: Collection[Copy], cluster: ClusterReading) -> dict[int
 
 
 def _unused_throttles(cluster: ClusterReading, refills: Iterable[Copy]) -> LeftoverThrottles:
-    relocating = {replica.broker for replica in future_replica_sizes(cluster.log_dirs)}
+    relocating = future_replica_sizes(cluster.log_dirs)
     in_use = throttle_claims.throttles_in_use(cluster.configs, cluster.moves.values(), refills, relocating)
     claimed = cluster.run.claims if cluster.run and cluster.is_running else {}
     keys = [key for key, value in cluster.configs.items() if value and key not in claimed]
@@ -282,7 +305,7 @@ def _measure(
 ) -> PlanProgress | None:
     unfinished = {*waiting, *(copy.topic_partition for copy in copies)}
     meter.record(copies, meter.partitions - unfinished, sizes_at(cluster.log_dirs, cluster.time_ms))
-    if not unfinished or not unfinished <= cluster.layout.sizes.keys():
+    if not unfinished or not unfinished <= cluster.layout.sizes.keys() & cluster.partitions.keys():
         return None
     # A broker receives no more than its own rate, and no more than all of its leaders send together.
     rates = _rates(copies, cluster.configs)
@@ -292,4 +315,9 @@ def _measure(
 
 def _rates(copies: Collection[Copy], configs: ThrottleConfigs) -> dict[Link, int]:
     limiting = throttle_configs.limiting_rates(copies, configs).values()
-    return {link: int(rate) for keys in limiting for link, key in keys.items() if (rate := configs.get(key))}
+    return {
+        link: int(rate)
+        for keys in limiting
+        for link, key in keys.items()
+        if (rate := throttle_configs.value_in_force(key, configs))
+    }

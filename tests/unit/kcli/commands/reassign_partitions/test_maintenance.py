@@ -1,5 +1,6 @@
 """Drains and demotions: the journal only withholds, and every command can be repeated on any machine."""
 
+import itertools
 import json
 
 import jsonschema
@@ -226,6 +227,99 @@ def test_stop_ends_a_job_so_that_the_next_one_is_rolled_back_alone(script, reass
     reassign("set-rf orders 3 --yes --interval 1")
     reassign("rollback --yes --interval 1")
     assert assignment(script) == stopped
+
+
+def test_a_drain_that_was_stopped_and_finished_is_rolled_back_as_a_whole(script, reassign):
+    original = assignment(script)
+    interrupt_after_a_batch(script, "drain 3")
+    reassign("stop --yes")
+    reassign("drain 3 --yes --interval 1")
+    reassign("rollback --yes --interval 1")
+    assert assignment(script) == original
+
+
+def test_a_second_drain_of_a_broker_is_rolled_back_alone(script, reassign):
+    script("refuse 31 incremental_alter_configs")
+    reassign("drain 3 --yes --interval 1")
+    drained = assignment(script)
+    script("topic later 3:3:3")
+    reassign("drain 3 --yes --interval 1")
+    reassign("rollback --yes --interval 1")
+    assert assignment(script) == drained
+
+
+def test_a_plan_file_that_moves_a_finished_partition_is_another_job(script, reassign):
+    script("kcli reassign set-rf orders 3 --plan-file plan.json")
+    interrupt_after_a_batch(script, APPLY)
+    interrupted = assignment(script)
+    script("kcli reassign set-rf orders 1 --plan-file plan.json")
+    reassign(f"{APPLY} --yes --interval 1")
+    reassign("rollback --yes --interval 1")
+    assert assignment(script) == interrupted
+
+
+@pytest.mark.parametrize("between", ["stop", "set-rf audit 2 --interval 1"])
+def test_a_rollback_names_the_unfinished_run_before_it_and_that_command_reverts_it(between, script, reassign, tmp_path):
+    original = assignment(script)
+    script("topic audit 1:1:1")
+    interrupt_after_a_batch(script, "set-rf orders 3")
+    reassign(f"{between} --yes")
+    reassign("set-rf orders 3 --yes --interval 1")
+    _, output, _ = run(["reassign", "rollback", "--yes", "--interval=1"], script.world, tmp_path)
+    assert assignment(script) != original
+    assert "exit" not in script(f"{suggested(output, 'To revert that afterwards')} --yes")
+    assert assignment(script) == original
+
+
+def test_a_rollback_names_no_run_that_was_rolled_back(script, reassign):
+    interrupt_after_a_batch(script, "set-rf orders 3")
+    reassign("rollback --yes --interval 1")
+    reassign("set-rf orders 3 --yes --interval 1")
+    assert "To revert that" not in script("kcli reassign rollback --dry-run")
+
+
+def test_a_rollback_names_no_run_whose_partitions_another_machine_has_changed(script, reassign, elsewhere):
+    interrupt_after_a_batch(script, "set-rf orders 3")
+    reassign("stop --yes")
+    assert elsewhere("set-rf orders 1") == 0
+    reassign("set-rf orders 2 --yes --interval 1")
+    assert "To revert that" not in script("kcli reassign rollback --dry-run")
+
+
+def test_a_cordon_counts_as_a_drain_unless_status_ignores_it(script, reassign):
+    script("set 3 cordoned.log.dirs=*")
+    assert (reassign("status")["state"], reassign("status --ignore-cordons")["state"]) == ("in progress", "idle")
+
+
+def test_status_does_not_ignore_the_cordon_of_a_drain_in_the_journal(script, reassign):
+    interrupt_after_a_batch(script, "drain 3")
+    reassign("stop --yes")
+    assert reassign("status --ignore-cordons")["state"] == "in progress"
+
+
+def test_status_shows_no_demotion_of_a_broker_that_has_left_the_cluster(script, reassign):
+    reassign("demote 3 --yes --interval 1")
+    reassign("drain 3 --yes --interval 1")
+    script("broker 3 gone")
+    assert reassign("status")["brokers"] == []
+
+
+def test_balance_does_not_blame_a_byte_limit_that_exceeds_all_data(script):
+    script("topic skewed 1:12:12 1:12:12 1:12:12")
+    for partition, broker in itertools.product((0, 1, 2), (1, 2)):
+        script(f"size skewed {partition} {broker} 900000000")
+    for limit, is_blamed in (("1MB", True), ("500GB", False)):
+        output = script(f"kcli reassign balance --exclude-topic skewed --max-bytes {limit}")
+        assert ("--max-bytes" in output) == is_blamed
+
+
+def test_execute_raises_the_rate_of_its_own_move_between_log_directories(script):
+    script.world.disks[2] = ["/a", "/b"]
+    plan = {"partitions": [{"topic": "orders", "partition": 0, "replicas": [1, 2], "log_dirs": ["any", "/b"]}]}
+    script(f"file plan.json '{json.dumps({'version': 1, **plan})}'")
+    for rate in ("10kB", "50MB"):
+        script(f"kcli reassign execute plan.json --replica-alter-log-dirs-throttle {rate}")
+    assert script.world.configs["2"] == {"replica.alter.log.dirs.io.max.bytes.per.second": "50000000"}
 
 
 @pytest.mark.parametrize("other_job", ["set-rf audit 2", "balance"])

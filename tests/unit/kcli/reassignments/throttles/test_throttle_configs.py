@@ -2,8 +2,8 @@
 
 import pytest
 
-from kcli.client.model import ConfigEntry, ConfigResource, Reassignment, TopicPartition
-from kcli.client.model.moves import LeftoverThrottles, TargetReplicas
+from kcli.client.model import ConfigEntry, ConfigResource, Reassignment, Synonym, TopicPartition
+from kcli.client.model.moves import ConfigKey, LeftoverThrottles, TargetReplicas
 from kcli.errors import BrokerError
 from kcli.reassignments.throttles import throttle_configs
 from kcli.reassignments.throttles.throttle_configs import FOLLOWERS, LEADERS, ReplicationRoute
@@ -79,3 +79,18 @@ def test_only_explicitly_set_configs_count_as_leftover_throttles() -> None:
         ConfigResource("topic", "c"): (ConfigEntry("retention.ms", "5", "DYNAMIC_TOPIC_CONFIG"),),
     }
     assert throttle_configs.find_leftover(configs) == LeftoverThrottles((1,), ("a",))
+
+
+def test_a_default_rate_is_known_beside_the_rate_of_a_broker_and_holds_without_one():
+    name = throttle_configs.LEADER_RATE
+    default = Synonym(name, "10", "DYNAMIC_DEFAULT_BROKER_CONFIG")
+    configs = throttle_configs.throttle_configs(
+        {
+            ConfigResource("broker", "1"): (ConfigEntry(*default),),
+            ConfigResource("broker", "2"): (ConfigEntry(name, "50", "DYNAMIC_BROKER_CONFIG", synonyms=(default,)),),
+        }
+    )
+    keys = [ConfigKey("broker", broker, name) for broker in "12"]
+    assert [configs[key] for key in keys] == [None, "50"]
+    assert [throttle_configs.value_in_force(key, configs) for key in keys] == ["10", "50"]
+    assert configs[ConfigKey(throttle_configs.DEFAULT, "2", name)] == "10"
