@@ -146,8 +146,7 @@ class Run:
         # Commands change the entry before the cluster. So an entry that is read last explains what the cluster shows.
         self._follow_entry()
         previous = self.state
-        claims = {**previous.throttle.inherited, **previous.throttle.claims}
-        cluster = cluster._replace(configs=throttle_claims.with_hidden_rates(cluster.configs, claims))
+        cluster = cluster._replace(configs=throttle_claims.with_hidden_rates(cluster.configs, previous.throttle.claims))
         self.decision = reconcile.decide(self._goal, previous, cluster, time_ms)
         self.state = self.decision.state
         self._report(previous, cluster)
