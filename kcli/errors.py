@@ -150,6 +150,10 @@ class BrokerError(Failure):
         return code.name if code else f"ERROR_{self.code}"
 
 
+class RepeatRejected(BrokerError):
+    """A change was repeated, and rejected with an error that its own first attempt may have caused by succeeding."""
+
+
 def causes(error: BaseException) -> list[BaseException]:
     """Return an exception and its chain of causes, outermost first."""
     chain = [error]

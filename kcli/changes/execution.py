@@ -13,13 +13,13 @@ from enum import Enum, auto
 from typing import Generic, NamedTuple
 
 from kcli.changes.contradictions import find_contradictions, warn_of_contradictions
-from kcli.changes.outcomes import DONE, REJECTED, UNKNOWN
+from kcli.changes.outcomes import DONE, REJECTED, UNKNOWN, UNKNOWN_NOTE
 from kcli.changes.recorder import Recorder
 from kcli.changes.resources import Errors, Key, Resources, TopicIds, Value, replaced_topics
 from kcli.client.transport import request_trace
 from kcli.command_line import confirmation, options, prompts
 from kcli.command_line.confirmation import Prompt
-from kcli.errors import BrokerError, Failure, few_of
+from kcli.errors import BrokerError, Failure, RepeatRejected, few_of
 from kcli.printing import print_message
 from kcli.waits import Wait
 
@@ -29,7 +29,6 @@ READ_BACK_TIMEOUT_MS = 5000
 FIRST_PAUSE_S = 0.005
 MAX_PAUSE_S = 1.0
 NO_ENTRY_NOTE = "This command has no entry in the history, because an undo would have nothing to restore."
-UNKNOWN_NOTE = "The change may or may not have been applied. Check the cluster, or run the command again."
 
 
 class NoPrompt(Enum):
@@ -176,6 +175,7 @@ class Delivery(Generic[Key, Value]):
         self._outcomes = dict.fromkeys(new, UNKNOWN)
         self._errors: dict[Key, BrokerError | None] = {}
         self._failure: Failure | None = None  # a failure that applies to all keys
+        self._provable_keys: set[Key] = set()  # of repeated requests that had to change at least one of their keys
         self.not_shown: list[Key] = []
 
     @property
@@ -197,13 +197,28 @@ class Delivery(Generic[Key, Value]):
             errors = self._resources.send(self._new)
         except Failure as failure:
             self._failure = failure
-            if self._resources.is_rejection(failure):
-                self._outcomes = dict.fromkeys(self._new, REJECTED)
+            self._on_error(failure, self._new)
             return
+        keys_by_error: dict[BrokerError, list[Key]] = {}
         for key in self._new:
             error = self._errors[key] = errors.get(key)
-            if error is None or self._resources.is_rejection(error):
-                self._outcomes[key] = DONE if error is None else REJECTED
+            if error is None:
+                self._outcomes[key] = DONE
+            else:
+                keys_by_error.setdefault(error, []).append(key)
+        for error, keys in keys_by_error.items():
+            self._on_error(error, keys)
+
+    def _on_error(self, error: Failure, keys: Collection[Key]) -> None:
+        """Record the error that these keys share. An earlier attempt cannot have caused it if it had nothing to do."""
+        is_doubted = isinstance(error, RepeatRejected)
+        if self._resources.is_rejection(error) or (is_doubted and all(map(self._was_as_requested, keys))):
+            self._outcomes |= dict.fromkeys(keys, REJECTED)
+        elif is_doubted and any(key in self._previous and not self._was_as_requested(key) for key in keys):
+            self._provable_keys.update(keys)
+
+    def _was_as_requested(self, key: Key) -> bool:
+        return key in self._previous and self._resources.matches(key, self._previous[key], self._new[key])
 
     def read_back(self) -> None:
         """Poll the changed resources until the cluster reports their new values, or a time limit passes.
@@ -231,13 +246,10 @@ class Delivery(Generic[Key, Value]):
 
         After a request without a response, polling proves nothing if the resource may already have had that value.
         """
-        resources = self._resources
-        new = self._new[key]
-        if self._outcomes[key] == REJECTED or not resources.is_visible(key, new):
+        if self._outcomes[key] == REJECTED or not self._resources.is_visible(key, self._new[key]):
             return False
-        return self._outcomes[key] == DONE or (
-            key in self._previous and not resources.matches(key, self._previous[key], new)
-        )
+        has_differed = key in self._previous and not self._was_as_requested(key)
+        return self._outcomes[key] == DONE or has_differed or key in self._provable_keys
 
     def _still_missing(self, keys: Collection[Key], actual: Mapping[Key, Value]) -> list[Key]:
         missing = []

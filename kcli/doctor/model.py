@@ -205,7 +205,7 @@ class Snapshot(NamedTuple):
     cut_off                brokers that respond to kcli, but are not alive according to the cluster
     certificates           the expiry dates of the brokers' certificates, in ms
     versions               the requests that each broker supports, by API key: the oldest and the newest version
-    has_no_controller      whether the brokers find no active controller
+    has_no_controller      whether no controller has responded through the brokers
     broker_clocks          the newest timestamps in __consumer_offsets, which show the clocks of its leaders
     has_hidden_topics      whether `directories` contain topics that this user may not describe
     reassignments_known    whether `topics` include the reassignments of their partitions

@@ -84,7 +84,7 @@ def find_conditions(rules: Iterable[AlertRule], state: ClusterState) -> Conditio
             if count > rule.above:
                 conditions[Alert(rule.when, lasting=rule.lasting)] = f"{count} partition(s) {what}"
         elif rule.when == NO_CONTROLLER and has_no_controller(state.poll):
-            conditions[Alert(rule.when, lasting=rule.lasting)] = "There is no active controller"
+            conditions[Alert(rule.when, lasting=rule.lasting)] = "No active controller responds"
     return conditions
 
 

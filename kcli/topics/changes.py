@@ -62,6 +62,12 @@ class TopicCreation(_Topics[bool]):
     def read(self, keys: Collection[str]) -> dict[str, bool]:
         topics = {topic.name: topic for topic in self.admin.describe_topics([*keys])}
         if self._is_sent:
+            # Without an acknowledgement, a topic of another shape is somebody else's.
+            topics = {
+                name: topic
+                for name, topic in topics.items()
+                if name in self.created or self._requested[name].matches(topic)
+            }
             for name, topic in topics.items():
                 replicas = _replication_factor(topic)
                 self.created.setdefault(name, CreatedTopic(name, topic.id, len(topic.partitions), replicas))
@@ -84,7 +90,7 @@ class TopicCreation(_Topics[bool]):
         ):
             if isinstance(result, BrokerError):
                 errors[name] = result
-            elif name in self._existing and result.id == self._existing[name].id != ZERO_ID:
+            elif name in self._existing and not result.is_acknowledged and result.id == self._existing[name].id:
                 # The response was lost, and the client has mistaken the existing topic for the new topic.
                 errors[name] = BrokerError(ErrorCode.TOPIC_ALREADY_EXISTS, f"Topic '{name}' already exists.")
             else:

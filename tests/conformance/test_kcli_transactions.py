@@ -12,7 +12,7 @@ from kcli.client.pipeline.encoding import RecordChunk
 from kcli.client.pipeline.network import Network
 from kcli.client.producer.sender import FailedRecords
 from kcli.client.producer.txn.transactional_producer import TransactionalProducer
-from kcli.errors import BrokerError
+from kcli.errors import BrokerError, Failure
 from tests.support.servers.broker import kcli
 from tests.support.servers.nodes import HOST, Node
 from tests.support.workloads.clients import create_topic
@@ -86,12 +86,23 @@ def test_zombie_producer_is_fenced_and_its_transaction_aborted(broker: Node) -> 
             successor.send_chunk(topic, RecordChunk([b"of the heir"]))
             with pytest.raises(BrokerError) as fenced:
                 zombie.commit()
-            assert fenced.value.code == FENCED
+            assert (fenced.value.code, fenced.value.advice) == (FENCED, None)
             successor.commit()
         other.begin()
         other.send_chunk(topic, RecordChunk([b"of another"]))
         other.commit()
     assert committed(broker, topic) == [b"of the heir", b"of another"]
+
+
+def test_failure_of_an_old_transaction_names_its_timeout_as_a_possible_cause(broker: Node) -> None:
+    topic = create_topic(broker.bootstrap)
+    with producer(broker, "slow", transaction_timeout_ms="1") as slow:
+        slow.begin()
+        slow.send_chunk(topic, RecordChunk([b"late"]))
+        slow.flush()
+        with producer(broker, "slow"), pytest.raises(Failure) as failure:
+            slow.commit()
+    assert "older than transaction.timeout.ms (1)" in failure.value.advice
 
 
 def test_transactional_console_producer_writes_all_lines_or_none(broker: Node) -> None:

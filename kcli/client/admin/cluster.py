@@ -71,7 +71,7 @@ def unregister_broker(kafka: Routing, broker: int) -> None:
         )
         return {} if is_registered else dict.fromkeys(keys)
 
-    kafka.request_at_controller(send, find_results)
+    kafka.request_at_controller(send, find_results, if_done=ErrorCode.BROKER_ID_NOT_REGISTERED)
 
 
 def unregister_controller(kafka: Routing, controller: int) -> None:
@@ -95,7 +95,7 @@ def unregister_controller(kafka: Routing, controller: int) -> None:
         is_registered = kafka.supports("Metadata") or controller in kafka.find_controllers()
         return {} if is_registered else dict.fromkeys(keys)
 
-    kafka.request_at_controller(send, find_results)
+    kafka.request_at_controller(send, find_results, if_done=ErrorCode.CONTROLLER_ID_NOT_REGISTERED)
 
 
 def describe_quorum(kafka: Routing) -> Quorum:
@@ -135,25 +135,26 @@ def add_raft_voter(kafka: Routing, node: int, directory_id: str, endpoints: Sequ
 
     listeners = [Listener(name, host, port) for name, host, port in endpoints]
     request = AddRaftVoterRequest(None, kafka.request_ms, node, uuid_of(directory_id), listeners)
-    _change_voters(kafka, request, lambda: _is_voter(kafka, node, directory_id))
+    _change_voters(kafka, request, lambda: _is_voter(kafka, node, directory_id), ErrorCode.DUPLICATE_VOTER)
 
 
 def remove_raft_voter(kafka: Routing, node: int, directory_id: str) -> None:
     from kcli_protocol.messages.remove_raft_voter import RemoveRaftVoterRequest
 
     request = RemoveRaftVoterRequest(None, node, uuid_of(directory_id))
-    _change_voters(kafka, request, lambda: not _is_voter(kafka, node, directory_id))
+    _change_voters(kafka, request, lambda: not _is_voter(kafka, node, directory_id), ErrorCode.VOTER_NOT_FOUND)
 
 
 def _is_voter(kafka: Routing, node: int, directory_id: str) -> bool:
     return any((voter.id, voter.directory_id) == (node, directory_id) for voter in describe_quorum(kafka).voters)
 
 
-def _change_voters(kafka: Routing, request: Any, is_changed: Callable[[], bool]) -> None:
+def _change_voters(kafka: Routing, request: Any, is_changed: Callable[[], bool], if_done: int) -> None:
     """Send a voter change. `is_changed` checks whether a request that got no response took effect."""
     kafka.request_at_controller(
         lambda node: response_values.raise_error(kafka.change_at(node, request)),
         lambda keys: dict.fromkeys(keys) if is_changed() else {},
+        if_done=if_done,
     )
 
 

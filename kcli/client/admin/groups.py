@@ -162,8 +162,13 @@ def delete_group_offsets(
     batches = {
         group: [*chunks(partitions[group], MAX_BATCH_BYTES, partial(_record_bytes, group))] for group in partitions
     }
+    # With ZooKeeper, a coordinator drops a group with its last offset.
     return change_offsets(
-        kafka, batches, request, lambda response: response_values.error_of(response) or _by_partition(response)
+        kafka,
+        batches,
+        request,
+        lambda response: response_values.error_of(response) or _by_partition(response),
+        if_done=ErrorCode.GROUP_ID_NOT_FOUND,
     )
 
 
@@ -172,11 +177,12 @@ def _record_bytes(group: str, partition: TopicPartition) -> int:
 
 
 def delete_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, BrokerError | None]:
-    return delete_groups_of_kind(kafka, groups, describe_groups)
+    """Delete groups that may never have existed, so their absence does not show that a lost request took effect."""
+    return delete_groups_of_kind(kafka, groups, None)
 
 
 def delete_groups_of_kind(
-    kafka: Routing, groups: Collection[str], describe: Callable[[Routing, list[str]], Mapping[str, Any]]
+    kafka: Routing, groups: Collection[str], describe: Callable[[Routing, list[str]], Mapping[str, Any]] | None
 ) -> dict[str, BrokerError | None]:
     """Delete groups of one type with DeleteGroups, and return each group's error or None.
 
@@ -189,9 +195,10 @@ def delete_groups_of_kind(
         return {result.group_id: response_values.error_of(result) for result in response.results}
 
     def find_results(group_ids: list[str]) -> dict[str, None]:
-        return {group: None for group, response in describe(kafka, group_ids).items() if _is_unknown(response)}
+        descriptions = describe(kafka, group_ids) if describe else {}
+        return {group: None for group, response in descriptions.items() if _is_unknown(response)}
 
-    return kafka.change_at_coordinators(groups, send, find_results=find_results)
+    return kafka.change_at_coordinators(groups, send, find_results=find_results, if_done=ErrorCode.GROUP_ID_NOT_FOUND)
 
 
 def remove_group_members(kafka: Routing, group: str, members: Collection[tuple[str, str | None]]) -> None:
@@ -220,6 +227,7 @@ def change_offsets(
     batches: Mapping[str, list[list[TopicPartition]]],
     request: Callable[[str, list[TopicPartition]], object],
     read_errors: Callable[[Any], PartitionErrors | BrokerError],
+    if_done: int | None = None,
 ) -> dict[str, PartitionErrors | BrokerError]:
     """Send a request for each batch of each group: the first batches of all groups together, then the second ones.
 
@@ -243,7 +251,7 @@ def change_offsets(
     for index in range(max(map(len, batches.values()), default=0)):
         groups = [group for group in batches if index < len(batches[group]) and group not in rejected]
         try:
-            results = kafka.change_at_coordinators(groups, partial(send, index))
+            results = kafka.change_at_coordinators(groups, partial(send, index), if_done=if_done)
         except (BrokerError, Unreachable) as error:
             if index == 0 and isinstance(error, Unreachable):
                 raise

@@ -94,7 +94,7 @@ def alter_user_scram_credentials(kafka: Routing, user: str, new: Sequence[NewScr
         for result in response.results:
             response_values.raise_error(result)
 
-    kafka.request_at_controller(send)
+    kafka.request_at_controller(send, if_done=ErrorCode.RESOURCE_NOT_FOUND)
 
 
 def _component(entity_type: str, name: str | bool | None) -> ComponentData:

@@ -5,7 +5,8 @@ other keys. Keys that do not fit into one request are split across several.
 
 A change that timed out or lost its response may have been made. It is sent again, as Kafka's admin client does: each
 request specifies the desired state, so repeating it is harmless. Where the second request would fail because the first
-succeeded (a topic already exists, or is deleted), `find_results` checks the cluster first.
+succeeded (a topic already exists, or is deleted), `find_results` checks the cluster first. That read may lag, so such a
+rejection becomes RepeatRejected, which leaves the outcome unknown.
 
 The time for a key's retries begins with its first failure; a timeout has begun when its round did.
 Source: KafkaAdminClient (Call.fail), AdminApiDriver.
@@ -17,7 +18,7 @@ from typing import TypeVar
 from kcli.client.admin.blocking_connection import ConnectionBroken, Interrupted, RequestNotSent
 from kcli.client.admin.broker_connections import ANY, BrokerConnections, NoSuchBroker
 from kcli.client.model.results import ByBroker, as_broker_error, broker_errors
-from kcli.errors import BrokerError, HungUp, Unreachable, causes
+from kcli.errors import BrokerError, HungUp, RepeatRejected, Unreachable, causes
 from kcli.printing import print_message
 from kcli.waits import Wait
 from kcli_protocol.errors import ErrorCode
@@ -94,6 +95,7 @@ class RetryingRequests(BrokerConnections):
         split: Split[Key],
         *,
         find_results: FindResults[Key, Result] | None = None,
+        if_done: int | None = None,
         unreachable_s: float = FAILOVER_S,
         remembered: Mapping[Key, int] = {},
         is_uncertain: IsUncertain = is_timeout,
@@ -103,6 +105,7 @@ class RetryingRequests(BrokerConnections):
         retry_times    error codes that are retried, and for how long
         split          distributes the keys of one broker over several requests
         find_results   looks up in the cluster which changes without a response took effect; the rest are repeated
+        if_done        the error code that a change gets if it has been made already
         unreachable_s  how long to wait for a broker that cannot be reached, or for another one that takes its place
         remembered     the brokers of some keys in earlier calls; `find_brokers` checks them only if a request fails
         is_uncertain   whether a broker that returns an error may have made the change nevertheless
@@ -110,7 +113,17 @@ class RetryingRequests(BrokerConnections):
         """
 
         def send_to(broker: int, keys: list[Key]) -> _Attempt[Key, Result]:
-            return _request_from_broker(send, broker, split(keys), retry_times, is_uncertain)
+            return _request_from_broker(send_and_doubt, broker, split(keys), retry_times, is_uncertain)
+
+        def send_and_doubt(broker: int, keys: list[Key]) -> Mapping[Key, Result | BrokerError | Unreachable]:
+            repeated = without_response.keys() & keys
+            try:
+                responses = send(broker, keys)
+            except BrokerError as error:
+                if not (repeated and error.code == if_done):
+                    raise
+                responses = dict.fromkeys(keys, error)
+            return {key: _doubted(result, if_done) if key in repeated else result for key, result in responses.items()}
 
         results: dict[Key, Result | BrokerError | Unreachable] = {}
         without_response: dict[Key, None] = {}  # keys whose change may have been made
@@ -251,6 +264,12 @@ def _moved_keys(
     codes = {*retry_times, ErrorCode.NETWORK_EXCEPTION, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION}
     failed = [key for key, error in broker_errors(results).items() if key in remembered and error.code in codes]
     return {key for key, broker in find_brokers(failed).items() if broker != remembered[key]} if failed else set()
+
+
+def _doubted(result: Result, if_done: int | None) -> Result | BrokerError:
+    if isinstance(result, BrokerError) and result.code == if_done:
+        return RepeatRejected(result.code, result.message, result.advice)
+    return result
 
 
 def _is_closed_connection(result: object) -> bool:

@@ -123,6 +123,7 @@ class Routing(RetryingRequests):
         send: RequestKeys[Key, Result],
         *,
         find_results: FindResults[Key, Result] | None = None,
+        if_done: int | None = None,
         size: Callable[[Key], float] = lambda _: 1,
     ) -> dict[Key, Result | BrokerError]:
         """Send requests to the controller.
@@ -166,6 +167,7 @@ class Routing(RetryingRequests):
             CONTROLLER_ERRORS,
             split,
             find_results=find_results,
+            if_done=if_done,
             unreachable_s=SUCCESSION_S,
             is_uncertain=self._is_uncertain,
         )
@@ -181,14 +183,18 @@ class Routing(RetryingRequests):
         return broker != ANY or (self.supports("Metadata") and self.supports("DescribeQuorum"))
 
     def request_at_controller(
-        self, send: Callable[[int], Result], find_results: FindResults[int, Result] | None = None
+        self,
+        send: Callable[[int], Result],
+        find_results: FindResults[int, Result] | None = None,
+        *,
+        if_done: int | None = None,
     ) -> Result:
         """Send one request to the controller. Raises BrokerError."""
 
         def send_one(broker: int, keys: list[int]) -> dict[int, Result | BrokerError]:
             return dict.fromkeys(keys, send(broker))
 
-        response = self.at_controller([0], send_one, find_results=find_results)[0]
+        response = self.at_controller([0], send_one, find_results=find_results, if_done=if_done)[0]
         if isinstance(response, BrokerError):
             raise response
         return response
@@ -222,7 +228,7 @@ class Routing(RetryingRequests):
         """
         if self._must_not_look_up(kind):
             return {key: if_unknown(key) for key in keys}
-        return self._at_coordinators(keys, send, kind, None)
+        return self._at_coordinators(keys, send, kind)
 
     def change_at_coordinators(
         self,
@@ -231,17 +237,19 @@ class Routing(RetryingRequests):
         *,
         kind: int = GROUP,
         find_results: FindResults[str, Result] | None = None,
+        if_done: int | None = None,
     ) -> dict[str, Result | BrokerError]:
         """Send changes to the coordinator of each group or transactional id. Raises ChangeNotAllowed."""
         self.approve_change()
-        return self._at_coordinators(keys, send, kind, find_results)
+        return self._at_coordinators(keys, send, kind, find_results, if_done)
 
     def _at_coordinators(
         self,
         keys: Collection[str],
         send: RequestKeys[str, Result],
         kind: int,
-        find_results: FindResults[str, Result] | None,
+        find_results: FindResults[str, Result] | None = None,
+        if_done: int | None = None,
     ) -> dict[str, Result | BrokerError]:
         cache = self._coordinator_caches[kind]
 
@@ -267,6 +275,7 @@ class Routing(RetryingRequests):
             COORDINATOR_ERRORS,
             lambda here: chunks(here, MAX_GROUPS),
             find_results=find_results,
+            if_done=if_done,
             remembered=cache.brokers_of(keys, self._broker_addresses),
         )
 

@@ -58,7 +58,8 @@ def renew_delegation_token(kafka: Routing, hmac: bytes, period_ms: int) -> int:
 def expire_delegation_token(kafka: Routing, hmac: bytes, period_ms: int) -> int:
     from kcli_protocol.messages.expire_delegation_token import ExpireDelegationTokenRequest
 
-    return _expiry(kafka, ExpireDelegationTokenRequest(hmac, period_ms))
+    if_done = ErrorCode.DELEGATION_TOKEN_NOT_FOUND if period_ms < 0 else None  # a negative period removes the token
+    return _expiry(kafka, ExpireDelegationTokenRequest(hmac, period_ms), if_done)
 
 
 def describe_delegation_tokens(kafka: Routing, owners: Collection[str] | None = None) -> tuple[DelegationToken, ...]:
@@ -85,7 +86,7 @@ def describe_delegation_tokens(kafka: Routing, owners: Collection[str] | None = 
     )
 
 
-def _expiry(kafka: Routing, request: Any) -> int:
+def _expiry(kafka: Routing, request: Any, if_done: int | None = None) -> int:
     """Send a request to renew or expire a delegation token, and return the new expiry time in ms."""
 
     def send(broker: int) -> int:
@@ -93,7 +94,7 @@ def _expiry(kafka: Routing, request: Any) -> int:
         response_values.raise_error(response)
         return int(response.expiry_timestamp_ms)
 
-    return kafka.request_at_controller(send)
+    return kafka.request_at_controller(send, if_done=if_done)
 
 
 def _token(token: Any, renewers: tuple[str, ...], times: tuple[int, int, int]) -> DelegationToken:

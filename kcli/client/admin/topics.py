@@ -92,15 +92,18 @@ def create_topics(
     def find_results(names: list[str]) -> dict[str, CreatedTopic]:
         """Return the topics that exist as requested, and so were created although the response was lost."""
         return {
-            topic.name: CreatedTopic(topic.name, topic.id, len(topic.partitions), len(topic.partitions[0].replicas))
+            topic.name: CreatedTopic(
+                topic.name, topic.id, len(topic.partitions), len(topic.partitions[0].replicas), is_acknowledged=False
+            )
             for topic in _topics_named(kafka, names)
-            if topic.partitions and _matches_request(topic, new_topics[topic.name])
+            if new_topics[topic.name].matches(topic)
         }
 
     results = kafka.at_controller(
         new_topics,
         send,
         find_results=None if validate_only else find_results,
+        if_done=None if validate_only else ErrorCode.TOPIC_ALREADY_EXISTS,
         size=lambda name: _record_count(new_topics[name]),
     )
     return tuple(results[topic.name] for topic in topics)
@@ -119,7 +122,7 @@ def delete_topics(kafka: Routing, names: Sequence[str]) -> Mapping[str, BrokerEr
     def find_results(topic_names: list[str]) -> dict[str, None]:
         return dict.fromkeys({*topic_names} - {topic.name for topic in _topics_named(kafka, topic_names)})
 
-    return kafka.at_controller(names, send, find_results=find_results)
+    return kafka.at_controller(names, send, find_results=find_results, if_done=ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
 
 
 def create_partitions(
@@ -205,22 +208,9 @@ def _record_count(topic: NewTopic) -> int:
     return 1 + len(topic.configs) + (len(topic.assignment) or topic.partitions or 1)
 
 
-def _matches_request(topic: Topic, new_topic: NewTopic) -> bool:
-    """Whether an existing topic has the requested numbers of partitions and replicas."""
-    count, factor = _requested_counts(new_topic)
-    return count in (None, len(topic.partitions)) and factor in (None, len(topic.partitions[0].replicas))
-
-
-def _requested_counts(topic: NewTopic) -> tuple[int | None, int | None]:
-    """The number of partitions and the replication factor of a new topic; None stands for the broker's default."""
-    if topic.assignment:
-        return len(topic.assignment), len(topic.assignment[0])
-    return topic.partitions, topic.replication_factor
-
-
 def _require_counts(topics: Iterable[NewTopic]) -> None:
     for topic in topics:
-        if None in _requested_counts(topic):
+        if None in topic.counts:
             raise BrokerError(
                 ErrorCode.UNSUPPORTED_VERSION,
                 f"Brokers before Kafka 2.4 need the number of partitions and the replication factor of {topic.name}.",
@@ -230,7 +220,7 @@ def _require_counts(topics: Iterable[NewTopic]) -> None:
 
 def _created(result: Any, topic: NewTopic) -> CreatedTopic:
     """Brokers report the counts only from Kafka 2.4 on, and only to users with the DescribeConfigs permission."""
-    count, factor = _requested_counts(topic)
+    count, factor = topic.counts
     return CreatedTopic(
         result.name,
         uuid_text(result.topic_id),

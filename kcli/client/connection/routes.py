@@ -7,7 +7,7 @@ Both options become client configs, so they reach every client and process that 
 import re
 from collections.abc import Iterable, Mapping
 
-from kcli.errors import ConfigurationError
+from kcli.errors import ConfigurationError, few_of
 
 Address = tuple[str, int]
 
@@ -64,13 +64,28 @@ class Route:
     def is_direct(self, address: Address) -> bool:
         return self.proxy is None and self.destination(address) == address
 
+    def targets(self, address: Address) -> list[Address]:
+        """The advertised addresses that an address stands for as the near end of a rule, unless a rule replaces it."""
+        near_end = address[0].lower(), address[1]
+        if self.destination(address) != address:
+            return []
+        return [
+            target for target, (host, port) in self._destinations.items() if (host.lower(), port) == near_end != target
+        ]
+
+    def is_tunnel(self, address: Address) -> bool:
+        """Whether something other than a broker may reject or close a connection to an address."""
+        return not self.is_direct(address) or bool(self.targets(address))
+
     def server_name(self, address: Address) -> str:
         """The name that TLS and Kerberos verify: the advertised one, even if `address` is the near end of a tunnel."""
-        names = {host for (host, _), destination in self._destinations.items() if destination == address}
-        return names.pop() if len(names) == 1 and self.destination(address) == address else address[0]
+        names = {host for host, _ in self.targets(address)}
+        return names.pop() if len(names) == 1 else address[0]
 
     def describe(self, address: Address) -> str:
-        """Format an address for a message, with its destination if that differs."""
+        """Format an address for a message, with the other end of its rule if it has one."""
+        if targets := self.targets(address):
+            return f"{format_address(address)} (the tunnel to {few_of([*map(format_address, targets)])})"
         destination = self.destination(address)
         via = "" if destination == address else f" (via {format_address(destination)})"
         return f"{address[0]}:{address[1]}{via}"
@@ -86,9 +101,10 @@ class Route:
         """Name all who can close a connection to an address. A tunnel does so if it cannot reach its target."""
         if self.proxy:
             return f"the proxy at {format_address(self.proxy.address)} or its target {self.describe(address)}"
-        if self.is_direct(address):
+        if not self.is_tunnel(address):
             return f"the broker at {address[0]}:{address[1]}"
-        return f"the tunnel at {format_address(self.destination(address))} or its target {format_address(address)}"
+        targets = few_of([*map(format_address, self.targets(address) or [address])])
+        return f"the tunnel at {format_address(self.destination(address))} or its target {targets}"
 
 
 DIRECT = Route({})

@@ -85,6 +85,19 @@ class NewTopic(NamedTuple):
     assignment: tuple[tuple[int, ...], ...] = ()
     configs: Mapping[str, str] = {}
 
+    @property
+    def counts(self) -> tuple[int | None, int | None]:
+        """The number of partitions and the replication factor; None stands for the broker's default."""
+        if self.assignment:
+            return len(self.assignment), len(self.assignment[0])
+        return self.partitions, self.replication_factor
+
+    def matches(self, topic: Topic) -> bool:
+        """Whether an existing topic has the requested numbers of partitions and replicas."""
+        count, factor = self.counts
+        partitions = topic.partitions
+        return bool(partitions) and count in (None, len(partitions)) and factor in (None, len(partitions[0].replicas))
+
 
 class CreatedTopic(NamedTuple):
     """A topic that was created or validated.
@@ -97,6 +110,7 @@ class CreatedTopic(NamedTuple):
     partitions: int
     replication_factor: int
     configs: Mapping[str, str | None] = {}
+    is_acknowledged: bool = True  # False: the response was lost, and a read has shown such a topic
 
 
 class Reassignment(NamedTuple):

@@ -1,7 +1,7 @@
 """Tells a slow leader from one that has been replaced, without estimating the link.
 
-Silence proves nothing: a tunnel accepts megabytes at once, long before it delivers them. So the other brokers are asked
-who leads the partitions of a silent leader, and its connection is left only when they report a successor.
+Silence proves nothing: a tunnel accepts megabytes at once, long before it delivers them. So metadata is requested from
+the other brokers while a leader is silent, and its connection is left only when they report a successor.
 """
 
 import math

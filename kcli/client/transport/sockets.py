@@ -124,7 +124,7 @@ def _session(protocol: str, address: Address, configs: Mapping[str, str], timeou
         if error.errno in (errno.EMFILE, errno.ENFILE):  # this says nothing about the broker
             raise
         message = f"No broker answers at {route.describe(address)}"
-        if route.is_direct(address):
+        if not route.is_tunnel(address):
             raise Unreachable(message) from error
         raise TunnelFailed(message, "Check that the broker and any tunnel to it are running.") from error
     step = TLS_HANDSHAKE
@@ -203,7 +203,7 @@ def closed_connection(
         )
         return HungUp(message, None if pin.has_metadata or protocol.startswith("SASL") else advice)
     is_reached = route.destination(address) in map(route.destination, [*pin.reached_addresses])
-    if route.is_direct(address):
+    if not route.is_tunnel(address):
         advice = "It has responded before: it may be restarting, or at a limit of connections."
         return HungUp(message, advice if is_reached else PROTOCOL_ADVICE[during])
     advice = "Check that this broker is up, and that the far end of the tunnel can reach it by this name and port."

@@ -6,10 +6,11 @@ import time
 from typing import NamedTuple
 
 from kcli.access.plan.principals import parse_principal
+from kcli.changes.outcomes import UNKNOWN_NOTE
 from kcli.client.admin import Admin
 from kcli.client.model.tokens import DelegationToken
 from kcli.commands.delegation_tokens import render
-from kcli.errors import Failure
+from kcli.errors import Failure, RepeatRejected
 from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
@@ -86,7 +87,11 @@ def _change_expiry(admin: Admin, action: str, request: RenewRequest | ExpireRequ
     print_message(f"Calling {action} token operation with {named} , {name} :{period_ms}", on_stdout=True)
     hmac = _find_token(admin, None, token_id).hmac if hmac is None else hmac
     send_request = admin.renew_delegation_token if action == "renew" else admin.expire_delegation_token
-    expires_ms = send_request(_decode_hmac(hmac), period_ms)
+    try:
+        expires_ms = send_request(_decode_hmac(hmac), period_ms)
+    except RepeatRejected:
+        print_message(UNKNOWN_NOTE)
+        raise
     text = f"Completed {action} operation. New expiry date : {_format_time(expires_ms)}"
     return Report(text, {"changed": True, "expiresMs": expires_ms})
 

@@ -82,10 +82,10 @@ def quorum_risk(snapshot: Snapshot) -> str:
 
 
 def _no_active_controller(snapshot: Snapshot) -> Finding:
-    advice = "Start controllers until a majority is up and connected."
+    advice = "If the quorum is lost, start controllers until a majority is up and connected."
     if not snapshot.contact_problems:
-        message = "There is no active controller. No metadata changes are possible, and broker failures go undetected."
+        message = "No controller has responded. The quorum may be lost, or the cluster may be too slow."
         return Finding("quorum", CRITICAL, message, {}, advice)
-    message = "There is no active controller according to {known broker}; this machine cannot reach {away broker}."
+    message = "No controller has responded through {known broker}; this machine cannot reach {away broker}."
     facts: dict[str, Fact] = {"known": sorted(snapshot.reachable), "away": sorted(snapshot.contact_problems)}
     return Finding("quorum", CRITICAL, message, facts, advice)

@@ -77,6 +77,7 @@ class TransactionRequests(ProducerIdSource):
         self.transactional_id = self._name = config.transactional_id
         self.state = Transaction(config)
         self._unsent: _DelayedRequest | None = None
+        self.first_write_ms: float | None = None  # of the open transaction, whose timeout begins then
 
     # --- calls of the producer
 
@@ -101,6 +102,8 @@ class TransactionRequests(ProducerIdSource):
         self._send_all(self.state.on_time(self._network.now_ms()))
 
     def prepare(self, outbox: PartitionQueue) -> bool:
+        if self.first_write_ms is None:
+            self.first_write_ms = self._network.now_ms()
         if not self.state.may_write(outbox.topic_partition):
             self.request_id()
             return False
@@ -227,6 +230,7 @@ class TransactionalProducer(Producer):
 
     def begin(self) -> None:
         self._transactions.state.begin()
+        self._transactions.first_write_ms = None
 
     @property
     def is_committing(self) -> bool:
@@ -262,4 +266,16 @@ class TransactionalProducer(Producer):
             self._transactions.request_id()
             self.poll(min(remaining_ms, CONNECT_TIMEOUT_MS))
         if state.failure:
+            state.failure.advice = state.failure.advice or self._advice_on_timeout()
             raise state.failure
+
+    def _advice_on_timeout(self) -> str | None:
+        """A coordinator aborts a transaction at its timeout, and then treats its producer like a fenced one."""
+        first_write_ms = self._transactions.first_write_ms
+        timeout_ms = self._configs.transaction_ms
+        if first_write_ms is None or self._network.now_ms() - first_write_ms <= timeout_ms:
+            return None
+        return (
+            f"The transaction is older than transaction.timeout.ms ({timeout_ms}), so the coordinator may have aborted "
+            "it. Increase that config, or use shorter transactions."
+        )

@@ -9,12 +9,12 @@ from typing import Any
 import pytest
 
 from kcli.client.model import CreatedTopic, NewTopic, TopicPartition
+from kcli.errors import RepeatRejected
 from kcli_protocol.messages import alter_partition_reassignments as altering
 from kcli_protocol.messages import create_partitions as growing
 from kcli_protocol.messages import create_topics as creating
 from kcli_protocol.messages import delete_groups as forgetting
 from kcli_protocol.messages import delete_topics as deleting
-from kcli_protocol.messages import describe_groups as describing
 from kcli_protocol.messages import find_coordinator as finding
 from kcli_protocol.messages import list_partition_reassignments as listing
 from kcli_protocol.messages import metadata
@@ -42,7 +42,6 @@ class World:
                 "DeleteGroups": lambda request: self.changed(self.forget, request),
                 "Metadata": lambda _: self.seen(),
                 "ListPartitionReassignments": lambda _: self.moves(),
-                "DescribeGroups": lambda request: self.described(request),
                 "FindCoordinator": lambda request: finding.FindCoordinatorResponse(
                     coordinators=tuple(
                         finding.Coordinator(key, 1, *self.broker.address) for key in request.coordinator_keys
@@ -114,12 +113,6 @@ class World:
         partitions = tuple(listing.OngoingPartitionReassignment(index, (1, 2), (2,)) for _, index in self.moving)
         return listing.ListPartitionReassignmentsResponse(topics=(listing.OngoingTopicReassignment("t", partitions),))
 
-    def described(self, request: Any) -> Any:
-        state = "Empty" if self.groups else "Dead"
-        return describing.DescribeGroupsResponse(
-            groups=tuple(describing.DescribedGroup(0, None, group, state) for group in request.groups)
-        )
-
 
 @pytest.mark.parametrize("seed", seeds(8, thorough=25))
 def test_admin_changes_succeed_once_despite_lost_requests_and_responses(seed: int) -> None:
@@ -132,6 +125,8 @@ def test_admin_changes_succeed_once_despite_lost_requests_and_responses(seed: in
         assert world.topics == {"t": 5}
         assert kafka.alter_partition_reassignments({TopicPartition("t", 0): None}) == {("t", 0): None}
         assert kafka.list_partition_reassignments() == ()
-        assert kafka.delete_groups(["g"]) == {"g": None}
+        # Only the caller knows whether the group has existed.
+        assert isinstance(kafka.delete_groups(["g"])["g"], RepeatRejected | None)
+        assert world.groups == set()
         assert kafka.delete_topics(["t"]) == {"t": None}
         assert world.topics == {}

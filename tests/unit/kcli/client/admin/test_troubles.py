@@ -85,7 +85,7 @@ def test_create_topics_with_a_lost_response_is_verified_not_resent() -> None:
         topics=(metadata.MetadataResponseTopic(name="a", topic_id=ID, partitions=(partition,)),)
     )
     with ScriptedBroker({"CreateTopics": HANG_UP, "Metadata": response}) as broker, admin(broker) as kafka:
-        assert kafka.create_topics([NewTopic("a", 1)]) == (CreatedTopic("a", TEXT_ID, 1, 1),)
+        assert kafka.create_topics([NewTopic("a", 1)]) == (CreatedTopic("a", TEXT_ID, 1, 1, is_acknowledged=False),)
     assert [name for name, *_ in broker.requests].count("CreateTopics") == 1
 
 

@@ -6,16 +6,17 @@ import pytest
 
 from kcli.client.connection import Connection
 from kcli.client.connection.cluster_pin import ClusterPin
-from kcli.client.connection.routes import CONNECT_TO, PROXY, format_address
+from kcli.client.connection.routes import CONNECT_TO, PROXY, Route, format_address
 from kcli.client.model.results import require_all
 from kcli.client.pipeline.network import Network
 from kcli.client.transport import sockets
-from kcli.errors import WrongRule
+from kcli.errors import TunnelFailed, WrongRule
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.describe_configs import DescribeConfigsResponse, DescribeConfigsResult
 from kcli_protocol.messages.metadata import MetadataResponse, MetadataResponseBroker
 from tests.support.fake_brokers.scripted import ScriptedBroker
 from tests.support.fake_brokers.scripted_admin import admin
+from tests.support.waiting import free_port
 
 ADVERTISED = [("kafka-0", 9092), ("kafka-1", 9092)]
 
@@ -118,3 +119,21 @@ def test_security_protocol_is_blamed_only_until_the_address_has_responded(config
     pin.reached_addresses.add(ADVERTISED[0])
     pin.check("kafka-0:9092", "c")
     assert "security.protocol" not in "".join(sockets.closed_connection(ADVERTISED[0], configs, pin, step).lines)
+
+
+def test_the_near_end_of_a_rule_is_a_tunnel_in_messages_and_is_not_rerouted():
+    configs = {CONNECT_TO: "kafka-0:9092=localhost:19092"}
+    near_end = ("localhost", 19092)
+    failure = sockets.closed_connection(near_end, configs, ClusterPin(), sockets.API_VERSIONS)
+    assert failure.lines == sockets.closed_connection(ADVERTISED[0], configs, ClusterPin(), sockets.API_VERSIONS).lines
+    assert Route(configs).destination(near_end) == near_end
+
+
+def test_a_forward_that_is_down_is_not_taken_for_a_missing_cluster():
+    port = free_port()
+    with pytest.raises(TunnelFailed) as failure:
+        sockets.open_session(("127.0.0.1", port), {CONNECT_TO: f"kafka-0:9092=127.0.0.1:{port}"}, 10)
+    assert failure.value.lines == (
+        f"No broker answers at 127.0.0.1:{port} (the tunnel to kafka-0:9092)",
+        "Check that the broker and any tunnel to it are running.",
+    )

@@ -164,7 +164,7 @@ def test_a_controller_that_has_not_fetched_from_a_new_leader_may_be_down(end: in
 
 
 def test_a_missing_active_controller_is_critical() -> None:
-    assert findings("quorum", has_no_controller=True)[0].startswith("critical: There is no active controller")
+    assert findings("quorum", has_no_controller=True)[0].startswith("critical: No controller has responded.")
 
 
 def disk(usable: int, logs: int = 0, path: str = "/data") -> LogDirectory:
