@@ -268,9 +268,13 @@ def _exit_code_of(args: Sequence[str], obj: Any) -> int:
 
 
 def _explain_leading_option(args: Sequence[str]) -> str | None:
-    """Return advice for an option that precedes the command, as in `kcli --context prod topics list`; else None."""
+    """Return advice for an option before the command, as in `kcli --context prod topics list`, or in its place."""
     command = next((word for word in args[1:] if word in COMMANDS or word in ALIASES), None)
-    if command is None or not args[0].startswith("-"):
+    if command is None:
+        from kcli.command_line.hints import COMMAND_HINTS  # only for a mistake
+
+        return next((COMMAND_HINTS[word] for word in args if word.startswith("-") and word in COMMAND_HINTS), None)
+    if not args[0].startswith("-"):
         return None
     return f"Options come after the command. Write {args[0].partition('=')[0]} after '{command}'."
 

@@ -31,6 +31,8 @@ class Report(NamedTuple):
 
 def printable(text: str) -> str:
     """Escape the control characters and invisible characters in untrusted text."""
+    if text.isprintable():
+        return text
     return "".join(
         character if character.isprintable() else character.encode("unicode_escape").decode() for character in text
     )

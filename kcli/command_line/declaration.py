@@ -90,7 +90,7 @@ class Action(NamedTuple):
 
 
 class Spellings(NamedTuple):
-    """What a command accepts or explains beyond its own options. Help and completion offer none of it.
+    """What a command accepts or explains beyond its own options. Completion offers none of it.
 
     old               the options of earlier Kafka releases, each with today's option; None if it has no effect
     guessed           the options of other programs, each with the words that take its place: see `guesses`

@@ -30,6 +30,8 @@ COMMAND_HINTS = {
     **dict.fromkeys(("move", "migrate"), _GENERATE),
     **dict.fromkeys(("bench", "benchmark", "perf-test", "load-test"), _PERF),
     "elect": _ELECT,
+    "-G": "To consume as a group: kcli consume TOPIC --group GROUP",
+    "-Q": "To look up offsets: kcli get-offsets TOPIC --time TIME",
     "txn": "Run: kcli transactions list",
     "cluster-info": "Run: kcli brokers",
 }

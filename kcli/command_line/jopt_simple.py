@@ -218,6 +218,8 @@ class Parser:
             advice = short_forms.explain_continuation(
                 command, option, value, typed, word, has_other_name=has_other_name
             )
+            if has_other_name and self.given.action(command.action_words) == "create":
+                advice = advice or short_forms.explain_flag_without_dashes(command, word)
             if advice:
                 as_name = f"If '{word}' is a name, write {positional.option} {word}, or put it before the options."
                 advice = advice if ":" in word or "," in word else f"{advice}\n{as_name}"

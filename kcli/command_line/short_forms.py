@@ -137,6 +137,8 @@ def option_values(
         hint = positional.explain_surplus(words) if positional.explain_surplus else None
         if positional.is_list and not hint:
             return [*values, (option, ",".join(words))]
+        if name == positional.path_option and not _is_path(words[0]):
+            raise UsageError(f"'{next(filter(_is_path, words))}' is not a valid argument here", hint)
         advice = f"'{words[0]}' is the value of {name}{'' if positional.is_list else ', which takes only one'}."
         raise UsageError(f"'{words[1]}' is not a valid argument here", f"{advice} {hint}" if hint else advice)
     return [*values, *((option, word) for word in words)]
@@ -171,8 +173,13 @@ def explain_continuation(
         return f"Write the unit without a space: {name} {properties.hide_secrets(value)}{word}"
     if has_other_name and re.fullmatch(NUMBERS, word) and (is_flag or is_numeric):
         return f"{name} takes {'no' if is_flag else 'one'} value."
+    return None
+
+
+def explain_flag_without_dashes(command: DeclaredCommand, word: str) -> str | None:
+    """Return advice for a word such as `compacted`, which would create a topic of that name."""
     translation = command.spellings.guessed.get(f"--{word}", "")
-    return f"Did you mean --{word}?" if has_other_name and "=" in translation and "{" not in translation else None
+    return f"Did you mean --{word}?" if "=" in translation and "{" not in translation else None
 
 
 def _units_after(option: click.Option, value: str) -> str | None:

@@ -117,11 +117,14 @@ def suggest_group(admin: Admin, group: str) -> str | None:
     return did_you_mean(group, [listed.id for listed in admin.list_groups()])
 
 
-def missing_group(admin: Admin, group: str) -> Failure:
-    """The failure for a group that does not exist, with a similar name or else the command that lists groups."""
-    suggestion = suggest_group(admin, group)
-    command = () if suggestion else ("groups", "list")
-    return Failure(f"There is no group {group}", suggestion or "See which groups exist:", command=command)
+def missing_group(admin: Admin, group: str, creation: Sequence[str]) -> Failure:
+    """The failure for a group that does not exist, with a similar name, or else a command that creates or lists it."""
+    message = f"There is no group {group}"
+    if suggestion := suggest_group(admin, group):
+        return Failure(message, suggestion)
+    if creation:
+        return Failure(message, "To create it:", command=creation)
+    return Failure(message, "See which groups exist:", command=("groups", "list"))
 
 
 def list_positions(

@@ -11,6 +11,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from itertools import zip_longest
 
+from kcli.report import printable
 from kcli.text.wrapping import wrap_notice
 
 # This marks the active controller in a table of nodes.
@@ -61,8 +62,8 @@ def table_lines(
     continued  the headings were printed with earlier rows
     """
     columns = _terminal_columns.get()
-    # A line break in a name must not look like another row.
-    table = [*rows] if columns is None else [[cell.replace("\n", "\\n") for cell in row] for row in rows]
+    # A terminal shows control characters as escapes, which take up columns. A line break must not begin another row.
+    table = [*rows] if columns is None else [[*map(printable, row)] for row in rows]
     lines = _padded_lines(table, right) if headings is None else _tabulated_lines(headings, table, right, spacious)
     if columns is None or all(_width(line) <= columns for line in lines):
         return lines[1:] if continued else lines

@@ -6,6 +6,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from kcli.client.admin import PAGE, Admin
 from kcli.client.model import Topic, TopicListing
 from kcli.errors import Failure, few_of
+from kcli.text.shell_commands import quoted
 from kcli.text.spelling import similar_names
 from kcli.topics.plan import selection
 
@@ -58,7 +59,7 @@ def matching_names(expression: str, listed: Sequence[TopicListing]) -> Iterable[
 def _missing(admin: Admin, word: str, rejected: Collection[str], hints: Mapping[str, str]) -> MissingTopic:
     from kcli.access.hidden import is_any_topic_hidden
 
-    hint = next((advice.format(word) for pattern, advice in hints.items() if re.fullmatch(pattern, word)), None)
+    hint = next((advice.format(quoted(word)) for pattern, advice in hints.items() if re.fullmatch(pattern, word)), None)
     if hint:
         return MissingTopic(word, hint)
     # A name with a period is matched against the list of topics, which omits those that the user may not describe.

@@ -1,7 +1,9 @@
 """kcli configs --describe: configs with their sources, quotas, and the mechanisms of passwords."""
 
+import re
 from collections.abc import Iterable, Sequence
 
+from kcli import server_files
 from kcli.access.hidden import is_any_topic_hidden
 from kcli.changes.optional_reads import if_allowed
 from kcli.client.admin import Admin
@@ -62,7 +64,8 @@ def _describe_configs(
         return Report(render.entity_not_found(kind, entities.names[0]), {"configs": []}, failures, failed=True)
     if kind == "topics" and entities.names[1:]:
         # Describing configs needs no permission to describe their topics.
-        if_allowed(lambda: lookup.select_topics(admin, entities.names))
+        hints = {"|".join(map(re.escape, server_files.topic_configs())): "For a config: --only {}"}
+        if_allowed(lambda: lookup.select_topics(admin, entities.names, hints=hints))
     names = entities.names or _all_names(admin, kind, controllers=controllers)
     results = admin.describe_configs([ConfigResource(KINDS[kind], name) for name in names], synonyms=True)
     every = every or bool(only)

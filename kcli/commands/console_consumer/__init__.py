@@ -27,6 +27,7 @@ from kcli.text import parse_timestamps as timestamps
 from kcli.text import shell_commands
 
 EXAMPLES = """
+    kcli consume orders -n 5 -K:   # the first 5 records, as KEY:VALUE
     kcli consume orders --last 5 --follow --verbose
     kcli consume orders -g billing --until latest
     kcli consume orders --grep 4711 --since -1d --until latest
@@ -84,7 +85,8 @@ def _check_topic_names(names: Sequence[str]) -> None:
             advice = f"For all topics that match a regular expression: --include {shell_commands.quoted(name)}"
             raise ConfigurationError(f"Invalid topics: [{name}]", advice)
         if "," in name:
-            advice = f"For several topics: kcli consume {' '.join(name.replace(',', ' ').split())}"
+            topics = filter(None, map(str.strip, name.split(",")))
+            advice = f"For several topics: {shell_commands.line(['consume', *topics])}"
             raise ConfigurationError(f"Invalid topics: [{name}]", advice)
 
 
@@ -146,7 +148,10 @@ def _check_topic_names(names: Sequence[str]) -> None:
     metavar="N",
     help="Stop before this offset in each partition, or at its end. Without a start option, reads from the beginning.",
 )
-@shared.ends
+@click.option(
+    "--max-messages", type=INT, metavar="N", help="Exit after N records. -n N also starts at the beginning by default."
+)
+@shared.timeout
 @click.option("--peek", is_flag=True, hidden=True)  # what -n N adds to --max-messages N
 @click.option(
     "--isolation-level",
@@ -154,7 +159,11 @@ def _check_topic_names(names: Sequence[str]) -> None:
     help="read_committed (default with --newest) or read_uncommitted (default otherwise).",
 )
 @range_options.filters
-@click.option("--verbose", is_flag=True, help="Also print the partition, offset, time, key and headers (-v).")
+@click.option(
+    "--verbose",
+    is_flag=True,
+    help="Also print the partition, offset, time, key and headers (-v). -K SEPARATOR adds only the key.",
+)
 @shared.printing_options(
     "One of Kafka's formatters, such as OffsetsMessageFormatter, GroupMetadataMessageFormatter or "
     "TransactionLogMessageFormatter."

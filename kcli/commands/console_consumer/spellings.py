@@ -41,6 +41,8 @@ SPELLINGS = Spellings(
         **dict.fromkeys(("-r", "--regex"), "For topics: --include REGEX. For keys: --key-regex REGEX."),
         **dict.fromkeys(("--pretty", "--pretty-print"), "To indent JSON values, pipe them into jq."),
         "--raw": "Values are printed as they are. To skip decoding by a schema: --value-format bytes",
+        "-D": "To end each record with another string: --format '%s;', or --formatter-property line.separator=...",
+        "-Q": "To look up offsets: kcli get-offsets TOPIC --time TIME",
         "--value": "To search values: --grep TEXT",
     },
 )

@@ -27,6 +27,7 @@ CLIENT_ID = "console-consumer"
 ENCODED_FORMATS = ("int", "long", "double", *BINARY_TEXTS)
 TEXT_FORMATS = (None, "auto", "text", "bytes", "uuid")
 GROUP_ADVICE = "A group consumer starts at its committed offsets. To stop at the end of its backlog: --until latest"
+GROUP_START_ADVICE = "To start a new group at the first record: --from-beginning. To move a group: kcli groups reset"
 
 
 def check_range(request: ConsumerRequest) -> None:
@@ -59,7 +60,8 @@ def choose_group(request: ConsumerRequest) -> str | None:
     }
     for option, bound in bounds.items():
         if group is not None and bound is not None:
-            raise UsageError(f"Options group and {option} cannot be specified together.", GROUP_ADVICE)
+            advice = GROUP_START_ADVICE if option == "offset" else GROUP_ADVICE
+            raise UsageError(f"Options group and {option} cannot be specified together.", advice)
     return group
 
 

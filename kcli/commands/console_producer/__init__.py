@@ -29,6 +29,7 @@ from kcli.report import Report
 EXAMPLES = """
     echo hello | kcli produce orders -k a -H env=prod -p 1
     kcli produce users -k d7 --null                            # a tombstone
+    kcli produce orders -K: < orders.txt                       # KEY:VALUE
     kcli produce blobs --file photo.jpg
     seq 1 1000 | kcli produce numbers --compression-codec zstd
     kcli produce orders --schema orders-value < orders.jsonl   # with a schema
@@ -159,7 +160,7 @@ def _explain_values(words: Sequence[str]) -> str:
     help="A line reader property; repeatable: "
     "parse.key, key.separator (a tab), parse.headers, headers.delimiter (a tab), "
     "headers.separator (,), headers.key.separator (:), null.marker, ignore.error, line.ending (lf, which keeps all "
-    "other bytes, or crlf; default: either of them, or a carriage return).",
+    "other bytes, or crlf; default: either of them, or a carriage return). -K SEPARATOR sets the first two.",
 )
 @click.option(
     "--input",

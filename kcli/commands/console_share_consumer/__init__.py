@@ -88,7 +88,8 @@ def check_options(given: GivenOptions) -> None:
     shell_complete=options.group_names,
     help=f"The share group to join. Default: {GROUP}, which starts at the latest offset.",
 )
-@shared.ends
+@click.option("--max-messages", type=options.INT, metavar="N", help="Exit after N records.")
+@shared.timeout
 @click.option("--release", is_flag=True, help="Release each printed record, so that it is delivered again.")
 @click.option(
     "--reject", is_flag=True, help="Reject each printed record, so that it is not delivered to the group again."

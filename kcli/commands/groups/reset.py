@@ -1,5 +1,6 @@
 """kcli groups reset: reset the offsets of a group of any type, with one preview and one prompt."""
 
+from collections.abc import Sequence
 from contextlib import suppress
 
 import click
@@ -17,6 +18,7 @@ from kcli.records.plan.console import EARLIEST, LATEST, position_word
 from kcli.report import Report
 from kcli.text.parse_timestamps import parse_timestamp
 from kcli.text.quantities import parse_duration_ms
+from kcli.text.shell_commands import quoted
 
 EXAMPLES = """
     kcli groups reset billing --to -1h
@@ -52,7 +54,7 @@ def check_options(given_options: GivenOptions) -> None:
     cls=options.Tool,
     check=check_options,
     examples=EXAMPLES,
-    positional=options.Positional("--group", explain_surplus=lambda words: f"For a topic: --topic {words[1]}"),
+    positional=options.Positional("--group", explain_surplus=lambda words: f"For a topic: --topic {quoted(words[1])}"),
     spellings=SPELLINGS,
 )
 @click.option("--group", metavar="GROUP", shell_complete=options.group_names, help="The group.")
@@ -90,8 +92,19 @@ def reset(
         dry_run=dry_run,
         yes=yes,
     )
-    with tools.tool_for(admin, [group], presentation) as tool:
+    creation = _in_kafka_syntax(group, topic, scenario, dry_run=dry_run) if topic else ()
+    with tools.tool_for(admin, [group], presentation, creation) as tool:
         return tool.reset(admin, request, presentation).run()
+
+
+def _in_kafka_syntax(group: str, topics: Sequence[str], scenario: ScenarioOptions, *, dry_run: bool) -> list[str]:
+    """Return the same reset as a line of consumer-groups, which also creates a missing group."""
+    words = ["consumer-groups", "--reset-offsets", "--group", group]
+    words += [word for topic in topics for word in ("--topic", topic)]
+    for field, value in scenario._asdict().items():
+        if value is not None and value is not False:
+            words.append(f"--{field.replace('_', '-')}{'' if value is True else f'={value}'}")
+    return [*words, "--dry-run" if dry_run else "--execute"]
 
 
 def _scenario(text: str) -> ScenarioOptions:

@@ -23,9 +23,14 @@ class GroupTool(NamedTuple):
 
 
 @contextmanager
-def tool_for(admin: Admin, groups: Sequence[str], presentation: Presentation) -> Iterator[GroupTool]:
-    """Provide the tool for the type of these groups. Failures in the block get that tool's wording."""
-    tool = _import_tool(_common_type(admin, groups))
+def tool_for(
+    admin: Admin, groups: Sequence[str], presentation: Presentation, creation: Sequence[str] = ()
+) -> Iterator[GroupTool]:
+    """Provide the tool for the type of these groups. Failures in the block get that tool's wording.
+
+    creation  the command to suggest for a group that does not exist
+    """
+    tool = _import_tool(_common_type(admin, groups, creation))
     try:
         with java_exceptions(presentation):
             yield tool
@@ -34,14 +39,14 @@ def tool_for(admin: Admin, groups: Sequence[str], presentation: Presentation) ->
         raise
 
 
-def _common_type(admin: Admin, groups: Sequence[str]) -> str | None:
+def _common_type(admin: Admin, groups: Sequence[str], creation: Sequence[str]) -> str | None:
     """Return the groups' type; None for consumer groups. Raises Failure if one does not exist, or the types differ."""
     types = overview.types_of_groups(admin.list_groups({}), groups)
     # A group may be missing from the list because its coordinator is down, or for lack of permissions.
     unlisted = [name for name, group_type in types.items() if not group_type]
     for name, result in (admin.describe_groups(unlisted) if unlisted else {}).items():
         if isinstance(result, BrokerError) and result.code == ErrorCode.GROUP_ID_NOT_FOUND:
-            raise lookup.missing_group(admin, name)
+            raise lookup.missing_group(admin, name, creation)
     distinct = {group_type if group_type in (SHARE_TYPE, STREAMS_TYPE) else None for group_type in types.values()}
     if len(distinct) > 1:
         listed = ", ".join(f"{name} ({group_type})" for name, group_type in types.items())

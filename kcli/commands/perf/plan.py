@@ -166,7 +166,7 @@ def _noise(series: Sequence[Mapping[str, Any]]) -> float | None:
     count = min(len(ends), PARTS)
     edges = [0, *(ends[len(ends) * part // count - 1] for part in range(1, count + 1))]
     rates = [(records[end] - records[start]) / (times_ms[end] - times_ms[start]) for start, end in pairwise(edges)]
-    mean = records[edges[-1]] / times_ms[edges[-1]]
+    mean: float = records[edges[-1]] / times_ms[edges[-1]]
     effect_of_end = records[-1] / times_ms[-1] - mean
     return hypot(2 * stdev(rates) / sqrt(count), effect_of_end) / mean
 

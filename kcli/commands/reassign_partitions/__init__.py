@@ -48,6 +48,10 @@ BROKERS = "bootstrap-server"
 CONTROLLERS = "bootstrap-controller"
 
 
+def _explain_plan_file(words: Sequence[str]) -> str:
+    return "Specify either topics or one topics file. To save the plan: --plan-file FILE"
+
+
 def _explain_duration(words: Sequence[str]) -> str | None:
     duration = next((word for word in words if re.fullmatch(r"\d[\dhms]*", word)), None)
     return duration and f"To limit the wait: --wait --timeout {duration}"
@@ -59,7 +63,9 @@ ACTIONS = {
         "generate.generate",
         GenerateRequest,
         schema="generate",
-        positional=options.Positional("--topic", path_option="--topics-to-move-json-file"),
+        positional=options.Positional(
+            "--topic", path_option="--topics-to-move-json-file", explain_surplus=_explain_plan_file
+        ),
     ),
     "execute": options.Action(
         "Start the reassignments in a plan.",

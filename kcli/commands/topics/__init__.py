@@ -11,6 +11,7 @@ from kcli.errors import BrokerError, Failure, UsageError
 from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
+from kcli.text import shell_commands
 from kcli.topics.lookup import MissingTopic
 from kcli.topics.plan import selection as plan
 from kcli_protocol.errors import ErrorCode
@@ -134,7 +135,11 @@ def check_options(parsed: GivenOptions) -> None:
         parsed.forbid("replica-assignment", "partitions", "replication-factor")
         # In `topics create orders 3`, the number is hardly meant as a name.
         if number := next(filter(str.isdigit, parsed.values("topic")[1:]), None):
-            raise UsageError(f"'{number}' is not a valid argument here", f"Did you mean --partitions {number}?")
+            name = next((text for text in parsed.values("config") if "=" not in text), None)
+            meant = (
+                f"--partitions {number}" if name is None else f"--config {shell_commands.quoted(f'{name}={number}')}"
+            )
+            raise UsageError(f"'{number}' is not a valid argument here", f"Did you mean {meant}?")
     parsed.reject_foreign(*_KAFKA_ORDER)
     parsed.forbid("internal", "exclude-internal")
     for problem in plan.CONDITIONS:

@@ -8,6 +8,7 @@ from kcli.changes.execution import NoPrompt, execute_change
 from kcli.changes.resources import Errors
 from kcli.client.admin import Admin
 from kcli.client.model import Topic
+from kcli.command_line import suggestions
 from kcli.commands.topics import change
 from kcli.commands.topics.request import AlterRequest
 from kcli.presentation import Presentation
@@ -30,15 +31,13 @@ def alter(admin: Admin, request: AlterRequest, presentation: Presentation) -> Re
     errors = _grow(admin, chosen, partitions, assignments, effects)
     for topic in chosen.topics:
         if 0 < partitions < len(topic.partitions) and (error := errors.get(topic.name)):
-            error.advice = (
-                "Partitions cannot be removed. Create a topic with fewer, and copy the records: "
-                f"kcli copy --topic {topic.name} --to-topic NEW"
-            )
-    change.raise_first_rejection(errors)
-    grown = [(topic.name, len(topic.partitions), partitions) for topic in chosen.topics]
-    is_reported = request.dry_run or presentation.is_terminal_view  # Kafka's tool prints nothing
-    text = render.grown_topics(grown, dry_run=request.dry_run) if is_reported else ""
-    return Report(text, {"altered": render.grown_data(grown), "dryRun": request.dry_run})
+            command = suggestions.suggest_command("copy", "--topic", topic.name, "--to-topic", "NEW")
+            error.advice = f"Partitions cannot be removed. Create a topic with fewer, and copy the records: {command}"
+    rejection = change.first_rejection(errors)
+    grown = [(topic.name, len(topic.partitions), partitions) for topic in chosen.topics if not errors.get(topic.name)]
+    text = render.grown_topics(grown, dry_run=request.dry_run)
+    data = {"altered": render.grown_data(grown), "dryRun": request.dry_run}
+    return change.report(text, data, rejection, presentation, dry_run=request.dry_run)
 
 
 def _assignments(topics: Sequence[Topic], replicas: Sequence[Sequence[int]]) -> Assignments:

@@ -1,4 +1,4 @@
-"""What `kcli topics alter` and `delete` share: choosing the topics, and the prompt."""
+"""What `kcli topics alter` and `delete` share: choosing the topics, the prompt, and the report."""
 
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
@@ -10,7 +10,9 @@ from kcli.command_line import prompts
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.topics.request import AlterRequest, DeleteRequest
 from kcli.errors import BrokerError, Failure
+from kcli.presentation import Presentation
 from kcli.printing import print_message
+from kcli.report import Report
 from kcli.text.java import set_order
 from kcli.topics import lookup
 from kcli.topics.plan import internal_topics
@@ -109,12 +111,23 @@ def warn(lines: Sequence[str]) -> None:
         print_message(line)
 
 
-def raise_first_rejection(errors: Mapping[str, BrokerError | None]) -> None:
+def first_rejection(errors: Mapping[str, BrokerError | None]) -> BrokerError | None:
+    """Return the error to report after the results of the other topics. Raises it if there are no others."""
     rejections = {name: error for name in set_order(errors) if (error := errors[name])}
-    if rejections:
-        first, *others = rejections
-        if len(rejections) < len(errors):
-            rejections[first].advice = f"It failed only for {render.few_names([*rejections])}."
-        elif others:
-            rejections[first].advice = f"These topics also failed: {render.few_names(others)}."
-        raise rejections[first]
+    if not rejections:
+        return None
+    first, *others = rejections
+    if len(rejections) < len(errors):
+        rejections[first].advice = f"It failed only for {render.few_names([*rejections])}."
+        return rejections[first]
+    if others:
+        rejections[first].advice = f"These topics also failed: {render.few_names(others)}."
+    raise rejections[first]
+
+
+def report(text: str, data: object, error: BrokerError | None, presentation: Presentation, *, dry_run: bool) -> Report:
+    """Kafka's tool prints no result. After a partial failure, kcli still says what has changed."""
+    if dry_run or presentation.is_terminal_view:
+        return Report(text, data, error=error)
+    is_noted = error and presentation.is_text and not presentation.is_script
+    return Report("", data, error=error, advice=text.rstrip() if is_noted else None)

@@ -7,7 +7,7 @@ import click
 
 from kcli.client.connection import properties
 from kcli.command_line.confluent_scripts import FORMATTERS
-from kcli.command_line.options import INT, LONG, Decorator, GivenOptions, config_names, together
+from kcli.command_line.options import LONG, Decorator, GivenOptions, config_names, together
 from kcli.errors import UsageError
 from kcli.printing import print_message
 from kcli.records.consoles import format_options
@@ -17,10 +17,7 @@ from kcli.records.render import console as render
 
 FOREVER = 1 << 62
 
-ends = together(
-    click.option("--max-messages", type=INT, metavar="N", help="Exit after N records."),
-    click.option("--timeout-ms", type=LONG, metavar="MS", help="Exit if no record arrives for this long."),
-)
+timeout = click.option("--timeout-ms", type=LONG, metavar="MS", help="Exit if no record arrives for this long.")
 client = together(
     click.option(
         "--command-property",

@@ -298,7 +298,9 @@ def parse_start_offset(text: str) -> StartOffset:
     raise ConfigurationError(
         f"The provided offset value '{text}' is incorrect. Valid values are 'earliest', 'latest', or a non-negative "
         "long.",
-        "Or, with kcli: -N for the last N records, @2026-01-31T12:00 for the first record at or after a time.",
+        "To stop at a time: --until TIME"
+        if text.startswith("e@")  # kcat's form
+        else "Or, with kcli: -N for the last N records, @2026-01-31T12:00 for the first record at or after a time.",
     )
 
 

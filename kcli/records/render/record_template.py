@@ -85,7 +85,8 @@ def _part(match: re.Match[str]) -> bytes | Part:
         return _escaped(escape)
     if placeholder not in _PARTS_BY_PLACEHOLDER:
         known = ", ".join(f"%{name} ({meaning})" for name, meaning in PLACEHOLDERS.items())
-        raise ConfigurationError(f"--format: there is no placeholder %{placeholder}", f"Use {known}.")
+        advice = "For hex, use %s with --value-format hex." if placeholder == "x" else f"Use {known}."
+        raise ConfigurationError(f"--format: there is no placeholder %{placeholder}", advice)
     return _PARTS_BY_PLACEHOLDER[placeholder]
 
 

@@ -36,6 +36,8 @@ UNIT = "Write the unit without a space:"
         ("consume orders --since -1h 30m", f"{DURATION} --since -1h30m"),
         ("get-offsets orders --time 2026-12-30 12:00", "Quote the whole time: --time '2026-12-30 12:00'"),
         ("topics create orders -p 3 compact", "Did you mean --compact?"),
+        ("topics create fresh --partitions 1 compacted", "Did you mean --compacted?"),
+        ("topics create orders --config retention.ms 604800000", "Did you mean --config retention.ms=604800000?"),
     ],
 )
 def test_a_word_that_continues_an_option_is_rejected(line, advice):
@@ -51,6 +53,8 @@ def test_a_word_that_continues_an_option_is_rejected(line, advice):
         ("topics create --if-not-exists -- true", ("true",)),
         ("topics create -p 3 2026", ("2026",)),
         ("topics delete --yes 2025 2026", ("2025", "2026")),
+        ("topics delete --yes --dry-run compacted plain", ("compacted", "plain")),
+        ("consume orders --last 1 keys", ("orders", "keys")),
         ("topics create --json 2026", ("2026",)),
         ("topics create a --compact b", ("a", "b")),
         ("topics create a -p 3 b", ("a", "b")),
@@ -67,3 +71,17 @@ def test_a_word_that_continues_an_option_is_rejected(line, advice):
 )
 def test_other_words_are_topics(line, topics):
     assert parse(line).values["topic"] == topics
+
+
+@pytest.mark.parametrize(
+    ("line", "advice"),
+    [
+        ("consume 'a,b;touch x'", "For several topics: kcli consume a 'b;touch x'"),
+        ("groups reset billing 'a b' --to latest", "For a topic: --topic 'a b'"),
+        ("reassign generate orders plan.json", "To save the plan: --plan-file FILE"),
+        ("consume orders -D ';'", "--formatter-property line.separator=..."),
+        ("consume -Q -t orders:0:-1", "kcli get-offsets TOPIC --time TIME"),
+    ],
+)
+def test_a_rejected_line_leads_to_the_right_one(line, advice):
+    assert parse(line).err.splitlines()[1].endswith(advice)

@@ -96,3 +96,8 @@ def test_any_table_fits_the_terminal_without_losing_characters(columns: int, row
 def test_a_line_break_in_a_cell_does_not_begin_a_row_on_a_terminal() -> None:
     with on_terminal(80):
         assert table_lines(("GROUP", "STATE"), [("a\nb", "Empty")]) == ["GROUP  STATE", "a\\nb   Empty"]
+
+
+def test_a_control_character_in_a_cell_does_not_shift_its_row_on_a_terminal() -> None:
+    with on_terminal(80):
+        assert table_lines(("GROUP", "STATE"), [("a\x1bb", "Empty")]) == ["GROUP   STATE", "a\\x1bb  Empty"]

@@ -531,3 +531,18 @@ def test_a_timeout_fails_a_range_that_has_unread_records(kcli: Kcli, options: st
     kcli.cluster.fetch_error[TopicPartition("t", 0)] = [ErrorCode.KAFKA_STORAGE_ERROR] * 100
     _, err, exit_code = kcli(f"consume t {options} --timeout-ms 200")
     assert ("The timeout expired before the end of t-0 was read.\n" in err, exit_code) == (bool(code), code)
+
+
+@pytest.mark.parametrize(
+    ("line", "advice"),
+    [
+        ("consume t -f %x", "For hex, use %s with --value-format hex."),
+        ("consume t -o e@1000", "To stop at a time: --until TIME"),
+        ("consume -G g -o beginning t", "To start a new group at the first record: --from-beginning."),
+        ("-G g t", "To consume as a group: kcli consume TOPIC --group GROUP"),
+        ("-Q -t t:0:-1", "To look up offsets: kcli get-offsets TOPIC --time TIME"),
+    ],
+)
+def test_a_form_of_kcat_leads_to_that_of_kcli(kcli: Kcli, line: str, advice: str) -> None:
+    _, err, code = kcli(line)
+    assert (err.splitlines()[1].startswith(advice), code) == (True, 1)
