@@ -42,9 +42,14 @@ if TYPE_CHECKING:
 NOWHERE = LeftoverThrottles((), ())
 
 
-def read_throttles(admin: Admin, brokers: Collection[int], topics: Collection[str]) -> tuple[ThrottleConfigs, set[int]]:
-    """Return the throttles that the user may read, and the brokers that did not respond. A deleted topic has none."""
-    configs = describe_throttles(admin, brokers, topics)
+def read_throttles(
+    admin: Admin, brokers: Collection[int], topics: Collection[str], *, synonyms: bool = False
+) -> tuple[ThrottleConfigs, set[int]]:
+    """Return the throttles that the user may read, and the brokers that did not respond. A deleted topic has none.
+
+    synonyms  whether to read the default rates even of brokers that have their own
+    """
+    configs = describe_throttles(admin, brokers, topics, synonyms=synonyms)
     unresponsive = set[int]()
     for resource, rejection in configs.items():
         if isinstance(rejection, BrokerError) and rejection.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
@@ -80,7 +85,7 @@ def _read_use(
     refills = refill_copies(partitions_of(admin.describe_topics()), moves, alive)
     brokers = {*places.brokers, *(broker for move in moves for broker in move.replicas)}
     topics = {*places.topics, *(move.topic for move in moves), *(copy.topic_partition.topic for copy in refills)}
-    configs, unresponsive = read_throttles(admin, brokers & alive, topics)
+    configs, unresponsive = read_throttles(admin, brokers & alive, topics, synonyms=bool(refills))
     configs = throttle_claims.with_hidden_rates(configs, claims)
     has_directory_rate = any(value for key, value in configs.items() if key.config == throttle_configs.DIRECTORY_RATE)
     relocating = log_dir_moves_in_progress(admin) if has_directory_rate else {}
@@ -114,7 +119,7 @@ def lower_rates(admin: Admin, use: ThrottleUse, own: Collection[TopicPartition],
 
 
 def describe_throttles(
-    admin: Admin, brokers: Collection[int], topics: Collection[str]
+    admin: Admin, brokers: Collection[int], topics: Collection[str], *, synonyms: bool = False
 ) -> dict[ConfigResource, tuple[ConfigEntry, ...] | BrokerError]:
     resources = [ConfigResource("broker", str(broker)) for broker in sorted(brokers)]
     resources += [ConfigResource("topic", topic) for topic in sorted(topics)]
@@ -123,7 +128,7 @@ def describe_throttles(
     try:
         with admin.within(QUERY_TIMEOUT_MS):
             names = [*throttle_configs.BROKER_CONFIGS, *throttle_configs.TOPIC_CONFIGS]
-            return dict(admin.describe_configs(resources, names, synonyms=True))
+            return dict(admin.describe_configs(resources, names, synonyms=synonyms))
     except BrokerError as error:
         return dict.fromkeys(resources, error)
 

@@ -198,6 +198,8 @@ def _keeps_the_throttle_of_a_waiting_move(stage):
 
 
 def _only_reads_the_default_rate(stage):
+    """Even a run with a lower rate leaves the refill as it has found it."""
+    stage.require("reassign set-rf small 1 --yes", "reassign set-rf small 3 --throttle 900 --yes", machine=OTHER)
     _, output = stage.run("configs --describe --entity-type brokers", OTHER)
     if len(re.findall(r"(?m)^ *\S+throttled.rate=", output)) != 1:
         yield f"the default is not the only rate that is left:\n{output}"
@@ -343,7 +345,7 @@ STATES = {
     "killed drain that still moves": State(
         _drain_leader,
         ("in progress", "in progress"),
-        DRAINING,
+        DRAINING | {"execute": "--additional"},
         _commands(f"reassign rollback --throttle {FAST} --yes"),
         is_copying=True,
         checks=(_stop_names_the_rollback,),
