@@ -4,18 +4,12 @@ A block is marked `shell` if it needs something else, such as another host, and 
 Neither is run.
 """
 
-import os
 import re
-import shlex
-import socket
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
-from tests.support.running import fork_client, forks
-from tests.support.thorough import IS_THOROUGH
+from tests.support.running.new_machine import can_make_machines, run_on_new_machine, write_page
 
 ROOT = Path(__file__).parents[2]
 
@@ -139,67 +133,18 @@ MACHINES: dict[str, dict[str, list[str]]] = {
         "docs/guides/connecting.md": [r"^50 commands are in .*\n.* is not on your PATH\.", r"^4\.\d\.\d$"],
     },
 }
-SECONDS = 200  # far more than the pages of any machine take, also on a busy computer
-FILE = re.compile(r"^`(\S+)`:\n\n```\w+\n(.*?)^```", re.MULTILINE | re.DOTALL)
-COMMANDS = re.compile(r"^```sh\n(.*?)^```", re.MULTILINE | re.DOTALL)
-
-# Separate network and PID namespaces: all ports are free, and `kcli server-stop` stops only the servers of the pages.
-NEW_MACHINE = ["unshare", "--net", "--pid", "--fork", "--mount-proc", "--kill-child"]
-if hasattr(os, "geteuid") and os.geteuid() != 0:
-    NEW_MACHINE.append("--map-root-user")
-
-
-def can_make_machines() -> bool:
-    try:
-        return subprocess.run([*NEW_MACHINE, "true"], capture_output=True, check=False).returncode == 0
-    except FileNotFoundError:
-        return False
-
-
-def write_page(page: str, directory: Path) -> str:
-    """Write the files that a page shows into a directory. Return the line that runs the page's commands there."""
-    text = (ROOT / page).read_text()
-    directory.mkdir()
-    for name, content in FILE.findall(text):
-        (directory / name).write_text(content)
-    commands = "\n".join(COMMANDS.findall(text))
-    assert commands, f"{page} has no commands to run"
-    (directory / "commands.sh").write_text(commands)
-    return f"(cd {directory.name} && bash -ex commands.sh) > {directory.name}.txt 2>&1"
-
-
-def write_program(path: Path, fork_server: socket.socket) -> None:
-    """Write the script `kcli`. Forking is five times as quick, and `make thorough` starts Python for each command."""
-    forked = ["-I", "-S", fork_client.__file__, fork_server.getsockname()]
-    path.parent.mkdir()
-    path.write_text(
-        f'#!/bin/sh\nexec {shlex.join([sys.executable, *(["-m", "kcli"] if IS_THOROUGH else forked)])} "$@"\n'
-    )
-    path.chmod(0o755)
 
 
 def run_pages(pages: list[str], home: Path) -> dict[str, str]:
-    """Run the commands of pages on one new machine with an empty home directory, and return each page's output."""
-    environment = {
-        "HOME": str(home),
-        "PATH": f"{home / 'bin'}{os.pathsep}{os.environ['PATH']}",
-        "PYTHONPATH": str(ROOT),
-    }
+    """Run the commands of pages on one new machine, and return each page's output."""
     directories = {page: home / Path(page).stem for page in pages}
-    with forks.listening_socket() as listener:
-        write_program(home / "bin" / "kcli", listener)
-        lines = [
-            "ip link set lo up",
-            f"coproc {shlex.join(forks.server_command('kcli', listener))}",
-            *(write_page(page, directory) for page, directory in directories.items()),
-        ]
-        command = [*NEW_MACHINE, "bash", "-ec", "\n".join(lines)]
-        result = subprocess.run(
-            command, cwd=home, env=environment, pass_fds=[listener.fileno()], timeout=SECONDS, check=False
-        )
+    for page, directory in directories.items():
+        write_page((ROOT / page).read_text(), directory)
+    lines = [f"(cd {path.name} && bash -ex commands.sh) > {path.name}.txt 2>&1" for path in directories.values()]
+    exit_code = run_on_new_machine(lines, home, {"PYTHONPATH": str(ROOT)})
     logs = {page: directory.with_suffix(".txt") for page, directory in directories.items()}
     printed = {page: log.read_text() for page, log in logs.items() if log.exists()}
-    assert result.returncode == 0, "\n".join(f"{page}:\n{text}" for page, text in list(printed.items())[-1:])
+    assert exit_code == 0, "\n".join(f"{page}:\n{text}" for page, text in list(printed.items())[-1:])
     return printed
 
 

@@ -30,10 +30,11 @@ def main() -> int:
     from tests.campaigns.degraded_cluster.lines import CHANGES, VIEWS
 
     candidates = {"views": VIEWS, "changes": CHANGES, None: VIEWS + CHANGES}[arguments.kind]
+    samples = {line: f"^{line.sample}$" for line in candidates if line.sample}
     chosen = [
-        (line, f"^{line.sample}$" if arguments.sample else arguments.accounts)
+        (line, samples.get(line) if arguments.sample else arguments.accounts)
         for line in candidates
-        if re.search(arguments.only, line.text) and (line.sample or not arguments.sample)
+        if re.search(arguments.only, line.text)
     ]
     runs = 0
     failed = 0

@@ -17,7 +17,10 @@ _stage = None  # of this worker process
 
 
 def play_all(chosen, jobs):
-    """Run each command line, and yield its Tally. `chosen` pairs each line with a regex for the accounts to try."""
+    """Run each command line, and yield its Tally.
+
+    `chosen` pairs each line with a regex for the accounts to try, or with None for only the super user.
+    """
     import_commands()
     logging.getLogger().addHandler(logging.NullHandler())  # for the nodes
     with tempfile.TemporaryDirectory() as directory, multiprocessing.get_context("fork").Pool(jobs) as pool:
@@ -38,10 +41,17 @@ def _play_safely(arguments):
 
 def _play(stage, line, accounts):
     is_view = line in lines.VIEWS
+    # A command that reads a file cannot prompt.
+    first_form = SCRIPT if " < " in line.text else TYPED
+    first_truth = stage.truth(line, first_form)
+    if violations := [*rules.violations_of_truth(line, first_truth, is_view=is_view)]:
+        return Tally(line.text, 1, [_report(f"{first_form}, by a super user", first_truth, violations)])
+    if accounts is None:
+        return Tally(line.text, 1, [])
     violations_of = rules.violations_of_view if is_view else rules.violations_of_change
-    runs = 0
+    runs = 1
     reports = []
-    for form, truth in _truths(stage, line, is_view=is_view).items():
+    for form, truth in _truths(stage, line, {first_form: first_truth}, is_view=is_view).items():
         if not is_view and (truth.code != 0 or not truth.changes):
             reports.append(_report(f"{form}, by a super user", truth, ["the change fails"]))
             continue
@@ -55,16 +65,15 @@ def _play(stage, line, accounts):
     return Tally(line.text, runs, reports)
 
 
-def _truths(stage, line, *, is_view):
-    """Run the line as the super user in each applicable form, and return these reference runs by form.
+def _truths(stage, line, known_truths, *, is_view):
+    """Return the super user's run in each form that the other accounts try.
 
     The terminal form is skipped if its output equals the script form's, unless the line loses records.
     """
-    truths = {SCRIPT: stage.truth(line, SCRIPT)}
-    if " < " not in line.text:  # a command that reads a file cannot prompt
-        typed = stage.truth(line, TYPED)
-        if typed.output != truths[SCRIPT].output or line.is_lossy:
-            truths[TYPED] = typed
+    truths = {SCRIPT: known_truths.get(SCRIPT) or stage.truth(line, SCRIPT)}
+    typed = known_truths.get(TYPED)
+    if typed and (typed.output != truths[SCRIPT].output or line.is_lossy or rules.loses_records(typed)):
+        truths[TYPED] = typed
     if is_view and (as_json := stage.truth(line, JSON)).document is not None:
         truths[JSON] = as_json
     return truths

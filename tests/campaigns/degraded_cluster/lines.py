@@ -20,7 +20,7 @@ class Line(NamedTuple):
     caveat     a regular expression for a message that explains another result or exit code, if permissions are missing
     before     earlier commands of the same user, who had all permissions then
     is_lossy   whether it makes the brokers delete records later, as a shorter retention does
-    sample     the account with which `make smoke` runs it, if any
+    sample     the account with which `make smoke` runs it, besides the super user
     """
 
     text: str

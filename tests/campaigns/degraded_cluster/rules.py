@@ -1,10 +1,12 @@
 """The rules that every run must satisfy, compared with the truth: the same command line, run by a super user."""
 
 import re
+from itertools import takewhile
 
 from kcli.command_line.kafka_scripts import TOOLS
 from tests.campaigns.degraded_cluster import permissions
 from tests.campaigns.degraded_cluster.runs import JSON, SCRIPT, TYPED
+from tests.campaigns.interrupted_changes.runs import PROMPT
 from tests.campaigns.interrupted_changes.site import CRASHED
 
 # An output line that says that something could not be seen or done.
@@ -19,6 +21,8 @@ KAFKAS_DENIALS = re.compile("doesn't exist|has no offset information|No topics f
 UNKNOWN_CELLS = {"-", "?"}
 LOSS = re.compile(r"(?i)delet|compaction will|lose records")
 NO_LOSS = re.compile(r"(?i)\b(deletes? 0 records|no records|0 now)\b")
+TOPIC_READS = {"Metadata", "DescribeTopicPartitions"}
+DELETIONS = {"DeleteTopics", "DeleteRecords"}
 # What differs between two runs: times, figures that are derived from them, and the address of the first broker.
 VOLATILE = re.compile(
     r"\d{4}-\d\d-\d\d[T ][\d:.]+Z?|\b\d{8}-\d{6}\b|\b\d{13}\b|\b\d+(\.\d+)? ?(ms|[smhd])\b( \d+[smh]\b)?|\d+ B/s"
@@ -76,11 +80,31 @@ def violations_of_change(line, form, account, run, truth):
         yield f"exit code {run.code}, although the change was made"
     if not is_made and account.lacks().isdisjoint(permissions.parse(line.needs)):
         yield "it has the permissions that it needs, but the change was not made"
-    if form == TYPED and (_loses_records(run) or (line.is_lossy and is_made)):
-        if not LOSS.search(run.output) or NO_LOSS.search(run.output):
-            yield "records are lost, but the preview showed no loss"
-        if not run.has_prompted and "--yes" not in line.text:
-            yield "records are lost without a confirmation prompt"
+    if form == TYPED and (loses_records(run) or (line.is_lossy and is_made)):
+        yield from _violations_of_loss(line, run)
+
+
+def violations_of_truth(line, run, *, is_view):
+    """Check the super user's run, which needs no other run for comparison."""
+    if is_view and run.changes:
+        yield f"a view has changed the cluster: {sorted(run.changes, key=str)}"
+    if not is_view and (run.code != 0 or not run.changes):
+        yield "the change fails"
+    if loses_records(run) or line.is_lossy:
+        yield from _violations_of_loss(line, run)
+
+
+def _violations_of_loss(line, run):
+    if not LOSS.search(run.output) or NO_LOSS.search(run.output):
+        yield "records are lost, but the preview showed no loss"
+    if "--yes" in line.text:
+        return
+    if PROMPT not in run.steps:
+        yield "records are lost without a confirmation prompt"
+    elif loses_records(run):
+        before_deletion = takewhile(lambda step: step not in DELETIONS, run.steps[run.steps.index(PROMPT) :])
+        if TOPIC_READS.isdisjoint(before_deletion):
+            yield "the topic is not read again after the prompt, during which it may have been replaced"
 
 
 def _is_made(run, truth):
@@ -98,7 +122,7 @@ def _is_made(run, truth):
     return results(run.changes) == results(truth.changes) and is_placed(run.changes) == is_placed(truth.changes)
 
 
-def _loses_records(run):
+def loses_records(run):
     for key, (previous, current) in run.changes.items():
         if key[0] == "records" and previous is not None:
             start, end = previous

@@ -9,7 +9,7 @@ from kcli_protocol import frames
 from kcli_protocol.messages.create_acls import CreateAclsRequest
 from tests.campaigns.degraded_cluster import cluster, lines
 from tests.campaigns.degraded_cluster.permissions import PRINCIPAL, UNRESTRICTED, checked_for
-from tests.campaigns.interrupted_changes.runs import in_fork
+from tests.campaigns.interrupted_changes.runs import PROMPT, in_fork
 from tests.campaigns.interrupted_changes.site import CLUSTER_IDS, CONTEXT, Observer, Site
 from tests.campaigns.interrupted_changes.wire import KafkaRequest
 from tests.support.fake_brokers.managed_services import ACL_APIS, SERVICES, respond_to_acl_request
@@ -30,6 +30,7 @@ class Run(NamedTuple):
 
     output    standard output and standard error; in the form JSON, only standard error
     document  the parsed standard output in the form JSON, or None
+    steps     the names of its requests in their order, with PROMPT for each confirmation prompt
     used      the permissions that brokers checked for its requests
     changes   the facts of the cluster that differ afterwards, each with its previous and its new value
     """
@@ -37,7 +38,7 @@ class Run(NamedTuple):
     code: int
     output: str
     document: object
-    has_prompted: bool
+    steps: list[str]
     used: set
     changes: dict
 
@@ -114,7 +115,7 @@ class Stage:
             code=result.code,
             output=final_screen(result.output),
             document=self._document() if form == JSON else None,
-            has_prompted=observer.has_prompted,
+            steps=observer.steps,
             used=observer.used,
             changes=changes,
         )
@@ -145,16 +146,17 @@ class Stage:
 
 
 class _Service(Observer):
-    """Records the permissions used and any prompt, and rewrites ACL principals as Confluent Cloud does."""
+    """Records the requests, their permissions and the prompts, and rewrites ACL principals as Confluent Cloud does."""
 
     def __init__(self):
         self.used = set()
-        self.has_prompted = False
+        self.steps = []
 
     def on_prompt(self):
-        self.has_prompted = True
+        self.steps.append(PROMPT)
 
     def on_request(self, request, forward):
+        self.steps.append(request.name)
         if isinstance(request, KafkaRequest):
             self.used |= checked_for(request)
         if request.name not in ACL_APIS:

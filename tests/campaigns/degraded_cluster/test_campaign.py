@@ -1,4 +1,4 @@
-"""`make smoke` runs a fixed sample of the degraded cluster's command lines; `make thorough` runs all of them."""
+"""`make smoke` runs each line as the super user, and a few with another account; `make thorough` runs everything."""
 
 import subprocess
 import sys
@@ -9,7 +9,7 @@ from kcli import cli
 from tests.campaigns.degraded_cluster import lines
 from tests.campaigns.interrupted_changes.scenarios import WITHOUT_SCENARIO
 from tests.support import ROOT
-from tests.support.project.jobs import action_jobs, changing_jobs, jobs_of
+from tests.support.project.jobs import all_jobs, changing_jobs, jobs_of
 from tests.support.thorough import IS_THOROUGH
 
 WITHOUT_LINE = {
@@ -20,9 +20,17 @@ WITHOUT_LINE = {
     *("perf", "producer-perf-test", "consumer-perf-test", "share-consumer-perf-test", "e2e-latency"),
     *("verifiable-producer", "verifiable-consumer", "verifiable-share-consumer", "console-share-consumer"),
 }
-WITHOUT_ACTION_LINE = {
-    # This sends no request.
-    "consumer-groups validate-regex",
+JOBS_WITHOUT_LINE = {
+    # These send no request.
+    *("consumer-groups validate-regex", "features version-mapping", "features feature-dependencies"),
+    *("manifest check", "manifest import"),
+    *(f"{tool} history" for tool in ("topics", "configs", "acls", "features", "manifest", "reassign-partitions")),
+    *(f"{tool}-groups history" for tool in ("consumer", "share")),
+    # These control the nodes of a local cluster.
+    *(f"cluster {name}" for name in ("up", "down", "run", "status", "logs", "start", "stop", "rolling-restart")),
+    *(f"cluster {name}" for name in ("kill", "pause", "resume", "partition", "heal", "fault", "requests", "wait")),
+    *(f"cluster {name}" for name in ("leader", "coordinator", "pull", "add", "remove", "user")),
+    *(f"cluster {name}" for name in ("compact", "reset", "wipe")),
 }
 
 
@@ -34,8 +42,14 @@ def test_every_command_and_action_that_changes_a_cluster_has_a_case_in_the_permi
     assert changing_jobs() - WITHOUT_SCENARIO - jobs_in(lines.CHANGES) == set()
 
 
-def test_every_action_has_a_case_in_the_permission_tests():
-    assert action_jobs() - jobs_in(lines.VIEWS + lines.CHANGES) == WITHOUT_ACTION_LINE
+def test_every_job_that_changes_a_cluster_declares_it():
+    """An action has `changes=True`, and any other command has --dry-run. The campaign fails if a view changes it."""
+    assert jobs_in(lines.CHANGES) - changing_jobs() == set()
+
+
+def test_every_action_and_subcommand_has_a_case_in_the_permission_tests():
+    jobs = {job for job in all_jobs() if job.split()[0] not in WITHOUT_LINE}
+    assert jobs - jobs_in(lines.VIEWS + lines.CHANGES) == JOBS_WITHOUT_LINE
 
 
 def test_every_tool_that_reads_a_cluster_has_a_case_in_the_permission_tests():
@@ -43,7 +57,7 @@ def test_every_tool_that_reads_a_cluster_has_a_case_in_the_permission_tests():
     assert cli.COMMANDS.keys() - cli.ALIASES.keys() - tools == WITHOUT_LINE
 
 
-@pytest.mark.timeout(3600 if IS_THOROUGH else 600)
+@pytest.mark.timeout(3600 if IS_THOROUGH else 900)
 @pytest.mark.long
 def test_commands_print_nothing_false_whatever_permission_is_missing():
     """The campaign runs in a separate process, which replaces the clock and forks for every run."""

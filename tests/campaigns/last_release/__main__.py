@@ -2,6 +2,7 @@
 
 Both versions parse the lines of the old one's manual and help, in many spellings (`lines.py`). Then both run the
 examples of its help on equal clusters (`plays.py`), and `outcomes.py` compares what they have shown and changed.
+Last, both run its guides as scripts (`guides.py`).
 The campaign fails for each difference that `intended.toml` does not explain.
 """
 
@@ -13,11 +14,12 @@ from collections import Counter
 from collections.abc import Sequence
 
 from kcli.printing import print_result
-from tests.campaigns.last_release import differences, plays, runs
+from tests.campaigns.last_release import differences, guides, plays, runs
 from tests.campaigns.last_release.differences import KINDS, Difference, Intended
 from tests.campaigns.last_release.lines import lines_of
 from tests.campaigns.last_release.versions import CHECKOUT, COMMITS, LAST_RELEASE, Version, parser_of
 from tests.conformance.checks import Skipped
+from tests.support.running.new_machine import can_make_machines
 
 # `--sample` tries one in so many of the variants of the examples.
 SAMPLE = 10
@@ -55,6 +57,20 @@ def run_differences(old: Version, new: Version, arguments: argparse.Namespace) -
     changed_runs = [*runs.compare_runs(old, new, chosen, arguments.jobs)]
     print_result(f"{len(chosen)} lines have run.")
     return changed_runs
+
+
+def guide_differences(old: Version, new: Version, arguments: argparse.Namespace) -> list[Difference]:
+    if old.name not in RUNNING_RELEASES or not can_make_machines():
+        print_result("No guide runs: that needs a release since 0.6, and namespaces of unshare.")
+        return []
+    machines = [[guides.SAMPLE]] if arguments.sample else guides.machines_of(old)
+    chosen = [pages for pages in machines if any(re.search(arguments.only, page) for page in pages)]
+    changed_guides = [difference for pages in chosen for difference in guides.compare_guides(old, new, pages)]
+    print_result(f"{sum(map(len, chosen))} pages have run.")
+    return changed_guides
+
+
+PARTS = {"parses": parse_differences, "runs": run_differences, "guides": guide_differences}
 
 
 def print_differences(kind: str, of_kind: Sequence[Difference], *, shows_all: bool) -> None:
@@ -104,17 +120,17 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m tests.campaigns.last_release", description=__doc__)
     parser.add_argument("--old", choices=COMMITS, default=LAST_RELEASE)
     parser.add_argument("--new", choices=[*COMMITS, CHECKOUT], default=CHECKOUT)
-    parser.add_argument("--only", default="", metavar="REGEX", help="only the lines that match")
+    parser.add_argument("--only", default="", metavar="REGEX", help="only the lines and pages that match")
     parser.add_argument("--sample", action="store_true", help="only the lines of make smoke")
     parser.add_argument("--all", action="store_true", help="print each difference, even if it is like another")
-    parser.add_argument("--part", choices=("parses", "runs"), help="only parse lines, or only run them")
+    parser.add_argument("--part", choices=PARTS, help="only parse lines, run them, or run the guides")
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
     arguments = parser.parse_args()
     try:
         old = Version.named(arguments.old)
         new = Version.named(arguments.new)
-        all_differences = [] if arguments.part == "runs" else parse_differences(old, new, arguments)
-        all_differences += [] if arguments.part == "parses" else run_differences(old, new, arguments)
+        parts = [PARTS[arguments.part]] if arguments.part else PARTS.values()
+        all_differences = [difference for part in parts for difference in part(old, new, arguments)]
     except Skipped as reason:
         sys.exit(f"The campaign cannot run: {reason}")
     entries = differences.read_intended() if new.name == CHECKOUT else []

@@ -19,7 +19,19 @@ PROMPTS = "prompts"
 OUTPUT = "output"
 FIGURES = "figures"
 CHANGES = "changes"
-KINDS = (ANOTHER_MEANING, NEWLY_REJECTED, NEWLY_ACCEPTED, CRASH, EXIT_CODE, PROMPTS, OUTPUT, FIGURES, CHANGES)
+END_STATE = "end state"
+KINDS = (
+    ANOTHER_MEANING,
+    NEWLY_REJECTED,
+    NEWLY_ACCEPTED,
+    CRASH,
+    EXIT_CODE,
+    PROMPTS,
+    OUTPUT,
+    FIGURES,
+    CHANGES,
+    END_STATE,
+)
 INTENDED = Path(__file__).with_name("intended.toml")
 UPGRADE_NOTES = ROOT / "docs" / "upgrading.md"
 

@@ -7,7 +7,7 @@ import zlib
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
-from tests.campaigns.last_release.versions import Line, Option, Parse, Parser
+from tests.campaigns.last_release.versions import Caller, Line, Option, Parse, Parser
 
 EXAMPLE = re.compile(r"""(?<![\w./-])kcli ((?:"[^"\n]*"|'[^'\n]*'|[^<>|&;#`)\n])+)""")
 # The checkout's tables are not used here, because a spelling that it loses must still be tried.
@@ -57,7 +57,7 @@ def lines_of(parser: Parser, *, one_in: int = 1) -> list[Line]:
     ]
     with_options = _sample(with_options, one_in)
     abbreviated = _abbreviations(accepted | parser.parse(with_options), parser)
-    on_terminal = [line._replace(is_terminal=True) for line in examples]
+    on_terminal = [line._replace(caller=Caller.TYPED) for line in examples]
     return [*dict.fromkeys([*examples, *with_options, *_sample([*on_terminal, *variants, *abbreviated], one_in)])]
 
 
@@ -136,7 +136,7 @@ def _variants(line: Line, command: str, options: Sequence[Option]) -> Iterator[L
         yield Line(sum(changed_parts, name))
     for index, part in enumerate(parts):
         yield Line(sum([*parts, part], name))
-        yield Line(sum([*parts[:index], *parts[index + 1 :]], name), is_terminal=index == 0)
+        yield Line(sum([*parts[:index], *parts[index + 1 :]], name), Caller.TYPED if index == 0 else Caller.PIPE)
 
 
 def _other_names(name: str) -> list[str]:

@@ -53,30 +53,31 @@ def compare(line: Line, old: Outcome, new: Outcome) -> Iterator[Difference]:
     else:
         yield from _compare_texts(line, old, new)
     if old.changes != new.changes:
-        yield Difference(CHANGES, line, _listed(old.changes - new.changes), _listed(new.changes - old.changes))
+        yield Difference(CHANGES, line, listed(old.changes - new.changes), listed(new.changes - old.changes))
 
 
 def _compare_texts(line: Line, old: Outcome, new: Outcome) -> Iterator[Difference]:
     old_prompts, new_prompts = (PROMPT.findall(outcome.output + outcome.errors) for outcome in (old, new))
     if old_prompts != new_prompts:
-        yield Difference(PROMPTS, line, _listed(old_prompts), _listed(new_prompts))
+        yield Difference(PROMPTS, line, listed(old_prompts), listed(new_prompts))
     # Scripts parse the standard output, so none of its lines may change.
     if not line.is_terminal and (lost := {*_rows(old.output)} - {*_rows(new.output)}):
-        yield Difference(OUTPUT, line, _listed(lost), _listed({*_rows(new.output)} - {*_rows(old.output)}))
+        yield Difference(OUTPUT, line, listed(lost), listed({*_rows(new.output)} - {*_rows(old.output)}))
     old_rows = _rows(old.output if line.is_terminal else old.errors)
     new_rows = _rows(new.output + new.errors)
     if lost := {
         row for row in old_rows if _figures(row) and not any(_shows_figures_of(row, other) for other in new_rows)
     }:
-        yield Difference(FIGURES, line, _listed(lost), _listed({*new_rows} - {*old_rows}))
+        yield Difference(FIGURES, line, listed(lost), listed({*new_rows} - {*old_rows}))
+
+
+def masked(text: str) -> str:
+    for pattern, replacement in VARYING.items():
+        text = re.sub(pattern, replacement, text)
+    return text
 
 
 def _without_varying_parts(line: Line, outcome: Outcome) -> Outcome:
-    def masked(text: str) -> str:
-        for pattern, replacement in VARYING.items():
-            text = re.sub(pattern, replacement, text)
-        return text
-
     output, errors = masked(outcome.output), masked(outcome.errors)
     if BENCHMARK.match(str(line)):
         output, errors = (re.sub(" +", " ", MEASUREMENT.sub("#", text)) for text in (output, errors))
@@ -103,5 +104,5 @@ def _ending(outcome: Outcome) -> str:
     return f"{outcome.code}: {' | '.join(_rows(outcome.errors or outcome.output)[-2:])}"
 
 
-def _listed(rows) -> str:
+def listed(rows) -> str:
     return " | ".join(sorted(" ".join(row.split()) for row in rows)) or NOTHING

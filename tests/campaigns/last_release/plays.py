@@ -1,4 +1,4 @@
-"""The lines that run on a cluster: the examples of a release's help, made small, in a pipe and on a terminal."""
+"""The lines that run on a cluster: the examples of a release's help, made small, in several forms, for each caller."""
 
 import json
 import re
@@ -6,7 +6,7 @@ import shlex
 from typing import NamedTuple
 
 from tests.campaigns.last_release.lines import help_of
-from tests.campaigns.last_release.versions import Line, Parse, Parser
+from tests.campaigns.last_release.versions import Caller, Line, Parse, Parser
 from tests.support.project import help_examples
 
 ORDER = '{"status": "paid"}\n'
@@ -60,7 +60,10 @@ FURTHER_LINES = (
     "configs alter orders pays --add-config retention.ms=1h",
     "configs describe orders refnuds",
     "consume orders -n 5 --command-config app.properties",
+    "consume orders --from-beginning --max 1 --command-config app.properties",
     "consume orders -p 0 -o 99999 -n 1",
+    "consume orders -p 0 -o 99999 -n 1 -e",
+    "groups reset billing --to-offset 1",
     "consume orders --group billing --grep 4711 --until latest",
     "reassign --generate",
     "reassign-partitions --generate --topics-to-move-json-file topics.json --broker-list 0,1,2",
@@ -74,7 +77,7 @@ LEFT_OUT = re.compile(
 )
 # Without a record at its offset, a consumer would wait forever.
 REPLACEMENTS = help_examples.REPLACEMENTS | {r" (-o|--offset) 1000\b": r" \1 10"}
-# The examples of these commands also run in Kafka's syntax, and with short spellings in it.
+# The examples of these commands also run in Kafka's syntax, with short spellings in it, and under the script's name.
 DAILY = re.compile(
     r"(topics|configs|get-offsets|leader-election|e2e-latency|\w+-perf-test|console-(producer|consumer)"
     r"|consumer-groups|reassign-partitions) --"
@@ -123,10 +126,11 @@ def _uses_cluster(parse: Parse, parser: Parser) -> bool:
 
 
 def _forms(example: Line, parse: Parse) -> list[Line]:
-    forms = [example, example._replace(is_terminal=True)]
+    """Return the example in each of its forms, for each caller."""
+    forms = [example.words, (*example.words, "--json")]
     if DAILY.match(parse.meaning):
         # The meaning of a line is that line in Kafka's syntax.
-        words = tuple(shlex.split(parse.meaning))
+        command, *options = words = tuple(shlex.split(parse.meaning))
         short_words = tuple(re.sub("^--topic=", "-t=", word) for word in words)
-        forms += [Line(words), Line((*words, "--json")), Line(short_words, is_terminal=True)]
-    return forms
+        forms += [words, (*words, "--json"), short_words, (f"kafka-{command}.sh", *options)]
+    return [Line(words, caller) for words in forms for caller in Caller]

@@ -2,10 +2,11 @@
 
 import pytest
 
-from tests.campaigns.last_release import differences, outcomes
+from tests.campaigns.last_release import differences, guides, outcomes
 from tests.campaigns.last_release.differences import Difference, Intended
+from tests.campaigns.last_release.guides import Transcript
 from tests.campaigns.last_release.outcomes import Outcome
-from tests.campaigns.last_release.versions import LAST_RELEASE, Line, Parse
+from tests.campaigns.last_release.versions import LAST_RELEASE, Caller, Line, Parse
 
 REJECTED = Parse(None, {}, "'true' is not a valid argument here", has_crashed=False)
 CRASHED = Parse(None, {}, "It crashes: KeyError('topic')", has_crashed=True)
@@ -20,8 +21,8 @@ def shown(output, *, code=0, changes=()):
     return Outcome(code, output, "", {*changes})
 
 
-def kinds(text, old, new, *, is_terminal):
-    return [difference.kind for difference in outcomes.compare(Line(tuple(text.split()), is_terminal), old, new)]
+def kinds(text, old, new, caller):
+    return [difference.kind for difference in outcomes.compare(Line(tuple(text.split()), caller), old, new)]
 
 
 @pytest.mark.parametrize(
@@ -59,13 +60,28 @@ def test_a_meaning_is_the_same_for_all_names_of_a_command():
     ],
 )
 def test_a_terminal_may_reword_but_keeps_its_figures_prompts_and_changes(text, old, new, expected):
-    assert kinds(text, old, new, is_terminal=True) == expected
+    assert kinds(text, old, new, Caller.TYPED) == expected
 
 
 def test_a_pipe_may_gain_lines_but_not_change_them():
     old = shown('{\n  "topic": "orders"\n}')
-    assert kinds("topics list", old, shown('{\n  "topic": "orders",\n  "size": 1\n}'), is_terminal=False) == []
-    assert kinds("topics list", old, shown('{\n  "name": "orders"\n}'), is_terminal=False) == ["output"]
+    assert kinds("topics list", old, shown('{\n  "topic": "orders",\n  "size": 1\n}'), Caller.PIPE) == []
+    assert kinds("topics list", old, shown('{\n  "name": "orders"\n}'), Caller.PIPE) == ["output"]
+
+
+def test_a_guide_keeps_the_exit_code_of_each_step_and_its_end_state():
+    old = Transcript({"perf merge": ["0", "1"], "undo": ["0"]}, {"acls --list": ["ann", "bob"]})
+    new = Transcript({"perf merge": ["0", "0"], "undo": ["0"]}, {"acls --list": ["bob"]})
+    assert [(kind, str(line), *texts) for kind, line, *texts in guides.compare("a.md", old, new)] == [
+        ("exit code", "kcli perf merge  # in a.md", "0 1", "0 0"),
+        ("end state", "kcli acls --list  # in a.md", "ann", "(nothing)"),
+    ]
+
+
+def test_the_state_of_a_cluster_leaves_out_what_chance_decides():
+    assert guides.state_rows("orders:0:7\norders:1:5\n") == ["orders: 12"]
+    partition = "\tTopic: orders\tPartition: 0\tLeader: 2\tReplicas: 2,0\tIsr: 2,0\tElr: \tLastKnownElr: \n"
+    assert guides.state_rows(partition) == ["Topic: orders Partition: 0 Replicas:"]
 
 
 def test_an_entry_covers_only_what_fits_all_of_its_patterns():

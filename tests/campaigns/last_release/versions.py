@@ -8,6 +8,7 @@ import sys
 import tempfile
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from enum import Enum
 from pathlib import Path
 from typing import NamedTuple
 
@@ -54,14 +55,29 @@ class Version(NamedTuple):
         }
 
 
+class Caller(Enum):
+    """How a line is started. The value is its comment in a report."""
+
+    PIPE = ""
+    TYPED = "  # typed on a terminal"
+    SCRIPT = "  # from a script on a terminal"
+    # As under `ssh -t` or `docker exec -it`.
+    ONLY_COMMAND = "  # as the only command on a terminal"
+
+
 class Line(NamedTuple):
-    """The words after `kcli`."""
+    """The words after `kcli`, and the page whose script has them, if any."""
 
     words: tuple[str, ...]
-    is_terminal: bool = False
+    caller: Caller = Caller.PIPE
+    page: str = ""
+
+    @property
+    def is_terminal(self) -> bool:
+        return self.caller is not Caller.PIPE
 
     def __str__(self) -> str:
-        return f"kcli {shlex.join(self.words)}{'  # on a terminal' if self.is_terminal else ''}"
+        return f"kcli {shlex.join(self.words)}{f'  # in {self.page}' if self.page else self.caller.value}"
 
 
 class Parse(NamedTuple):
@@ -122,7 +138,7 @@ class Parser:
 
     def parse(self, lines: Sequence[Line]) -> dict[Line, Parse]:
         new_lines = [line for line in dict.fromkeys(lines) if line not in self._parses]
-        self._process.stdin.write(f"{json.dumps(new_lines)}\n")
+        self._process.stdin.write(f"{json.dumps([(line.words, line.is_terminal) for line in new_lines])}\n")
         self._process.stdin.flush()
         response = json.loads(self._process.stdout.readline())
         assert Path(response["source"]) == self.version.source / "kcli" / "cli.py", f"It runs {response['source']}"

@@ -2,6 +2,8 @@
 
 from collections.abc import Iterable
 
+import click
+
 from tests.support.running.parsing import parse
 from tools.reference import command_contexts
 
@@ -16,8 +18,13 @@ def changing_jobs() -> set[str]:
     return names
 
 
-def action_jobs() -> set[str]:
-    return {f"{name} {word}" for name, context in command_contexts() for word in context.command.actions}
+def all_jobs() -> set[str]:
+    names = set()
+    for name, context in command_contexts():
+        command = context.command
+        names |= {f"{name} {word}" for word in command.actions}
+        names |= set() if command.actions or isinstance(command, click.Group) else {name}
+    return names
 
 
 def jobs_of(lines: Iterable[str]) -> set[str]:

@@ -13,10 +13,14 @@ from kcli import cli
 from kcli.command_line import options
 from kcli.command_line.conventions import OWN_BEHAVIORS
 from kcli.command_line.options import GATHERED
+from kcli.commands.configs.plan import DEFAULTS, SHORT
 from kcli.manifests.initial_manifest import InitialManifest
 
 # What the decorators for a connection take from the command line, and what they pass to the body instead.
 CONNECTION_OPTIONS = {"bootstrap_server", "bootstrap_controller", "command_config", "command_property", "old_config"}
+ENTITY_OPTIONS = {
+    name.replace("-", "_") for name in ("entity-type", "entity-name", "entity-default", *SHORT, *DEFAULTS)
+}
 LAZILY_IMPORTED = {"InitialManifest": InitialManifest}
 PASSED_BY_DECORATORS = {"admin", "connection", "controllers", "apply_options", "presentation", "given", *OWN_BEHAVIORS}
 
@@ -80,12 +84,13 @@ def mismatches(command):
     declared = {param.name: param for param in command.params if param.expose_value}
     classes = getattr(command.callback, GATHERED, {})
     passed = {*PASSED_BY_DECORATORS, *classes}
+    unused = set(declared) - named_parameters(command.callback) - CONNECTION_OPTIONS - {"call_timeout_ms"}
     for name, action in command.actions.items():
-        # The command computes the entities of `kcli configs`.
+        # `kcli configs` computes its entities from these options, in the order in which they were typed.
+        unused -= ENTITY_OPTIONS if "entities" in action.parts else set()
         parts = {field: part for field, part in action.parts.items() if field != "entities"}
         classes = {**classes, name: action.request, **parts}
         passed |= {"action", *action.parts}
-    unused = set(declared) - named_parameters(command.callback) - CONNECTION_OPTIONS - {"call_timeout_ms"}
     lines = []
     for class_ in classes.values():
         for field, annotation in typing.get_type_hints(class_, localns=LAZILY_IMPORTED).items():
@@ -94,8 +99,6 @@ def mismatches(command):
                 lines.append(f"{class_.__name__}.{field} has another type than its option")
             elif field not in {*declared, *passed, *class_._field_defaults}:
                 lines.append(f"{class_.__name__}.{field} has no option")
-    # A body that gets the line as it was typed reads options from there.
-    unused = set() if "given" in named_parameters(command.callback) and command.actions else unused
     return lines + [f"The option {name} has no field" for name in sorted(unused)]
 
 
