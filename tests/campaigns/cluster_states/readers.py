@@ -19,6 +19,8 @@ REST = "reassign status --watch --timeout 2m"
 class Stage(ABC):
     """A cluster as `states.py` describes it, and two machines whose current context is that cluster."""
 
+    has_virtual_time = False
+
     def __init__(self, directory):
         self.directory = directory
 

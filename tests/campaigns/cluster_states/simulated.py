@@ -44,6 +44,8 @@ class FirstMove(Observer):
 
 
 class SimulatedStage(readers.Stage):
+    has_virtual_time = True
+
     def __init__(self, directory):
         super().__init__(directory)
         self._site = Site(Layout(brokers=3), directory, TwoDiskCluster, CLUSTER_IDS[:1])

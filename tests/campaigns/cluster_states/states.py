@@ -206,6 +206,8 @@ def _only_reads_the_default_rate(stage):
 
 
 def _gives_up(stage):
+    if not stage.has_virtual_time:  # it takes five minutes, and Apache Kafka lets a fetch through at any rate
+        return
     code, output = stage.run("reassign status --watch", OTHER)
     if code != 1 or "Nothing was copied for five minutes" not in output:
         yield f"status --watch does not give up:\n{output}"
