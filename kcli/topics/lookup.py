@@ -6,7 +6,6 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from kcli.client.admin import PAGE, Admin
 from kcli.client.model import Topic, TopicListing
 from kcli.errors import Failure, few_of
-from kcli.text.shell_commands import quoted
 from kcli.text.spelling import similar_names
 from kcli.topics.plan import selection
 
@@ -58,6 +57,7 @@ def matching_names(expression: str, listed: Sequence[TopicListing]) -> Iterable[
 
 def _missing(admin: Admin, word: str, rejected: Collection[str], hints: Mapping[str, str]) -> MissingTopic:
     from kcli.access.hidden import is_any_topic_hidden
+    from kcli.text.shell_commands import quoted
 
     hint = next((advice.format(quoted(word)) for pattern, advice in hints.items() if re.fullmatch(pattern, word)), None)
     if hint:

@@ -11,7 +11,6 @@ from kcli.errors import BrokerError, Failure, UsageError
 from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
-from kcli.text import shell_commands
 from kcli.topics.lookup import MissingTopic
 from kcli.topics.plan import selection as plan
 from kcli_protocol.errors import ErrorCode
@@ -135,15 +134,19 @@ def check_options(parsed: GivenOptions) -> None:
         parsed.forbid("replica-assignment", "partitions", "replication-factor")
         # In `topics create orders 3`, the number is hardly meant as a name.
         if number := next(filter(str.isdigit, parsed.values("topic")[1:]), None):
-            name = next((text for text in parsed.values("config") if "=" not in text), None)
-            meant = (
-                f"--partitions {number}" if name is None else f"--config {shell_commands.quoted(f'{name}={number}')}"
-            )
-            raise UsageError(f"'{number}' is not a valid argument here", f"Did you mean {meant}?")
+            raise UsageError(f"'{number}' is not a valid argument here", _explain_number(parsed, number))
     parsed.reject_foreign(*_KAFKA_ORDER)
     parsed.forbid("internal", "exclude-internal")
     for problem in plan.CONDITIONS:
         parsed.forbid(problem, "topics-with-overrides")
+
+
+def _explain_number(parsed: GivenOptions, number: str) -> str:
+    from kcli.text.shell_commands import quoted  # only for a mistake
+
+    name = next((text for text in parsed.values("config") if "=" not in text), None)
+    option = f"--partitions {number}" if name is None else f"--config {quoted(f'{name}={number}')}"
+    return f"Did you mean {option}?"
 
 
 def _as_configs(parsed: GivenOptions) -> tuple[str, ...]:
