@@ -17,6 +17,7 @@ from kcli.changes.outcomes import DONE, REJECTED, UNKNOWN, UNKNOWN_NOTE
 from kcli.changes.recorder import Recorder
 from kcli.changes.resources import Errors, Key, Resources, TopicIds, Value, replaced_topics
 from kcli.client.transport import request_trace
+from kcli.client.transport.deadlines import SILENCE_LIMIT_MS
 from kcli.command_line import confirmation, options, prompts
 from kcli.command_line.confirmation import Prompt
 from kcli.errors import BrokerError, Failure, RepeatRejected, few_of
@@ -25,7 +26,6 @@ from kcli.waits import Wait
 
 # How long reads wait for the new values: a broker may lag, and a request without a response may still be on its way.
 READ_BACK_S = 3.0
-READ_BACK_TIMEOUT_MS = 5000
 FIRST_PAUSE_S = 0.005
 MAX_PAUSE_S = 1.0
 NO_ENTRY_NOTE = "This command has no entry in the history, because an undo would have nothing to restore."
@@ -231,7 +231,7 @@ class Delivery(Generic[Key, Value]):
         with (
             suppress(Failure),
             request_trace.optional_requests(),
-            resources.within(READ_BACK_TIMEOUT_MS),
+            resources.within(SILENCE_LIMIT_MS),
             Wait("the change to take effect"),
         ):
             for pause_s in pauses(READ_BACK_S):

@@ -6,6 +6,7 @@ from typing import TypeVar, final
 from kcli.changes import outcomes
 from kcli.client.admin import Admin
 from kcli.client.transport import request_trace
+from kcli.client.transport.deadlines import SILENCE_LIMIT_MS
 from kcli.errors import ClusterChanged, Failure, WrongRule
 from kcli_protocol.errors import Rejected
 
@@ -43,10 +44,14 @@ def if_allowed(
         return Unknown(failure)
 
 
-def if_available(admin: Admin, read: Callable[[], Result]) -> Result | Unknown:
-    """Call `read` to fetch optional data from the cluster; return Unknown if it fails or times out."""
+def if_available(admin: Admin, read: Callable[[], Result], *, is_preview: bool = True) -> Result | Unknown:
+    """Call `read` to fetch optional data from the cluster; return Unknown if it fails or times out.
+
+    is_preview  false if Unknown would stop or limit a change, so that the read has to wait for slow brokers
+    """
+    timeout_ms = PREVIEW_TIMEOUT_MS if is_preview else SILENCE_LIMIT_MS
     try:
-        with request_trace.optional_requests(), admin.within(PREVIEW_TIMEOUT_MS, limits_calls=True):
+        with request_trace.optional_requests(), admin.within(timeout_ms, limits_calls=is_preview):
             return read()
     except (ClusterChanged, WrongRule):
         raise
@@ -58,4 +63,4 @@ def if_available(admin: Admin, read: Callable[[], Result]) -> Result | Unknown:
 
 def may_hide_topics(admin: Admin) -> bool:
     """Return whether brokers may omit topics from listings, as the user is not authorized to describe all topics."""
-    return isinstance(if_available(admin, lambda: admin.describe_topics([ANY_TOPIC])), Unknown)
+    return isinstance(if_available(admin, lambda: admin.describe_topics([ANY_TOPIC]), is_preview=False), Unknown)

@@ -4,55 +4,54 @@
 """
 
 import contextlib
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 from kcli.client import admin as admin_client
 from kcli.client.connection import Connection
 from kcli.client.model import Topic
 from kcli.client.model.nodes import LocalNode, Quorum
+from kcli.client.transport.deadlines import SILENCE_LIMIT_MS
 from kcli.cluster import availability, node_configs
 from kcli.errors import BrokerError, Failure, Unreachable
 from kcli.polling import Polling
 from kcli_server.model.cluster_directory import CONTROL_CLIENT_ID
 
 POLL_S = 0.05
-# A node that is queried here may be cut off, or have no controller.
-SHORT_TIMEOUTS = {
-    "request.timeout.ms": "1000",
-    "default.api.timeout.ms": "2000",
-    "socket.connection.setup.timeout.ms": "1000",
-}
+# A node that is queried here may be cut off, or have no controller. A status view says so sooner than a job gives up.
+STATUS_TIMEOUT_MS = 1_000
 
 
 def connection_to(nodes: Sequence[LocalNode]) -> Connection:
     """A connection to the brokers among these nodes. No fault rule applies to its requests."""
-    return _connection([node for node in nodes if node.port is not None], {})
+    return _connection([node for node in nodes if node.port is not None])
 
 
-def _connection(nodes: Sequence[LocalNode], timeouts: Mapping[str, str]) -> Connection:
-    configs = {**nodes[0].credentials, **timeouts, "client.id": CONTROL_CLIENT_ID}
+def _connection(nodes: Sequence[LocalNode]) -> Connection:
+    configs = {**nodes[0].credentials, "client.id": CONTROL_CLIENT_ID}
     return Connection(tuple(node_configs.address(node) for node in nodes), configs)
 
 
 @contextlib.contextmanager
-def connect(nodes: Sequence[LocalNode]) -> Iterator[admin_client.Admin]:
-    """An admin client of these nodes, with short timeouts. No fault rule applies to its requests."""
-    with admin_client.connect(_connection(nodes, SHORT_TIMEOUTS)) as admin:
+def connect(nodes: Sequence[LocalNode], timeout_ms: int = SILENCE_LIMIT_MS) -> Iterator[admin_client.Admin]:
+    """An admin client of these nodes. No fault rule applies to its requests."""
+    with admin_client.connect(_connection(nodes)) as admin, admin.within(timeout_ms):
         yield admin
 
 
-def describe_quorum(nodes: Sequence[LocalNode]) -> Quorum | None:
+def describe_quorum(nodes: Sequence[LocalNode], timeout_ms: int = SILENCE_LIMIT_MS) -> Quorum | None:
     """Return the metadata quorum from the first of these nodes that responds; None if none does."""
     for node in nodes:
-        with contextlib.suppress(Unreachable, BrokerError), connect([node]) as admin:
+        with contextlib.suppress(Unreachable, BrokerError), connect([node], timeout_ms) as admin:
             return admin.describe_quorum()
     return None
 
 
-def describe_topics(nodes: Sequence[LocalNode], first: int | None = None) -> tuple[Topic, ...] | None:
+def describe_topics(
+    nodes: Sequence[LocalNode], first: int | None = None, timeout_ms: int = SILENCE_LIMIT_MS
+) -> tuple[Topic, ...] | None:
     """Return all topics from the first broker that responds, or None. Node `first` is tried before the others."""
     for node in sorted((node for node in nodes if node.port is not None), key=lambda node: node.id != first):
-        with contextlib.suppress(Unreachable, BrokerError), connect([node]) as admin:
+        with contextlib.suppress(Unreachable, BrokerError), connect([node], timeout_ms) as admin:
             return admin.describe_topics()
     return None
 

@@ -180,7 +180,7 @@ def planned_removal(cluster: LocalCluster, directories: Sequence[NodeDirectory],
 class _Removal(NamedTuple):
     """The impact of removing brokers from a cluster.
 
-    `others` are the remaining nodes that respond, and `bootstrap` is their --bootstrap-server option. `with_replicas`
+    `others` are the remaining nodes that run, and `bootstrap` is their --bootstrap-server option. `with_replicas`
     counts the partitions with a replica on the removed brokers, and `only_there` those with no other replica.
     """
 
@@ -194,7 +194,7 @@ def _check_removal(cluster: LocalCluster, directories: Sequence[NodeDirectory], 
     ids = {directory.node for directory in directories}
     nodes = [read_node(directory) for directory in cluster.directories()]
     node_configs.check_removable(nodes, ids)
-    others = local.responding_nodes([directory for directory in cluster.directories() if directory.node not in ids])
+    others = local.running_nodes([directory for directory in cluster.directories() if directory.node not in ids])
     topics = describe_topics(others)
     label = f"Node {min(ids)}" if len(ids) == 1 else f"Nodes {', '.join(map(str, sorted(ids)))}"
     if topics is None and not force:

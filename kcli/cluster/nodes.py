@@ -242,6 +242,11 @@ def node_rows(cluster: LocalCluster) -> list[NodeRow]:
     return rows
 
 
+def running_nodes(directories: Sequence[NodeDirectory]) -> list[LocalNode]:
+    """Return the nodes whose processes are running, however slowly they respond."""
+    return [read_node(directory) for directory in directories if directory.state().status == RUNNING]
+
+
 def responding_nodes(directories: Sequence[NodeDirectory]) -> list[LocalNode]:
     """Return the nodes that are running and respond. Another server on a node's port does not count."""
     running = [(directory, read_node(directory)) for directory in directories if directory.state().status == RUNNING]

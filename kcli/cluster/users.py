@@ -3,12 +3,13 @@
 import hashlib
 import secrets
 
+from kcli.client import admin as admin_client
 from kcli.client.model.quotas import NewScram
 from kcli.cluster import security_configs
-from kcli.cluster.cluster_health import connect
+from kcli.cluster.cluster_health import connection_to
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.membership import add_registry_to_client_properties
-from kcli.cluster.nodes import dir_option, read_node, responding_nodes
+from kcli.cluster.nodes import dir_option, read_node, running_nodes
 from kcli.errors import BrokerError, Failure
 
 ITERATIONS = 4096
@@ -27,7 +28,7 @@ def add_user(cluster: LocalCluster, user: str, *, renew: bool, dry_run: bool = F
         raise Failure(
             "The cluster is not secured, so it has no users.", "To create a secured one: kcli cluster up --secure"
         )
-    brokers = [node for node in responding_nodes(directories) if node.port is not None]
+    brokers = [node for node in running_nodes(directories) if node.port is not None]
     if not brokers:
         raise Failure(
             "Cannot create a user, because no broker is running.", f"First: kcli cluster up{dir_option(cluster)}"
@@ -36,7 +37,7 @@ def add_user(cluster: LocalCluster, user: str, *, renew: bool, dry_run: bool = F
     salt = secrets.token_bytes(SALT_BYTES)
     salted_password = hashlib.pbkdf2_hmac("sha512", password.encode(), salt, ITERATIONS)
     credential = NewScram(security_configs.MECHANISM, ITERATIONS, salt, salted_password)
-    with connect(brokers) as admin:
+    with admin_client.connect(connection_to(brokers)) as admin:
         existing = admin.describe_user_scram_credentials([user]).get(user)
         if isinstance(existing, BrokerError):
             raise existing

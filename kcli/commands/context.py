@@ -8,6 +8,7 @@ import click
 from kcli.client.connection import contexts, marks, registry_configs, routes, target
 from kcli.client.connection.contexts import Contexts
 from kcli.client.connection.properties import parse_addresses
+from kcli.client.transport.deadlines import SILENCE_LIMIT_MS
 from kcli.command_line import options, protection
 from kcli.errors import Failure, UsageError
 from kcli.printing import print_message, terminal_columns
@@ -40,8 +41,6 @@ SHOWN_KEYS = (
     contexts.PROTECTION,
 )
 MARK_OPTIONS = ("read-only", "protected", "writable")
-# An unreachable cluster must not keep the user from marking its context as read-only or protected.
-LOOKUP_TIMEOUT_MS = 3_000
 
 
 @click.group(cls=options.ToolGroup, examples=EXAMPLES, spellings=options.Spellings(lists_by_default=True))
@@ -190,7 +189,7 @@ def _remember_cluster_id(name: str, configs: Mapping[str, str]) -> str | None:
     Return a warning if the id stays unknown.
     """
     try:
-        with options.open_admin(target.connection(None, None, context=name)) as admin, admin.within(LOOKUP_TIMEOUT_MS):
+        with options.open_admin(target.connection(None, None, context=name)) as admin, admin.within(SILENCE_LIMIT_MS):
             cluster_id = admin.cluster_id()
     except Failure as failure:
         if contexts.CLUSTER_ID in configs:

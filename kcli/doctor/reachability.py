@@ -19,7 +19,6 @@ from kcli.client.transport import parallel, sockets
 from kcli.doctor.model import NO_NAME, NO_RESPONSE, NOT_AUTHENTICATED, TOO_SLOW, WRONG_RULE, ConnectionProblem, Snapshot
 from kcli.errors import ClusterChanged, ConfigurationError, Failure, HungUp, TunnelHungUp, WrongRule
 
-RESPONSE_TIMEOUT_MS = 3_000
 CERTIFICATE_TIMEOUT_S = 2.0
 Connect = Callable[[Connection], Admin]
 Result = TypeVar("Result")
@@ -39,13 +38,17 @@ class BrokerResponse(NamedTuple):
 
 
 def contact_brokers(
-    snapshot: Snapshot, connect: Connect, connection: Connection, other_addresses: Callable[[], Sequence[Address]]
+    snapshot: Snapshot,
+    connect: Connect,
+    connection: Connection,
+    other_addresses: Callable[[], Sequence[Address]],
+    timeout_ms: int,
 ) -> Snapshot:
     """Query each bootstrap address for its cluster, and each broker for its API versions and its view of the cluster.
 
     other_addresses  finds addresses to try if no bootstrap address responds
     """
-    descriptions = _clusters(connect, connection, connection.bootstrap)
+    descriptions = _clusters(connect, connection, connection.bootstrap, timeout_ms)
     snapshot = snapshot._replace(
         addresses={
             _text(address): result if isinstance(result, ConnectionProblem) else None
@@ -54,18 +57,18 @@ def contact_brokers(
         clusters={_text(address): result.id for address, result in descriptions.items() if isinstance(result, Cluster)},
     )
     if not snapshot.clusters:
-        descriptions = _clusters(connect, connection, other_addresses())
+        descriptions = _clusters(connect, connection, other_addresses(), timeout_ms)
     clusters = {address: result for address, result in descriptions.items() if isinstance(result, Cluster)}
     if not clusters:
         return snapshot
     first_address, cluster = next(iter(clusters.items()))
     if connection.pin:
         connection.pin.check(_text(first_address), cluster.id)
-    results = _broker_responses(connect, connection, cluster.brokers)
+    results = _broker_responses(connect, connection, cluster.brokers, timeout_ms)
     if responses := [result for result in results.values() if isinstance(result, BrokerResponse)]:
         cluster = max(responses, key=lambda response: response.metadata_offset).cluster
         new_brokers = [broker for broker in cluster.brokers if broker.id not in results]
-        results |= _broker_responses(connect, connection, new_brokers)
+        results |= _broker_responses(connect, connection, new_brokers, timeout_ms)
     broker_responses = {broker: result for broker, result in results.items() if isinstance(result, BrokerResponse)}
     problems = {broker: result for broker, result in results.items() if isinstance(result, ConnectionProblem)}
     alive = [broker for broker in cluster.brokers if not broker.fenced]
@@ -80,25 +83,25 @@ def contact_brokers(
 
 
 def _clusters(
-    connect: Connect, connection: Connection, addresses: Iterable[Address]
+    connect: Connect, connection: Connection, addresses: Iterable[Address], timeout_ms: int
 ) -> dict[Address, Cluster | ConnectionProblem]:
     """The cluster as each address describes it."""
 
     def describe_cluster(address: Address) -> Cluster:
         # Addresses of different clusters are a finding, so each address gets a separate cluster id pin.
         own_connection = connection._replace(bootstrap=(address,), pin=None)
-        with connect(own_connection) as admin, admin.within(RESPONSE_TIMEOUT_MS):
+        with connect(own_connection) as admin, admin.within(timeout_ms):
             return admin.describe_cluster(fenced=True)
 
     return parallel.run_all({address: partial(_try, partial(describe_cluster, address)) for address in addresses})
 
 
 def _broker_responses(
-    connect: Connect, connection: Connection, brokers: Iterable[Broker]
+    connect: Connect, connection: Connection, brokers: Iterable[Broker], timeout_ms: int
 ) -> dict[int, BrokerResponse | ConnectionProblem]:
     def contact(broker: Broker) -> BrokerResponse:
         own_connection = connection._replace(bootstrap=((broker.host, broker.port),))
-        with connect(own_connection) as admin, admin.within(RESPONSE_TIMEOUT_MS):
+        with connect(own_connection) as admin, admin.within(timeout_ms):
             cluster = admin.describe_cluster(fenced=True)
             features = require(admin.describe_node_features([broker.id])[broker.id])
             metadata_offset = -1 if features.epoch is None else features.epoch

@@ -16,6 +16,7 @@ from kcli.client.admin import Admin
 from kcli.client.connection import Address, Connection
 from kcli.client.model.groups import FailedItem
 from kcli.client.transport import parallel
+from kcli.client.transport.deadlines import SILENCE_LIMIT_MS
 from kcli.clock import wall_clock_ms
 from kcli.cluster import default_cluster
 from kcli.command_line import unknown
@@ -31,8 +32,8 @@ from kcli_protocol.errors import ErrorCode
 TIMEOUTS = {
     "request.timeout.ms": "10000",
     "default.api.timeout.ms": "15000",
-    "socket.connection.setup.timeout.ms": "3000",
 }
+VIEW_TIMEOUT_MS = 3_000  # for the first response of each broker, and for each connection
 TIMEOUT_WITH_DEAD_BROKERS_MS = 2_000  # a dead broker is itself a finding: do not wait for another broker to take over
 TOPICS_QUERY = {plan.TOPICS: queries.topics}  # precedes QUERIES, which use its result
 GROUPS_QUERY = {plan.GROUPS: queries.groups}  # has the most round trips, so it runs beside all others
@@ -67,9 +68,16 @@ def take_snapshot(
     connection: Connection,
     parts: Collection[str],
     earlier: EarlierSnapshots = NO_EARLIER_SNAPSHOTS,
+    *,
+    is_view: bool = True,
 ) -> Snapshot:
-    """Take a snapshot of a cluster with the given `parts`, which are defined in `kcli.doctor.plan`."""
-    connection = connection._replace(configs={**TIMEOUTS, **connection.configs})
+    """Take a snapshot of a cluster with the given `parts`, which are defined in `kcli.doctor.plan`.
+
+    is_view  false if a change depends on the snapshot, so that it has to wait for slow brokers
+    """
+    timeout_ms = VIEW_TIMEOUT_MS if is_view else SILENCE_LIMIT_MS
+    timeouts = {**TIMEOUTS, "socket.connection.setup.timeout.ms": str(timeout_ms)}
+    connection = connection._replace(configs={**timeouts, **connection.configs})
     snapshot = Snapshot(
         now_ms=wall_clock_ms(),
         seen_ms=time.monotonic_ns() // 1_000_000,
@@ -88,7 +96,7 @@ def take_snapshot(
             snapshot = snapshot._replace(faults=local_faults.active_faults(connection.direct_bootstrap))
         except Failure as failure:
             problems[plan.FAULTS] = (failure.message.rstrip("."),)
-    snapshot = reachability.contact_brokers(snapshot, connect, connection, other_addresses)
+    snapshot = reachability.contact_brokers(snapshot, connect, connection, other_addresses, timeout_ms)
     if snapshot.cluster is None:
         missing = [part for part in plan.OPTIONAL_PARTS if part in parts and part != plan.FAULTS]
         return snapshot._replace(unknown={**dict.fromkeys(missing, ("No broker can be reached",)), **problems})

@@ -52,7 +52,9 @@ def wait_for_stop(
     polling = Polling(math.inf if timeout_s is None else timeout_s, POLL_S)
     printed_summary = None
     while True:
-        snapshot = take_snapshot(options.admin_factory(), connection, (plan.BROKERS, plan.TOPICS, plan.QUORUM))
+        snapshot = take_snapshot(
+            options.admin_factory(), connection, (plan.BROKERS, plan.TOPICS, plan.QUORUM), is_view=False
+        )
         snapshot, dead_voters = _watch_quorum(connection, snapshot, ids)
         forecast = Forecast(_predict(snapshot, ids, racks, dead_voters), snapshot)
         if forecast.outage.is_harmless:

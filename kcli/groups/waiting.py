@@ -6,6 +6,7 @@ from typing import TypeVar
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.decoding import FetchedBatch
+from kcli.client.transport.deadlines import SILENCE_LIMIT_MS
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.obstacles import Obstacle, wait_for
 from kcli.cluster.own_client import connect_to_running
@@ -22,7 +23,7 @@ K = TypeVar("K")
 V = TypeVar("V")
 
 # A request to a paused node must not take up the whole wait.
-TIMEOUTS = dict.fromkeys(("request.timeout.ms", "default.api.timeout.ms", "socket.connection.setup.timeout.ms"), "5000")
+TIMEOUTS = dict.fromkeys(("request.timeout.ms", "default.api.timeout.ms"), str(SILENCE_LIMIT_MS))
 POLLING_ADVICE = "Consumers only join, rebalance and commit while they poll. Check that the application is running."
 
 

@@ -178,7 +178,7 @@ class Execution:
         """Return a conflict for each topic to delete that was empty at the prompt, but may now have records."""
         deletions = (change for change in changes if change.step == Step.DELETE_TOPICS)
         empty = [change.resource.name for change in deletions if self._plan.costs[change.key].records == 0]
-        counts = count_records(self._admin, dict.fromkeys(empty, LATEST))
+        counts = count_records(self._admin, dict.fromkeys(empty, LATEST), is_preview=False)
         return [f"topic {name} was empty but may now contain records" for name in empty if counts[name] != 0]
 
     def _move(self, changes: Sequence[Change]) -> None:

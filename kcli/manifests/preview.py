@@ -170,7 +170,9 @@ class _Preview:
             if use.group is not None:
                 readers.setdefault(use.name, set()).add(use.group)
         counts = count_records(
-            self._admin, {change.resource.name: LATEST for change in self._changes(Step.DELETE_TOPICS)}
+            self._admin,
+            {change.resource.name: LATEST for change in self._changes(Step.DELETE_TOPICS)},
+            is_preview=False,
         )
         return {
             change.key: costs.of_disruption(change, counts.get(name), sorted(readers.get(name, ())))

@@ -10,7 +10,7 @@ from kcli.client.admin import Admin, metrics_listener
 from kcli.client.connection.routes import Route
 from kcli.client.model import Broker, ConfigResource
 from kcli.client.transport import parallel
-from kcli.errors import BrokerError, Failure
+from kcli.errors import BrokerError, Failure, Unreachable
 from kcli.monitor import traffic
 from kcli.monitor.traffic import TrafficCounters
 
@@ -50,8 +50,11 @@ class BrokerMetricsReader:
     def _metrics_ports(self, brokers: Sequence[Broker]) -> tuple[dict[int, int], bool]:
         """The ports of the brokers' metrics listeners, and whether all brokers returned their configs."""
         resources = {ConfigResource("broker", str(broker.id)): broker for broker in brokers}
-        with self._admin.within(CONFIGS_TIMEOUT_MS):
-            results = self._admin.describe_configs([*resources], [jmx.LISTENER]) if brokers else {}
+        try:
+            with self._admin.within(CONFIGS_TIMEOUT_MS):
+                results = self._admin.describe_configs([*resources], [jmx.LISTENER]) if brokers else {}
+        except Unreachable:  # the traffic is estimated, and the next poll tries again
+            return {}, False
         ports = {}
         for resource, configs in results.items():
             broker = resources[resource]

@@ -46,7 +46,7 @@ def state_text(
 def _numbers(state: ClusterState) -> list[str]:
     poll = state.poll
     return [
-        f"brokers     {len(poll.alive)} up, controller: {_controller(poll)}",
+        f"brokers     {len(poll.alive)} up{_silent_brokers(poll)}, controller: {_controller(poll)}",
         f"topics      {len(poll.topics):,} with {len(poll.partitions):,} partitions",
         *traffic_lines(state),
         f"groups      {len(state.groups):,}",
@@ -63,10 +63,14 @@ def traffic_lines(state: ClusterState) -> list[str]:
     ]
 
 
+def _silent_brokers(poll: Poll) -> str:
+    return f", {len(poll.unresponsive)} without a response" if poll.unresponsive else ""
+
+
 def _controller(poll: Poll) -> str:
     if poll.quorum is not None and poll.quorum.leader >= 0:
         return str(poll.quorum.leader)
-    return "none" if poll.quorum_unavailable else "unknown"
+    return "no response" if poll.quorum_unavailable else "unknown"
 
 
 def wrapped(lines: Sequence[str], window: Window) -> list[str]:

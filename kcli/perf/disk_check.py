@@ -11,6 +11,7 @@ from kcli.client.connection.routes import Route
 from kcli.client.model import Broker, ConfigResource, NewTopic
 from kcli.client.model.moves import LogDirectory
 from kcli.client.model.results import require_all
+from kcli.client.transport.deadlines import SILENCE_LIMIT_MS
 from kcli.command_line import options
 from kcli.errors import BrokerError, Failure
 from kcli.perf import disk_use
@@ -19,7 +20,6 @@ from kcli.printing import print_message
 
 # A smaller run skips the disk check.
 MIN_CHECKED_BYTES = 10**7
-LOOK_MS = 3000
 
 
 class Disk(NamedTuple):
@@ -47,7 +47,7 @@ def check_room(connection: Connection, topics: Sequence[str], writing: Writing) 
     free_bytes = None
     check_ms = disk_use.DEFAULT_RETENTION_CHECK_MS
     try:
-        with options.open_admin(connection) as admin, admin.within(LOOK_MS):
+        with options.open_admin(connection) as admin, admin.within(SILENCE_LIMIT_MS):
             storage = topic_storage(admin, topics)
             brokers = admin.describe_cluster().brokers
             disks = describe_disks(admin, brokers, topics) if runs_here(admin.route, brokers) else []

@@ -28,6 +28,7 @@ from kcli_protocol.records.batch import HEADER_SIZE
 
 CLIENT_ID = "perf-producer-client"
 NEW_TOPIC_MS = 2_000.0  # how long a new topic may take to be in all brokers' metadata
+NEW_TOPIC_RESPONSES = 3  # and how many Metadata responses, since a slow broker uses up that time with its first one
 CONNECT_MS = 10_000.0  # after this time, a run starts without the leaders that it has not reached
 # How much is passed to the producer at a time: each call has a cost.
 MAX_CHUNK = 4096
@@ -362,6 +363,7 @@ def wait_for_topics(network: Network, topics: Sequence[str], *, create: bool = F
     network.keep_metadata_of(topics)
     start_ms = network.now_ms()
     missing = list[str]()
+    metadata_times = {network.metadata_at}
     while True:
         views = {name: network.topology.topics.get(name) for name in topics}
         if all(view and view.leaders for view in views.values()):
@@ -369,11 +371,13 @@ def wait_for_topics(network: Network, topics: Sequence[str], *, create: bool = F
                 network.notice(f"Topic {name} did not exist and was created.")
             return
         waited_ms = network.now_ms() - start_ms
+        metadata_times.add(network.metadata_at)
+        is_settled = waited_ms > NEW_TOPIC_MS and len(metadata_times) > NEW_TOPIC_RESPONSES
         unknown = [name for name, view in views.items() if view and view.error == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]
         if unknown and create and not missing:
             missing = unknown
             network.keep_metadata_of(topics, create=True)
-        if unknown and waited_ms > NEW_TOPIC_MS:
+        if unknown and is_settled:
             command = ("topics", "--create", "--topic", unknown[0])
             raise Failure(f"Topic {unknown[0]} does not exist", "Create it with:", command=command)
         errors = [
@@ -381,7 +385,7 @@ def wait_for_topics(network: Network, topics: Sequence[str], *, create: bool = F
             for name, view in views.items()
             if view and view.error not in (0, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
         ]
-        if errors and waited_ms > NEW_TOPIC_MS:
+        if errors and is_settled:
             name, error = errors[0]
             raise BrokerError(error, f"Topic {name}: {error_message(error)}")
         if waited_ms > network.configs.request_timeout_ms:

@@ -24,7 +24,7 @@ class DeletionPreview(NamedTuple):
     def require_still_empty(self, admin: Admin) -> None:
         """After a prompt, raise ConfigurationError unless the topics previewed as empty are still empty."""
         if prompts.was_confirmed():
-            for name, count in count_records(admin, dict.fromkeys(self.empty_topics, LATEST)).items():
+            for name, count in count_records(admin, dict.fromkeys(self.empty_topics, LATEST), is_preview=False).items():
                 if count != 0:
                     raise _no_longer_empty(name, count)
 

@@ -9,12 +9,12 @@ from kcli.errors import BrokerError
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 
-def count_records(admin: Admin, times_ms: Mapping[str, int]) -> dict[str, int | None]:
+def count_records(admin: Admin, times_ms: Mapping[str, int], *, is_preview: bool = True) -> dict[str, int | None]:
     """Return, for each topic, the number of offsets before its timestamp in `times_ms`, which may be LATEST.
 
     The number is None if the topic is not reported, or if a leader does not respond in time.
     """
-    counts = if_available(admin, lambda: _read_counts(admin, times_ms) if times_ms else {})
+    counts = if_available(admin, lambda: _read_counts(admin, times_ms) if times_ms else {}, is_preview=is_preview)
     return {topic: None if isinstance(counts, Unknown) else counts.get(topic) for topic in times_ms}
 
 

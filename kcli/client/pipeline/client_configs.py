@@ -22,9 +22,8 @@ LEVELS = {  # codec: name of the config, lowest and highest value
     LZ4: ("compression.lz4.level", 1, 17),
     ZSTD: ("compression.zstd.level", -131_072, 22),
 }
-PRODUCER_TIMEOUTS = frozenset(
-    {"request.timeout.ms", "delivery.timeout.ms"}
-)  # if the user sets one, both hold as they are
+# If the user sets one of these, a producer does not adapt to its link.
+PRODUCER_TIMEOUTS = frozenset({"request.timeout.ms", "delivery.timeout.ms"})
 RECOVERY = "metadata.recovery.strategy"
 RECOVERIES = ("none", "rebootstrap")
 ROUND_ROBIN = "org.apache.kafka.clients.producer.RoundRobinPartitioner"

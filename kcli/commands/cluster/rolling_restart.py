@@ -59,7 +59,7 @@ def _in_restart_order(cluster: LocalCluster) -> list[NodeDirectory]:
                 f"Node {directory.node} is not running: it is {directory.state().status}.",
                 f"First: kcli cluster start {directory.node}{local.dir_option(cluster)}",
             )
-    quorum = cluster_health.describe_quorum(local.responding_nodes(directories))
+    quorum = cluster_health.describe_quorum(local.running_nodes(directories))
     return sorted(
         directories, key=lambda directory: (quorum is not None and directory.node == quorum.leader, directory.node)
     )

@@ -8,7 +8,7 @@ from kcli.brokers import overview as brokers
 from kcli.client import admin as admin_client
 from kcli.cluster import api_versions, availability, fault_text, faults, known_clusters, node_configs, status_text
 from kcli.cluster import nodes as local
-from kcli.cluster.cluster_health import describe_quorum, describe_topics
+from kcli.cluster.cluster_health import STATUS_TIMEOUT_MS, describe_quorum, describe_topics
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_directory import CRASHED, RUNNING, STOPPED
 from kcli.command_line import argparse4j, options
@@ -45,9 +45,11 @@ def status(admin: admin_client.Admin | None, controllers: bool, path: str | None
         return brokers.list_brokers(admin)
     cluster = existing_cluster(path)
     responding = local.responding_nodes(cluster.directories())
-    quorum = describe_quorum(responding)
+    quorum = describe_quorum(responding, STATUS_TIMEOUT_MS)
     ids = {node.id for node in responding}
-    health = availability.health(quorum, describe_topics(responding, quorum.leader if quorum else None), ids)
+    health = availability.health(
+        quorum, describe_topics(responding, quorum.leader if quorum else None, STATUS_TIMEOUT_MS), ids
+    )
     rows = [_with_health(row, health, responds=row.node.id in ids) for row in local.node_rows(cluster)]
     bootstrap = node_configs.bootstrap_servers([row.node for row in rows])
     summary = status_text.summary(

@@ -49,7 +49,7 @@ class DirectReader(TaskReader):
         fetcher = self._fetcher
         subscription = self._subscription
         leaderless = self._leaderless
-        start_ms = idle_since_ms = network.now_ms()
+        idle_since_ms = network.now_ms()
         has_started = False
         while printer.remaining > 0:
             subscription.discover()
@@ -65,7 +65,7 @@ class DirectReader(TaskReader):
             timeout_ms = task.timeout_ms
             if not has_started and (subscription.seen or not subscription.known):
                 timeout_ms = max(timeout_ms, START_TIMEOUT_MS)
-            has_waited = now_ms >= start_ms + min(timeout_ms, LEADER_TIMEOUT_MS)
+            has_waited = read_range.stalled_ms(now_ms) >= min(timeout_ms, LEADER_TIMEOUT_MS)
             if subscription.known and read_range.is_complete(fetcher) and (has_waited or not read_range.pending):
                 leaderless.raise_if_unread()
                 for line in read_range.open_transactions():

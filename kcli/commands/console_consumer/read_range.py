@@ -79,6 +79,8 @@ class ReadRange:
         self._lookups: dict[int, OffsetLookup] = {}
         self._requested: set[TopicPartition] = set()  # partitions whose lookups are not complete
         self._last = LastRecords(last or start.last or 0)
+        self._steps: int | None = None
+        self._step_ms = 0.0
         self._only_last = last is not None
         # Per partition, if reading is limited to the last records.
         self.last_count = start.last if last is None else last
@@ -88,6 +90,14 @@ class ReadRange:
     def pending(self) -> set[TopicPartition]:
         """Partitions whose start offsets are still unknown."""
         return self._requested | self._last.counting
+
+    def stalled_ms(self, now_ms: float) -> float:
+        """Return for how long the calls of this method have seen no progress in finding the start offsets."""
+        steps = sum(1 + len(lookup.found) for lookup in self._lookups.values()) + self._last.steps
+        if steps != self._steps:
+            self._steps = steps
+            self._step_ms = now_ms
+        return now_ms - self._step_ms
 
     @property
     def new_partition_start(self) -> int:

@@ -11,13 +11,13 @@ from kcli.client.connection import Connection
 from kcli.client.model import TopicPartition
 from kcli.client.producer.partitioner import partition_for_key
 from kcli.client.transport import request_trace
+from kcli.client.transport.deadlines import SILENCE_LIMIT_MS
 from kcli.errors import Failure, few_of
 from kcli.printing import print_message
 from kcli.records.ranges.source import RangeSource, UnknownTopic
 from kcli.text.units import format_size
 
 MAX_SEARCHED_BYTES = 32_000_000
-MAX_SEARCH_MS = 5000
 LIBRDKAFKA_HASH = "consistent"
 
 
@@ -82,12 +82,12 @@ def _read_partitions(source: RangeSource, partitions: Sequence[TopicPartition], 
     offline = source.without_leader(partitions)
     online = [partition for partition in partitions if partition not in offline]
     with_key: set[int] = set()
-    deadline_ms = source.network.now_ms() + MAX_SEARCH_MS
     searched_bytes = 0
     try:
         ranges = source.resolve(online)
         for is_likely in (True, False):
             reader = source.read([part for part in ranges if (part.partition in likely) == is_likely])
+            deadline_ms = source.network.now_ms() + SILENCE_LIMIT_MS
             while not reader.is_finished:
                 remaining_ms = deadline_ms - source.network.now_ms()
                 if remaining_ms <= 0 or searched_bytes > MAX_SEARCHED_BYTES:

@@ -43,13 +43,13 @@ def examine_cluster(connection: Connection, request: DoctorRequest) -> Report:
     runs_fixes = request.fix and not request.dry_run
     if runs_fixes and not request.yes:
         fixes.require_terminal()
-    snapshot = _take_snapshot(connection, chosen, request.interval)
+    snapshot = _take_snapshot(connection, chosen, request.interval, is_view=not runs_fixes)
     cluster_options = render.working_options(suggestions.cluster_options(), snapshot)
     advice_options = suggestions.without_implied(cluster_options)
     findings = plan.run_checks(snapshot, chosen, request.checks)
     successes = fixes.run_fixes(findings, advice_options, yes=request.yes) if runs_fixes else []
     if successes:
-        snapshot = _take_snapshot(connection, chosen, None)
+        snapshot = _take_snapshot(connection, chosen, None, is_view=False)
         findings = plan.run_checks(snapshot, chosen, request.checks)
     affected_checks = plan.checks_affected(snapshot, chosen)
     has_problems = any(finding.severity != NOTE for finding in findings)
@@ -62,17 +62,17 @@ def examine_cluster(connection: Connection, request: DoctorRequest) -> Report:
     )
 
 
-def _take_snapshot(connection: Connection, checks: Sequence[str], interval: int | None) -> Snapshot:
+def _take_snapshot(connection: Connection, checks: Sequence[str], interval: int | None, *, is_view: bool) -> Snapshot:
     """Take a snapshot of the cluster. With an interval, take two and return the second, compared with the first."""
     connect = options.admin_factory()
     parts = plan.parts_needed(checks)
-    snapshot = take_snapshot(connect, connection, parts)
+    snapshot = take_snapshot(connect, connection, parts, is_view=is_view)
     if interval is None:
         return snapshot
     with Wait(f"{interval} s to pass between two snapshots"):
         time.sleep(interval)
     earlier = EarlierSnapshots(snapshot, snapshot, capacity.measure_disk_space(snapshot))
-    return take_snapshot(connect, connection, parts, earlier)
+    return take_snapshot(connect, connection, parts, earlier, is_view=is_view)
 
 
 def _check_names(names: Sequence[str]) -> None:

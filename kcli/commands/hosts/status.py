@@ -3,7 +3,7 @@
 import click
 
 from kcli.cluster import availability, node_configs, status_text
-from kcli.cluster.cluster_health import describe_quorum, describe_topics
+from kcli.cluster.cluster_health import STATUS_TIMEOUT_MS, describe_quorum, describe_topics
 from kcli.command_line import argparse4j, options
 from kcli.commands.hosts import render
 from kcli.commands.hosts.cluster_client import query_unknown_brokers
@@ -32,8 +32,8 @@ def status(path: str) -> Report:
         for host, member in members
         if host.name in unreachable or member.properties in states[host.name].servers
     ]
-    quorum = describe_quorum(running)
-    topics = describe_topics(running, quorum.leader if quorum else None)
+    quorum = describe_quorum(running, STATUS_TIMEOUT_MS)
+    topics = describe_topics(running, quorum.leader if quorum else None, STATUS_TIMEOUT_MS)
     health = availability.health(quorum, topics, {node.id for node in running})
     rows = [_row(host, member, states.get(host.name), unreachable.get(host.name), health) for host, member in members]
     summary = status_text.summary(

@@ -97,7 +97,7 @@ def _explain_new_replicas(admin: Admin, unavailable: Collection[TopicPartition])
     """Say which of these preferred replicas a reassignment is still copying, which may take hours."""
     if not unavailable:
         return
-    moves = if_available(admin, admin.list_partition_reassignments)
+    moves = if_available(admin, admin.list_partition_reassignments, is_preview=False)
     if not isinstance(moves, Unknown) and (partitions := plan.with_new_preferred_replica(moves) & {*unavailable}):
         print_message(f"A reassignment is adding the preferred replica of {few_of(sorted(partitions))}.")
         print_message(f"To see its progress: {suggest_command('reassign', 'status')}")

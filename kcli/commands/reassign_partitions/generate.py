@@ -92,7 +92,7 @@ def _read_topics(admin: Admin, selection: Selection) -> list[Topic]:
 
 def _observe(admin: Admin, cluster: Cluster, topics: Collection[Topic], selection: Selection) -> Observation:
     # Unlike the other actions, this one works on clusters that do not list their reassignments.
-    moves = if_available(admin, admin.list_partition_reassignments)
+    moves = if_available(admin, admin.list_partition_reassignments, is_preview=False)
     candidates = {*(selection.brokers or (broker.id for broker in cluster.brokers))}
     brokers = candidates.union(*replicas_by_partition(topics).values())
     return preflight.observe(admin, cluster, topics, () if isinstance(moves, Unknown) else moves, brokers)

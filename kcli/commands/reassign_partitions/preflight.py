@@ -74,7 +74,7 @@ def read_preview(
     resized = {
         target.topic for target in targets if len(target.replicas) != len(observed.replicas(target.topic_partition))
     }
-    min_isr = if_available(admin, lambda: queries.min_in_sync_replicas(admin, resized))
+    min_isr = if_available(admin, lambda: queries.min_in_sync_replicas(admin, resized), is_preview=False)
     preview = preview_plan(targets, observed, cluster.brokers, {} if isinstance(min_isr, Unknown) else min_isr, limits)
     return with_write_rates(admin, preview)
 

@@ -16,6 +16,7 @@ from kcli.client.model import (
     TopicDescription,
     TopicPartition,
 )
+from kcli.client.transport.deadlines import SILENCE_LIMIT_MS
 from kcli.clock import wall_clock_ms
 from kcli.commands.topics.request import DescribeRequest
 from kcli.errors import BrokerError, Failure, Unreachable
@@ -32,9 +33,6 @@ if TYPE_CHECKING:
     from kcli.commands.topics.views import Selected, Sizes
 
 ID_WINS = "Only topic id will be used when both --topic and --topic-id are specified and topicId is not Uuid.ZERO_UUID"
-SILENCE_MS = 1000
-# Only the controller knows the reassignments; without one, brokers would wait for it to be elected.
-CONTROLLER_TIMEOUT_MS = 2000
 
 
 class Description(NamedTuple):
@@ -114,7 +112,8 @@ def query_reassignments(admin: Admin) -> tuple[Iterable[Reassignment], str | Non
     As in Kafka's tool, a lack of authorization or support is not reported.
     """
     try:
-        with admin.within(CONTROLLER_TIMEOUT_MS):
+        # Only the controller knows the reassignments; without one, brokers would wait for it to be elected.
+        with admin.within(SILENCE_LIMIT_MS):
             return admin.list_partition_reassignments(), None
     except BrokerError as error:
         is_optional = error.code in (ErrorCode.CLUSTER_AUTHORIZATION_FAILED, ErrorCode.UNSUPPORTED_VERSION)
@@ -126,7 +125,7 @@ def query_reassignments(admin: Admin) -> tuple[Iterable[Reassignment], str | Non
 def _silent_brokers(admin: Admin) -> tuple[int, ...]:
     """Return the brokers that do not respond. Without a controller, the other brokers still consider them alive."""
     brokers = [ConfigResource("broker", str(broker.id)) for broker in admin.describe_cluster().brokers]
-    with admin.within(SILENCE_MS):
+    with admin.within(SILENCE_LIMIT_MS):
         results = admin.describe_configs(brokers, ["broker.id"])
     codes = {broker: result.code for broker, result in results.items() if isinstance(result, BrokerError)}
     return tuple(int(broker.name) for broker in brokers if codes.get(broker) == ErrorCode.NETWORK_EXCEPTION)

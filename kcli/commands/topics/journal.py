@@ -190,7 +190,7 @@ def _require_reported(admin: Admin, missing: Sequence[str]) -> None:
 
 def _require_empty(admin: Admin, names: Sequence[str]) -> None:
     """Raise Failure unless all topics in `names` are known to be empty."""
-    for name, count in count_records(admin, dict.fromkeys(names, LATEST)).items():
+    for name, count in count_records(admin, dict.fromkeys(names, LATEST), is_preview=False).items():
         if count != 0:
             raise _not_deleted(name, f"Topic {name} {'may have' if count is None else 'has'} records")
 

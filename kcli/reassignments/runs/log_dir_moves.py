@@ -7,6 +7,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, ReplicaKey
 from kcli.client.model.results import successes
+from kcli.client.transport.deadlines import SILENCE_LIMIT_MS
 from kcli.errors import BrokerError, Failure
 from kcli.polling import Polling
 from kcli.reassignments import cordons, queries, render
@@ -17,8 +18,6 @@ from kcli_protocol.errors import ErrorCode
 RETRY_S = 0.1
 # How long moves between log directories may take to start, or to end when they are canceled.
 LOG_DIRS_TIMEOUT_MS = 10_000
-# A broker that does not respond must not delay a command that stops or slows down the moves of other brokers.
-QUERY_TIMEOUT_MS = 5_000
 
 
 def log_dir_moves_in_progress(admin: Admin) -> dict[ReplicaKey, str]:
@@ -28,7 +27,7 @@ def log_dir_moves_in_progress(admin: Admin) -> dict[ReplicaKey, str]:
     """
     brokers = [broker.id for broker in admin.describe_cluster().brokers]
     try:
-        with admin.within(QUERY_TIMEOUT_MS):
+        with admin.within(SILENCE_LIMIT_MS):
             log_dirs = queries.describe_log_dirs(admin, brokers)
     except BrokerError:
         return {}

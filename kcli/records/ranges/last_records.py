@@ -36,6 +36,7 @@ class LastRecords:
         self._windows: dict[TopicPartition, _Window] = {}
         # How many records to skip at the start of the first printed batch.
         self._to_skip: dict[TopicPartition, int] = {}
+        self.steps = 0  # the chunks and windows that have been counted
 
     @property
     def counting(self) -> set[TopicPartition]:
@@ -60,6 +61,7 @@ class LastRecords:
             if to_skip := self._to_skip.pop(partition, 0):
                 chunk.start = next(chunk.batches()).records()[to_skip].offset
             return True
+        self.steps += 1
         for batch in chunk.batches():
             if batch.head.base_offset < window.end:
                 batch.start = max(batch.head.base_offset, window.first)
@@ -72,6 +74,7 @@ class LastRecords:
         for partition, window in list(self._windows.items()):
             if fetcher.position(partition) < window.end:
                 continue
+            self.steps += 1
             batches = window.batches + window.later_batches
             records = 0
             index = len(batches)

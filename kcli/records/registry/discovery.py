@@ -15,6 +15,7 @@ from kcli.client import admin as admin_client
 from kcli.client.connection import Connection
 from kcli.client.connection.registry_configs import URL
 from kcli.client.model import ConfigResource
+from kcli.client.transport.deadlines import SILENCE_LIMIT_MS
 from kcli.errors import BrokerError, ConfigurationError, Failure
 from kcli.files.user_directories import CLONE_SCHEMAS
 from kcli.records.registry import SchemaSource
@@ -26,7 +27,6 @@ if TYPE_CHECKING:
 LISTENER = "schema.registry.listener"  # a config of kcli's brokers
 LOG_DIRS = "log.dirs"
 DIRECTORY_URL = "file://"
-LOOKUP_TIMEOUT_MS = 3_000
 ALL_ADDRESSES = ("", "0.0.0.0", "[::]")
 HOW_TO_NAME_ONE = f"Configure one with kcli context set NAME --schema-registry URL, or --command-property {URL}=URL."
 
@@ -125,7 +125,7 @@ def _local_brokers(connection: Connection) -> list[_LocalBroker]:
     # The registry of a secured cluster requires authentication, and is specified in the client configs.
     is_secured = connection.configs.get("security.protocol", "PLAINTEXT").upper() != "PLAINTEXT"
     try:
-        with admin_client.connect(connection) as admin, admin.within(LOOKUP_TIMEOUT_MS):
+        with admin_client.connect(connection) as admin, admin.within(SILENCE_LIMIT_MS):
             hosts = {ConfigResource("broker", str(node.id)): node.host for node in admin.describe_cluster().brokers}
             configs_by_broker = admin.describe_configs([*hosts], [LOG_DIRS] if is_secured else [LISTENER, LOG_DIRS])
     except Failure:  # the command's own requests report a cluster that does not respond

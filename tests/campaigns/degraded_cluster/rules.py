@@ -57,7 +57,7 @@ def violations_of_view(line, form, account, run, truth):
     if form == JSON:
         false, missing = _compare_documents(run.document, truth.document, hides=hides)
     else:
-        false, missing = _compare_texts(run.output, truth.output, hides=hides)
+        false, missing = compare_texts(run.output, truth.output, hides=hides)
     if run.code == 0 or run.document is not None or form != JSON:
         yield from (f"not true: {statement}" for statement in _unexpected(line, false))
     notices = set(_notices(f"{run.output}\n{run.document}")) - set(_notices(f"{truth.output}\n{truth.document}"))
@@ -73,7 +73,7 @@ def violations_of_change(line, form, account, run, truth):
     yield from violations_of_any(line, account, run)
     if line.caveat and account.lacks() and re.search(line.caveat, run.output):
         return
-    is_made = _is_made(run, truth)
+    is_made = has_same_result(run, truth)
     if run.code == 0 and not is_made:
         yield f"exit code 0 without the result: {run.changes} instead of {truth.changes}"
     if run.code != 0 and is_made:
@@ -107,7 +107,7 @@ def _violations_of_loss(line, run):
             yield "the topic is not read again after the prompt, during which it may have been replaced"
 
 
-def _is_made(run, truth):
+def has_same_result(run, truth):
     """Return whether `run` made the same changes as the super user's run.
 
     Exact replica and leader placement is ignored: it is up to the controller and the planner, which may know less.
@@ -141,7 +141,7 @@ def _notices(text):
     return (" ".join(words) for words in _rows(text) if NOTICE.search(" ".join(words)) or BOUND.search(" ".join(words)))
 
 
-def _compare_texts(text, truth, *, hides):
+def compare_texts(text, truth, *, hides):
     """Return the output lines that the super user's output does not support, and its lines that are missing."""
     rows = _rows(text)
     true_rows = _rows(truth)

@@ -81,15 +81,15 @@ class Stage:
             f"--schema-registry http://127.0.0.1:{self._site.registry_port}"
         )
 
-    def truth(self, line, form):
-        """Run the command as a super user, against a broker that does not lag."""
-        return in_fork(self._home, lambda home: self._run(line, form, None, home))
+    def truth(self, line, form, service=None):
+        """Run the command as a super user, against a broker that does not lag. `service` replaces Service."""
+        return in_fork(self._home, lambda home: self._run(line, form, None, home, service))
 
     def run(self, line, form, account):
         """Run the command as the ordinary user, against the lagging broker, with principals reported as numeric IDs."""
         return in_fork(self._home, lambda home: self._run(line, form, account, home))
 
-    def _run(self, line, form, account, home):
+    def _run(self, line, form, account, home, service=None):
         site = self._site
         site.wait(adopt_clock(site.cluster.nodes[0].clock))
         self._write_credentials(cluster.SUPER_USER)
@@ -103,7 +103,7 @@ class Stage:
         lagging_node = site.cluster[cluster.LAGGING_BROKER]
         if account is not None:
             site.wait(_call(lagging_node.lag, LAG_S))
-        observer = _Service()
+        observer = (service or Service)()
         text = self._expand(line.text)
         if form == JSON:
             text += f" --output json > {OUTPUT_FILE}"
@@ -145,7 +145,7 @@ class Stage:
             return [json.loads(line) for line in text.splitlines()]
 
 
-class _Service(Observer):
+class Service(Observer):
     """Records the requests, their permissions and the prompts, and rewrites ACL principals as Confluent Cloud does."""
 
     def __init__(self):

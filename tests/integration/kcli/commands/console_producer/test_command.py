@@ -7,8 +7,10 @@ import json
 import os
 import pty
 import signal
+import socket
 import subprocess
 from pathlib import Path
+from types import SimpleNamespace
 
 import jsonschema
 import pytest
@@ -593,3 +595,12 @@ def test_hex_keeps_empty_values_and_tombstones_and_rejects_other_text(kcli: Kcli
 def test_null_in_a_line_of_hex_or_base64_is_null(kcli: Kcli, options: str, text: bytes, sizes: bytes) -> None:
     assert kcli(f"produce t {options}", text) == (b"", "", 0)
     assert kcli("consume t -e -f %K/%S\\x20")[0] == sizes
+
+
+@pytest.mark.long
+def test_the_check_for_a_mistyped_topic_gives_a_silent_address_10_s(kcli: Kcli) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        address = f"127.0.0.1:{silent.getsockname()[1]}"
+        kcli.cluster = SimpleNamespace(bootstrap=address)
+        lines, code = kcli.on_terminal("produce t --value a")
+    assert (f"The broker at {address} did not answer ApiVersions within 10 s" in "".join(lines), code) == (True, 1)
