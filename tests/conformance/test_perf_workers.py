@@ -16,6 +16,7 @@ from tests.support.project.schemas import validate
 from tests.support.running import in_process
 from tests.support.running.consoles import SCHEMAS, SECONDS
 from tests.support.running.terminal import Terminal
+from tests.support.servers.link import Link
 
 CLIENTS = ["kcli", pytest.param("kafka-python", marks=pytest.mark.long)]
 HOUR_MS = 3_600_000
@@ -155,12 +156,14 @@ def test_workers_may_share_one_pipe(kcli, tmp_path):
     assert (merged["records"], merged["complete"], merge.returncode) == (4, True, 0)
 
 
+@pytest.mark.long
 def test_a_sweep_waits_for_the_records_of_acks_0_before_its_next_run(cluster, kcli):
     kcli("topics create swept --partitions 1")
-    with cluster.fault("Produce", delay=1, times=1):
-        assert kcli("perf sweep swept --num-records 3 --record-size 10 --acks 0,1 --batch-sizes 1000")[2] == 0
+    with Link(bytes_per_s=20_000) as link:
+        rule = f"{cluster.bootstrap}={link.forward(int(cluster.bootstrap.rpartition(':')[2]))}"
+        assert kcli(f"perf sweep swept --num-records 20 --acks 0,1 --batch-sizes 2000 --connect-to {rule}")[2] == 0
     timestamps = kcli("consume swept --until latest --format %T,")[0].split(",")[:-1]
-    assert (len(timestamps), timestamps) == (6, sorted(timestamps))
+    assert (len(timestamps), timestamps) == (40, sorted(timestamps))
 
 
 def test_a_producer_gets_its_id_before_the_start(cluster, kcli):
