@@ -302,7 +302,7 @@ def _normalize(args: Sequence[str]) -> list[str]:
         return confluent_scripts.command_line(name, args[1:])
     if args == ["version"]:
         return ["--version"]
-    if not args or kafka_scripts.is_script_call() or "_KCLI_COMPLETE" in os.environ:
+    if not args or kafka_scripts.is_script_call() or "_KCLI_COMPLETE" in os.environ:  # noqa: TID251
         return list(args)
     return guesses.translate_guesses(args, {*COMMANDS, *ALIASES}, _is_declared)
 

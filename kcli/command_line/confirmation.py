@@ -1,4 +1,4 @@
-"""Show a plan to the user, and prompt before it is carried out. Prompts appear only at a terminal, never in scripts.
+"""Show a plan to the user, and prompt before it is carried out. Each prompt says which callers it asks.
 
 All confirmation prompts go through this module. Each prompt mentions its cluster, and a yes covers only what the user
 has seen. A change to a read-only cluster is rejected without a prompt; for a protected cluster, the guard's own prompt
@@ -14,8 +14,9 @@ import click
 from kcli import guard
 from kcli.client.admin import Admin
 from kcli.command_line import cluster_names, prompts, protection
+from kcli.command_line.callers import Caller
 from kcli.command_line.conventions import NOTHING_CHANGED
-from kcli.command_line.kafka_scripts import is_script_call
+from kcli.command_line.prompts import asks
 from kcli.errors import ConfigurationError, Failure
 from kcli.printing import format_message, is_text_output, print_message
 
@@ -26,15 +27,19 @@ MAX_SHOWN = 40
 class Prompt(NamedTuple):
     """A plan to confirm, with a line for each part or consequence.
 
-    is_required  whether a script must pass --yes; otherwise scripts proceed without confirmation
-    where        the name of the cluster, if it is not the one that this command connects to
-    declined     the message shown if the user declines
+    asks             the lowest caller that is asked. A new prompt asks only a PERSON, so that no script stops at it
+    others_need_yes  whether the callers below must pass --yes; otherwise they proceed
+    is_warning       whether the lines are a warning, which is never cut and which --yes omits, rather than a plan
+    where            the name of the cluster, if it is not the one that this command connects to
+    declined         the message shown if the user declines
     """
 
     lines: Sequence[str]
     question: str
     yes: bool
-    is_required: bool = False
+    asks: Caller = Caller.SCRIPT
+    others_need_yes: bool = False
+    is_warning: bool = False
     where: str | None = None
     declined: str = NOTHING_CHANGED
 
@@ -55,14 +60,6 @@ class Subject(NamedTuple):
         return {name: ids.get(name) for name in names}
 
 
-def is_interactive() -> bool:
-    """Return whether plans and prompts are shown: for any typed command, whatever its output format.
-
-    A script on a terminal gets them, too, unless it reads JSON or YAML: such scripts rely on running unattended.
-    """
-    return prompts.is_typed() or (prompts.can_prompt() and is_text_output())
-
-
 def show_plan(lines: Sequence[str], *, is_whole: bool = False) -> None:
     """Print a plan. A long plan is cut to its beginning, a count of the omitted lines, and its final summary line."""
     if len(lines) > MAX_SHOWN and not is_whole:
@@ -72,36 +69,32 @@ def show_plan(lines: Sequence[str], *, is_whole: bool = False) -> None:
 
 
 def confirm(prompt: Prompt, subject: Subject | None = None) -> None:
-    """Show a plan and prompt at a terminal.
+    """Show a plan and prompt, if the prompt is meant for this caller.
 
-    Raises Failure if a script lacks a required --yes, or ConfigurationError if the user declines.
+    Raises Failure if another caller lacks a required --yes, or ConfigurationError if the user declines.
     """
-    if not (prompt.is_required or is_interactive()):
+    is_asked = asks(prompt.asks)
+    if not (is_asked or prompt.others_need_yes):
         return
     _reject_read_only(prompt.where)
     if prompt.yes:
-        show_plan(() if prompt.is_required else prompt.lines)
+        show_plan(() if prompt.is_warning else prompt.lines)
         return
-    if not prompts.can_prompt():
+    if not is_asked:
         raise Failure("\n".join(prompt.lines), f"{NOTHING_CHANGED} To confirm, add --yes.")
     with prompts.on_terminal():
-        show_plan(prompt.lines, is_whole=prompt.is_required)
+        show_plan(prompt.lines, is_whole=prompt.is_warning)
     if not prompt_yes_no(prompt.question, where=prompt.where, subject=subject):
         raise ConfigurationError(prompt.declined)
 
 
-def confirm_plan(
-    lines: Sequence[str], question: str, *, yes: bool, where: str | None = None, subject: Subject | None = None
-) -> None:
-    """Prompt for a change that can be undone. Scripts proceed without confirmation."""
-    confirm(Prompt(lines, question, yes, where=where), subject)
+def required(consequences: Sequence[str], question: str, yes: bool, *, where: str | None = None) -> Prompt:
+    """Return the prompt for a change that needs everyone's consent: a caller that cannot be asked must pass --yes."""
+    return Prompt(consequences, question, yes, Caller.JSON_SCRIPT, others_need_yes=True, is_warning=True, where=where)
 
 
-def require_confirmation(
-    consequences: Sequence[str], question: str, *, yes: bool, where: str | None = None, subject: Subject | None = None
-) -> None:
-    """Prompt for a change that cannot be undone. Scripts must pass --yes."""
-    confirm(Prompt(consequences, question, yes, is_required=True, where=where), subject)
+def require_confirmation(consequences: Sequence[str], question: str, *, yes: bool, where: str | None = None) -> None:
+    confirm(required(consequences, question, yes, where=where))
 
 
 def prompt_yes_no(question: str, *, where: str | None = None, subject: Subject | None = None, err: bool = True) -> bool:
@@ -130,12 +123,12 @@ def prompt_as_kafka(question: str) -> bool:
     Raises Failure: there is no terminal.
     """
     _reject_read_only(None)
-    if not sys.stdin.isatty():
+    if not asks(Caller.KAFKA_SCRIPT):
         print_message(question, on_stdout=True)
         raise Failure("This requires confirmation on a terminal", "To skip the prompt, add --force.")
 
     def read_reply() -> bool:
-        if is_script_call():
+        if not asks(Caller.JSON_SCRIPT):
             print_message(question, on_stdout=True)
         else:
             with prompts.on_terminal():
@@ -179,7 +172,7 @@ def show_as_result(text: str, *, yes: bool) -> None:
     try:
         if is_text_output() or not yes:
             print_message(text, on_stdout=True, required=not yes)
-        if is_text_output() and not yes and sys.stdin.isatty() and not sys.stdout.isatty():
+        if is_text_output() and not yes and asks(Caller.KAFKA_SCRIPT) and not sys.stdout.isatty():
             # The user should not confirm a plan that only went into a file.
             print_message(text, required=True)
     except BrokenPipeError:

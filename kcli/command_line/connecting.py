@@ -21,7 +21,7 @@ from kcli.client.connection import Connection, contexts, routes, target
 from kcli.client.transport import request_trace
 from kcli.command_line import cluster_names, invocation, protection
 from kcli.command_line.declaration import declared
-from kcli.command_line.kafka_scripts import is_script_call
+from kcli.command_line.kafka_scripts import is_script_call  # noqa: TID251
 from kcli.command_line.option_types import LONG
 from kcli.command_line.suggestions import address_options, cluster_options, store_cluster_options
 from kcli.errors import ConfigurationError, Failure

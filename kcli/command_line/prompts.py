@@ -1,28 +1,20 @@
-"""Whether a command may prompt, and where its prompts appear."""
+"""Whether a prompt reaches the caller, and where it appears."""
 
 import os
 import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, redirect_stderr, suppress
 
-from kcli.command_line import invocation
-from kcli.command_line.kafka_scripts import is_script_call
+from kcli.command_line import callers, invocation
+from kcli.command_line.callers import Caller
 
 
-def can_prompt() -> bool:
-    """Whether a user can respond to a prompt. Never under a Kafka script's name, whose callers expect no prompts."""
-    return sys.stdin.isatty() and not is_script_call()
+def asks(lowest: Caller) -> bool:
+    """Return whether a prompt for `lowest` and the callers above it reaches the caller of this command.
 
-
-def is_typed() -> bool:
-    """Return whether the user typed this command at an interactive shell, rather than ran it from a script.
-
-    An interactive shell makes each command the leader of the terminal's foreground process group; a script does not.
+    A command needs this only to skip the preview of a prompt that will not appear, or to know what a prompt has shown.
     """
-    try:
-        return can_prompt() and os.tcgetpgrp(sys.stdin.fileno()) == os.getpid()
-    except OSError:  # it is not the controlling terminal of this process
-        return False
+    return callers.current() >= lowest  # noqa: TID251
 
 
 def record_confirmation() -> None:

@@ -12,7 +12,7 @@ from kcli.client.connection import properties
 from kcli.command_line import conventions, guesses
 from kcli.command_line.declaration import DeclaredCommand
 from kcli.command_line.given_options import GivenOptions
-from kcli.command_line.kafka_scripts import is_script_call
+from kcli.command_line.kafka_scripts import is_script_call  # noqa: TID251
 from kcli.command_line.option_types import long_name
 from kcli.errors import UsageError
 from kcli.printing import print_message

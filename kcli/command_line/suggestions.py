@@ -11,7 +11,7 @@ from contextlib import suppress
 from kcli.client.connection import Connection, routes, target
 from kcli.client.connection.properties import SECRET, hide_url_passwords
 from kcli.command_line import invocation
-from kcli.command_line.kafka_scripts import is_script_call
+from kcli.command_line.kafka_scripts import is_script_call  # noqa: TID251
 from kcli.errors import ConfigurationError, Failure
 
 # A program that runs kcli with private files sets this variable to the options by which its user knows the cluster.

@@ -17,7 +17,8 @@ from kcli.changes.resources import ClusterResources, Errors, topic_ids
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, TopicPartition
 from kcli.client.model.offsets import LogPosition, RecordDeletion
-from kcli.command_line import confirmation, options, unknown
+from kcli.command_line import confirmation, options, prompts, unknown
+from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Prompt
 from kcli.command_line.options import GivenOptions
 from kcli.errors import BrokerError, ConfigurationError, Failure
@@ -161,8 +162,8 @@ def command(admin: Admin, typed: OffsetOptions, presentation: Presentation, dry_
             advice="\n".join([*(_preview_notes(admin, deletions) if sys.stderr.isatty() else ()), *losses]),
         )
     question = "Delete the records?" if losses else "Delete these records?"
-    prompt = Prompt(losses, question, yes, is_required=True) if losses else NoPrompt.UNATTENDED
-    if not yes and confirmation.is_interactive():
+    prompt = confirmation.required(losses, question, yes) if losses else NoPrompt.UNATTENDED
+    if not yes and prompts.asks(Caller.SCRIPT):
         deletions, failed = _preview(admin, offsets)
         # "All records" are those that the prompt has counted, not those that arrive while it waits.
         offsets |= {deletion.partition: deletion.until for deletion in deletions if offsets[deletion.partition] < 0}

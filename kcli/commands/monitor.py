@@ -51,7 +51,7 @@ def check_options(given_options: GivenOptions) -> None:
     for action in ("once", "terminal", "hash-password"):
         if given_options.has(action):
             given_options.forbid(action, *SERVER_OPTIONS)
-    if given_options.has("terminal") and not (sys.stdin.isatty() and given_options.presentation.is_terminal):
+    if given_options.has("terminal") and not (sys.stdin.isatty() and given_options.presentation.is_terminal):  # noqa: TID251
         raise UsageError("--terminal needs a terminal", "kcli monitor --once prints the state once.")
     if given_options.has("role") and not given_options.has("hash-password"):
         raise UsageError("--role requires --hash-password")

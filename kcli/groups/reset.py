@@ -8,7 +8,8 @@ from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
 
 from kcli.client.admin import Admin
-from kcli.command_line import confirmation, unknown
+from kcli.command_line import confirmation, prompts, unknown
+from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Prompt
 from kcli.groups import lookup, reset_scope
 from kcli.groups.commit_offsets import OffsetChange, Resets, commit_resets, plan_commit
@@ -85,7 +86,7 @@ class GroupReset(ABC):
 
     def show_dry_run(self, preview: Sequence[str]) -> None:
         """Show the preview to an interactive user: only its total if Kafka's table is visible, too."""
-        if confirmation.is_interactive() and not self.has_own_view:
+        if prompts.asks(Caller.SCRIPT) and not self.has_own_view:
             is_table_visible = self.presentation.is_terminal and not self.request.export
             confirmation.show_plan(preview[-1:] if is_table_visible else preview)
 
@@ -121,7 +122,7 @@ class GroupReset(ABC):
         if not counts:
             return report._replace(failures=report.failures or ("There are no offsets to reset: specify --topic.",))
         request = self.request
-        lines = [] if request.execute and confirmation.is_interactive() else [*preview]
+        lines = [] if request.execute and prompts.asks(Caller.SCRIPT) else [*preview]
         if request.execute:
             lines += [f"Reset group {name} in {count_of(count, 'partition')}." for name, count in counts.items()]
         advice = None if request.execute or request.dry_run else "To reset these offsets, add --execute."
@@ -130,6 +131,6 @@ class GroupReset(ABC):
     def warn_of_new_group(self, name: str) -> None:
         """Warn that the reset would create a group. Scripts get the warning only if the name seems mistyped."""
         suggestion = lookup.suggest_group(self.admin, name) if len(self.names) == 1 else None
-        if suggestion or self.presentation.is_terminal_view or confirmation.is_interactive():
+        if suggestion or self.presentation.is_terminal_view or prompts.asks(Caller.SCRIPT):
             noun = f"{self.kind.name} group" if self.kind else "group"
             print_message(f"There is no {noun} {name} yet. {suggestion or 'A reset with --topic creates it.'}")

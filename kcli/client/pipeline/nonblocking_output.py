@@ -28,7 +28,7 @@ class NonblockingOutput:
     """
 
     def __init__(self, file: int) -> None:
-        self._file = (_reopen_terminal(os.ttyname(file)) if os.isatty(file) else None) or file
+        self._file = (_reopen_terminal(os.ttyname(file)) if os.isatty(file) else None) or file  # noqa: TID251
         self._is_file = stat.S_ISREG(os.fstat(file).st_mode)
         self._writable = select.poll()
         self._writable.register(self._file, select.POLLOUT)

@@ -8,9 +8,8 @@ import click
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_directory import PAUSED, RUNNING
 from kcli.command_line import argparse4j, dry_runs, options
-from kcli.command_line.confirmation import prompt_yes_no
-from kcli.command_line.conventions import NOTHING_CHANGED
-from kcli.command_line.prompts import can_prompt
+from kcli.command_line.callers import Caller
+from kcli.command_line.confirmation import Prompt, confirm
 from kcli.commands.cluster import cluster_directory
 from kcli.commands.cluster.cluster_directory import (
     approve_change,
@@ -20,7 +19,7 @@ from kcli.commands.cluster.cluster_directory import (
     local_topics,
     timeout_option,
 )
-from kcli.errors import ConfigurationError, UsageError
+from kcli.errors import UsageError
 from kcli.manifests.option import manifest_option
 from kcli.report import Report
 from kcli.text.units import count_of
@@ -112,8 +111,7 @@ def reset(
         return dry_runs.report(_planned_reset(cluster, has_manifest=initial_manifest is not None))
     approve_change(cluster)
     with cluster.locked():
-        if not yes and can_prompt() and not prompt_yes_no(f"Delete {RESET_LOSSES}?", where=cluster.path):
-            raise ConfigurationError(NOTHING_CHANGED)
+        confirm(Prompt((), f"Delete {RESET_LOSSES}?", yes, asks=Caller.JSON_SCRIPT, where=cluster.path))
         revived = reset_cluster(cluster, timeout_s)
         if initial_manifest:
             initial_manifest.fill(cluster)

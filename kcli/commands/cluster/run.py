@@ -146,7 +146,7 @@ def _run_command(command: Sequence[str], environment: Mapping[str, str]) -> int:
     The command gets a separate session, so that each signal reaches all its processes once. But a command that may read
     from the terminal has to stay in our process group, to which the terminal sends Ctrl-C itself.
     """
-    has_own_group = not os.isatty(STDIN)
+    has_own_group = not os.isatty(STDIN)  # noqa: TID251
     mark = f"KCLI_RUN_{secrets.token_hex(8).upper()}"
     guard.kill_heirs_at_exit(mark)
     child: subprocess.Popen[bytes] | None = None
@@ -187,7 +187,7 @@ def _send(child: "subprocess.Popen[bytes]", number: int, *, to_group: bool) -> N
 
 def _is_in_foreground() -> bool:
     try:
-        return os.tcgetpgrp(STDIN) == os.getpgrp()
+        return os.tcgetpgrp(STDIN) == os.getpgrp()  # noqa: TID251
     except OSError:
         # It is not the controlling terminal.
         return False

@@ -17,6 +17,7 @@ from kcli.client.connection import properties
 from kcli.client.model import ConfigResource, TopicListing
 from kcli.client.model.quotas import NewScram
 from kcli.command_line import confirmation, prompts
+from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.configs import plan, render
 from kcli.commands.configs.entities import AlterRequest, ConfigEntities, ConfigsEdit
@@ -207,22 +208,26 @@ def change_configs(
             text_warnings=tuple(preview.lines),
         )
     change = change._replace(precondition=preview.require_same_losses)
-    lines += preview.consumer_lines() if confirmation.is_interactive() and (undo or preview.needs_prompt) else []
-    prompt = Prompt(lines, UNDO_QUESTION if undo else QUESTION, yes, is_required=preview.harms_internal_topic)
+    is_asked = prompts.asks(Caller.SCRIPT)
+    lines += preview.consumer_lines() if is_asked and (undo or preview.needs_prompt) else []
+    question = UNDO_QUESTION if undo else QUESTION
+    prompt = (
+        confirmation.required(lines, question, yes) if preview.harms_internal_topic else Prompt(lines, question, yes)
+    )
     if undo:
         errors = carry_out_undo(undo._replace(change=change), prompt)
     elif preview.needs_prompt:
-        if confirmation.is_interactive() and not yes:
+        if is_asked and not yes:
             resources.validate(change.new)  # nobody should confirm what the brokers will reject
         errors = execute_change(change, prompt)
     else:
-        errors = execute_change(change, NoPrompt.NO_LOSS if prompts.is_typed() else NoPrompt.UNATTENDED)
+        errors = execute_change(change, NoPrompt.NO_LOSS if prompts.asks(Caller.PERSON) else NoPrompt.UNATTENDED)
     rejected = {resources.topic(key): error for key, error in errors.items() if error}
     if not has_several or len(rejected) == len(edits):
         raise_first_error(errors)
     edits = [edit for edit in edits if edit.entities.names[0] not in rejected]
     # A user at a terminal has seen the lines with the prompt.
-    shown = text if undo and not confirmation.is_interactive() else ""
+    shown = text if undo and not is_asked else ""
     completed = "".join(render.completed(edit.entities) for edit in edits)
     failures = tuple(f"{topic}: {error.message}" for topic, error in rejected.items())
     return Report(completed + shown, _data(resources, edits, changed=True), failures)

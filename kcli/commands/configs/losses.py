@@ -2,7 +2,8 @@
 
 from kcli.changes.effects import render, retention, usage
 from kcli.changes.effects.plan import POLICY, RETENTION_BYTES, RETENTION_MS, Effect, Losses
-from kcli.command_line import confirmation, prompts
+from kcli.command_line import prompts
+from kcli.command_line.callers import Caller
 from kcli.commands.configs.resources import EntityConfigs, Values
 from kcli.errors import few_of
 from kcli.topics.plan import internal_topics
@@ -21,9 +22,8 @@ class LossPreview:
         changes = resources.by_resource(new)
         self._topics = {resource.name: configs for resource, configs in changes.items() if resource.kind == "topic"}
         internal = [topic for topic in self._topics if internal_topics.warnings([topic])]
-        may_prompt = confirmation.is_interactive() and (
-            prompts.is_typed() or self._specifies(RETENTION_MS) or self._specifies(RETENTION_BYTES)
-        )
+        sets_retention = self._specifies(RETENTION_MS) or self._specifies(RETENTION_BYTES)
+        may_prompt = prompts.asks(Caller.SCRIPT if sets_retention else Caller.PERSON)
         self._changes = changes if is_printed or may_prompt or internal else {}
         self._shown = retention.find_losses(self._admin, self._changes)
         self._losses = Losses(
@@ -51,8 +51,8 @@ class LossPreview:
             for loss in self._losses.topics.values()
             for name, limit in zip((RETENTION_MS, RETENTION_BYTES), loss.change.limits, strict=True)
         )
-        is_attended = is_explicit or prompts.is_typed()
-        return self.harms_internal_topic or (is_attended and self._losses.effect is not Effect.NONE)
+        is_asked = prompts.asks(Caller.SCRIPT if is_explicit else Caller.PERSON)
+        return self.harms_internal_topic or (is_asked and self._losses.effect is not Effect.NONE)
 
     def _specifies(self, limit: str) -> bool:
         """Return whether the command sets the retention config `limit` on a topic, or a cleanup.policy with delete."""

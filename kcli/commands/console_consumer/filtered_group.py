@@ -11,7 +11,8 @@ from kcli.client.admin import Admin
 from kcli.client.consumer.topic_subscription import TopicSelection
 from kcli.client.model import ZERO_ID, TopicPartition
 from kcli.client.model.groups import CommittedOffset
-from kcli.command_line import confirmation, prompts
+from kcli.command_line import confirmation
+from kcli.command_line.callers import Caller
 from kcli.command_line.suggestions import suggest_command
 from kcli.commands.console_consumer.skipped_records import SkippedRecords
 from kcli.errors import BrokerError, few_of
@@ -43,12 +44,13 @@ def read(admin: Admin, group: str, selection: TopicSelection) -> GroupStart:
 
 def confirm(start: GroupStart, *, yes: bool) -> None:
     """Prompt before a typed line makes a group with offsets skip records. Raises ConfigurationError."""
-    if start.offsets and prompts.is_typed():
+    if start.offsets:
         consequences = (
             f"The group {start.group} will also commit the records that do not match, so its consumers will skip them.",
             "To search without moving the group, omit --group.",
         )
-        confirmation.require_confirmation(consequences, f"Move the group {start.group}?", yes=yes)
+        question = f"Move the group {start.group}?"
+        confirmation.confirm(confirmation.Prompt(consequences, question, yes, asks=Caller.PERSON, is_warning=True))
 
 
 def journal(start: GroupStart, committed: Mapping[TopicPartition, int]) -> str | None:

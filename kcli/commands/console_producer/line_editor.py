@@ -31,7 +31,7 @@ CLOSE_TIMEOUT_S = 2.0
 
 def is_supported() -> bool:
     """Return whether input and output are a terminal that supports cursor movement."""
-    return os.isatty(STDIN) and os.isatty(STDOUT) and os.environ.get("TERM", "dumb") not in ("dumb", "unknown", "")
+    return os.isatty(STDIN) and os.isatty(STDOUT) and os.environ.get("TERM", "dumb") not in ("dumb", "unknown", "")  # noqa: TID251
 
 
 class Editor:
@@ -70,7 +70,7 @@ class Editor:
 
     def say(self, text: str, otherwise: Callable[[str], None]) -> None:
         """Print a line above the one being typed, or pass it to `otherwise` if the editor is not active."""
-        if self._output_above_prompt and self._thread.is_alive() and os.isatty(STDERR):
+        if self._output_above_prompt and self._thread.is_alive() and os.isatty(STDERR):  # noqa: TID251
             self._output_above_prompt.write(f"{text}\n")
             self._output_above_prompt.flush()
         else:

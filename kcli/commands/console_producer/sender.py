@@ -93,7 +93,7 @@ class LineSender:
         # Whether a commit, or the lack of a transaction, lets consumers see the records; None if that is unknown.
         self._is_committed: bool | None = True
         self._is_stopping = False
-        self._is_typed = task.single_value is None and os.isatty(line_editor.STDIN)
+        self._is_typed = task.single_value is None and os.isatty(line_editor.STDIN)  # noqa: TID251
         self._has_invalid_line = False  # whether an invalid line has ended the run
         self._explain_timer: threading.Timer | None = None
         self._editor: Editor | None = None

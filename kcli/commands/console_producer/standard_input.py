@@ -24,8 +24,8 @@ def lines(
     """Yield lines up to the end of the input, or until `stopped`. Raises Failure."""
     file = editor.file if editor else STDIN
     can_poll = network.watch(file)
-    is_typed = editor is None and os.isatty(STDIN)
-    shows_prompt = is_typed and os.isatty(STDOUT)
+    is_typed = editor is None and os.isatty(STDIN)  # noqa: TID251
+    shows_prompt = is_typed and os.isatty(STDOUT)  # noqa: TID251
     if editor:
         editor.open()
     while not stopped():

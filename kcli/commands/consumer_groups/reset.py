@@ -4,7 +4,8 @@ from collections.abc import Mapping, Sequence
 
 from kcli.client.admin import Admin
 from kcli.client.model.groups import EMPTY
-from kcli.command_line import confirmation, dry_runs
+from kcli.command_line import dry_runs, prompts
+from kcli.command_line.callers import Caller
 from kcli.errors import BrokerError
 from kcli.groups import lookup, reset_scope
 from kcli.groups.commit_offsets import Resets
@@ -78,4 +79,4 @@ class ConsumerGroupReset(GroupReset):
 
     def table(self, resets: Resets) -> str:
         # Kafka prints the heading even if all groups were rejected, and scripts may rely on it.
-        return render.table(resets if confirmation.is_interactive() else {**dict.fromkeys(self.names, ()), **resets})
+        return render.table(resets if prompts.asks(Caller.SCRIPT) else {**dict.fromkeys(self.names, ()), **resets})

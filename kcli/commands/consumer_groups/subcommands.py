@@ -10,7 +10,8 @@ from kcli.changes.undo import carry_out_undo, plan_undo
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import EMPTY, CommittedOffset, OffsetReset
-from kcli.command_line import confirmation, dry_runs, options, unknown
+from kcli.command_line import dry_runs, options, prompts, unknown
+from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Prompt
 from kcli.errors import BrokerError, Failure, UsageError
 from kcli.groups import lookup
@@ -57,7 +58,7 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     errors = carry_out_undo(undo_plan, Prompt([*failures, *preview], "Restore these offsets?", yes))
     restored = by_group({key: offset for key, offset in reverse.new.items() if errors[key] is None})
     # A user at a terminal has already seen these offsets in the confirmation prompt.
-    is_shown = confirmation.is_interactive() and not any(errors.values())
+    is_shown = prompts.asks(Caller.SCRIPT) and not any(errors.values())
     lines = [f"Offsets are as they were before {change.what}{'.' if is_shown else ':'}"] if restored else []
     lines += [] if is_shown else render.undo_preview(current, restored)
     data = {"action": "undo", "change": render.change_data(change._replace(former=render.offset_rows(restored)))}

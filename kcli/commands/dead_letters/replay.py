@@ -8,7 +8,8 @@ from kcli import guard
 from kcli.client.connection import Connection
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
-from kcli.command_line import confirmation, options, protection, suggestions
+from kcli.command_line import confirmation, options, prompts, protection, suggestions
+from kcli.command_line.callers import Caller
 from kcli.commands.dead_letters import plan, render
 from kcli.commands.dead_letters.dead_letter_topic import DeadLetterTopic, Selection
 from kcli.commands.dead_letters.delivery import Delivery, Outgoing
@@ -74,10 +75,10 @@ class Replay:
         self._stack.enter_context(self._journal.file.locked())
         if self._load_journal():
             self._journal.save()
-        if confirmation.is_interactive() and not self._yes and (preview := self._preview()).sent:
+        if prompts.asks(Caller.SCRIPT) and not self._yes and (preview := self._preview()).sent:
             self._bar.clear()
             question = "Every consumer of these topics will receive the records again. Replay them?"
-            confirmation.confirm_plan(render.replay_lines(preview), question, yes=False)
+            confirmation.confirm(confirmation.Prompt(render.replay_lines(preview), question, yes=False))
             self._newer_values.refresh()
         guard.approve_change()
         result = ReplayResult(self._selection.topic, dry_run=False)

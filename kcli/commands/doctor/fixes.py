@@ -1,9 +1,9 @@
 """kcli doctor --fix: show each finding that kcli can fix, and run its commands if the user agrees."""
 
-import sys
 from collections.abc import Sequence
 
-from kcli.command_line import options, suggestions
+from kcli.command_line import options, prompts, suggestions
+from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import prompt_yes_no
 from kcli.doctor.model import Finding
 from kcli.doctor.render import finding_lines
@@ -13,7 +13,7 @@ from kcli.printing import print_message, print_result, terminal_columns
 
 def require_terminal() -> None:
     """Check that there is a terminal to prompt the user on. Raises UsageError."""
-    if not sys.stdin.isatty():
+    if not prompts.asks(Caller.KAFKA_SCRIPT):
         raise UsageError(
             "--fix needs confirmation for each command, but there is no terminal.", "Add --yes, or omit --fix."
         )

@@ -9,6 +9,7 @@ from kcli.changes.optional_reads import Unknown, if_allowed, if_available, may_h
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.command_line import confirmation, prompts
+from kcli.command_line.callers import Caller
 from kcli.command_line.suggestions import failure_text, suggest_command
 from kcli.commands.leader_election import plan, render
 from kcli.commands.leader_election.plan import ElectionPreview, ElectionRequest, ElectionResults, Selection
@@ -110,7 +111,7 @@ def _needs_preview(request: ElectionRequest) -> bool:
 
 
 def _must_prompt(request: ElectionRequest) -> bool:
-    return request.is_unclean and not (request.yes or request.dry_run) and prompts.can_prompt()
+    return request.is_unclean and not (request.yes or request.dry_run) and prompts.asks(Caller.JSON_SCRIPT)
 
 
 def _predict(admin: Admin, election_type: str, selection: Selection) -> ElectionPreview:
@@ -147,7 +148,8 @@ def _confirm(admin: Admin, request: ElectionRequest, preview: ElectionPreview, p
         confirmation.show_plan(losses, is_whole=True)
         return
     subject = confirmation.Subject(admin, {topic for topic, _ in preview.changes})
-    confirmation.require_confirmation(losses, "Elect these leaders?", yes=False, subject=subject)
+    prompt = confirmation.Prompt(losses, "Elect these leaders?", yes=False, asks=Caller.JSON_SCRIPT, is_warning=True)
+    confirmation.confirm(prompt, subject)
     for partition, change in _predict(admin, plan.UNCLEAN, tuple(preview.changes)).changes.items():
         if change.live_replicas != preview.changes[partition].live_replicas:
             raise confirmation.changed_meanwhile(f"The live replicas of {partition} changed")

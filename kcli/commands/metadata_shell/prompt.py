@@ -44,7 +44,7 @@ def run(root: MetadataDirectory) -> None:
 
 def _is_terminal() -> bool:
     """Whether this is a terminal that can move its cursor."""
-    return sys.stdin.isatty() and sys.stdout.isatty() and os.environ.get("TERM", "dumb") not in ("dumb", "unknown", "")
+    return sys.stdin.isatty() and sys.stdout.isatty() and os.environ.get("TERM", "dumb") not in ("dumb", "unknown", "")  # noqa: TID251
 
 
 def _next_line() -> str:

@@ -28,7 +28,7 @@ def merge(files: tuple[str, ...]) -> Report:
     for -, it reads standard input. The machines' clocks must be synchronized. It exits with 1 if a worker
     has left no result.
     """
-    paths = files or (() if sys.stdin.isatty() else (STDIN,))
+    paths = files or (() if sys.stdin.isatty() else (STDIN,))  # noqa: TID251
     stored = [*map(load_results, paths)]
     runs = [run for file in stored for run in file.results]
     if len(runs) + sum(file.missing for file in stored) < 2:

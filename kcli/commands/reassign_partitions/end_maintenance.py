@@ -108,7 +108,9 @@ def end_drains(admin: Admin | None, places: Cordons, plan_options: PlanOptions) 
         dry_runs.mark_as_dry_run()
         return dry_runs.report(changes)._replace(advice="Add --execute to end the drain.")
     lines = [f"  {change}" for change in changes]
-    confirmation.confirm_plan(lines, "Make these changes?", yes=plan_options.yes, subject=confirmation.Subject(admin))
+    confirmation.confirm(
+        confirmation.Prompt(lines, "Make these changes?", plan_options.yes), confirmation.Subject(admin)
+    )
     failures = cordons.restore_cordons(admin, removals)
     if failures:
         raise Failure(failures[0], "Repeat the command.")

@@ -12,6 +12,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import ReassignmentPlan, ReplicaKey
 from kcli.command_line import confirmation, dry_runs, prompts
+from kcli.command_line.callers import Caller
 from kcli.command_line.suggestions import suggest_command
 from kcli.commands.reassign_partitions import preflight
 from kcli.commands.reassign_partitions.plan_files import read_plan
@@ -129,8 +130,8 @@ def _warn_of_other_moves(admin: Admin, execution: Execution) -> None:
 
 def _confirm(preview: PlanPreview, request: ExecuteRequest) -> bool:
     """Prompt for a typed plan with risks, and for a protected cluster. Return whether there was a prompt."""
-    if preview.needs_confirmation and request.confirms_warnings and prompts.is_typed():
-        confirmation.confirm_plan((), "Execute this plan?", yes=request.yes)
+    if preview.needs_confirmation and request.confirms_warnings:
+        confirmation.confirm(confirmation.Prompt((), "Execute this plan?", request.yes, asks=Caller.PERSON))
     guard.approve_change()
     return prompts.was_confirmed()
 

@@ -10,10 +10,10 @@ from kcli.client.admin import Admin
 from kcli.client.connection import Connection
 from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, ReassignmentPlan
-from kcli.command_line import dry_runs, options, suggestions
+from kcli.command_line import dry_runs, options, prompts, suggestions
+from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Subject, prompt_yes_no
 from kcli.command_line.progress import ProgressLine
-from kcli.command_line.prompts import can_prompt
 from kcli.commands.reassign_partitions.placement import snapshots
 from kcli.commands.reassign_partitions.plan_files import write_plan
 from kcli.commands.reassign_partitions.plan_input import (
@@ -138,7 +138,7 @@ class PlanOptions(NamedTuple):
                 f"{flag} cannot be used with --add-brokers",
                 "Start the new brokers, then plan again without --add-brokers.",
             )
-        if not self.yes and not can_prompt():
+        if not self.yes and not prompts.asks(Caller.JSON_SCRIPT):
             advice = "Use --yes, or save the plan for review with --plan-file FILE."
             raise UsageError("There is no terminal to ask for confirmation", advice)
 

@@ -66,7 +66,7 @@ def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
     lines += [f"  {partition} gets the former order of its replicas" for partition in half_stopped]
     topics = {move.topic for move in moves} | {topic for topic, _, _ in relocating}
     subject = confirmation.Subject(admin, topics | {topic for topic, _ in half_stopped})
-    confirmation.confirm_plan(lines, "Cancel these reassignments?", yes=yes, subject=subject)
+    confirmation.confirm(confirmation.Prompt(lines, "Cancel these reassignments?", yes), subject)
     if runs:
         moves, relocating = stopping.stop_runs(admin, runs, moves, relocating)
         print_message(f"Stopped the run {few_of([run.id for run in runs])}.")

@@ -3,8 +3,7 @@
 import click
 
 from kcli.changes.execution import Change, NoEntry, NoPrompt, execute_change
-from kcli.command_line import cluster_names, dry_runs, options
-from kcli.command_line.confirmation import Prompt
+from kcli.command_line import cluster_names, confirmation, dry_runs, options
 from kcli.commands.schemas import arguments, plan, render
 from kcli.commands.schemas.arguments import SchemaFile, explaining
 from kcli.commands.schemas.resources import DEFAULT, NO_VERSIONS, Compatibility, Registration, VersionDeletion, pinned
@@ -142,7 +141,7 @@ def delete(
     previous = {subject: resources.versions(subject, active, existing)}
     registry.approve_change()
     consequences = render.consequences(subject, registry.url, deletion, permanent=permanent)
-    prompt = Prompt(consequences, "Delete it?", yes, is_required=True, where=cluster_names.current())
+    prompt = confirmation.required(consequences, "Delete it?", yes, where=cluster_names.current())
     change = Change(resources, previous, {subject: NO_VERSIONS}, NoEntry.OUTSIDE_THE_CLUSTER, precondition=same_cluster)
     execute_change(change, prompt)
     versions = sorted(resources.deleted.union(deletion.versions))

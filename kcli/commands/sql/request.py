@@ -51,7 +51,7 @@ def run_sql(connection: Connection, query: str | None, output: str, request: Sql
     )
     memory_bytes = range_options.parse_bytes("--memory", request.memory)
     temp_bytes = range_options.parse_bytes("--max-temp-size", request.max_temp_size)
-    is_interactive = query is None and sys.stdin.isatty()
+    is_interactive = query is None and sys.stdin.isatty()  # noqa: TID251
     script = [] if is_interactive else statements.split(_query_text(query))
     if not script and not is_interactive:
         raise UsageError("The query is empty.")

@@ -11,6 +11,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import EMPTY, STREAMS_TYPE, CommittedOffset, Group
 from kcli.command_line import confirmation, prompts, unknown
+from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.streams_application_reset import new_offsets, plan
 from kcli.commands.streams_application_reset.new_offsets import Offsets
@@ -61,10 +62,10 @@ def reset_application(admin: Admin, request: ResetRequest) -> Report:
         if uncertain and not (force or dry_run or requested):
             raise uncertain
         own_topics = [topic for topic in internal if topic not in others]
-        is_attended = prompts.is_typed() and not (dry_run or request.yes)
+        is_asked = prompts.asks(Caller.PERSON) and not (dry_run or request.yes)
         # Kafka's tool rejects a wrong --internal-topics only after it has reset the offsets.
-        previewed = plan.topics_to_delete(own_topics, requested) if is_attended else requested or own_topics
-        streams_topics = StreamsTopics(admin, previewed, is_shown=is_attended or (dry_run and sys.stderr.isatty()))
+        previewed = plan.topics_to_delete(own_topics, requested) if is_asked else requested or own_topics
+        streams_topics = StreamsTopics(admin, previewed, is_shown=is_asked or (dry_run and sys.stderr.isatty()))
         members = group.members if group else ()
         if members:
             print_message(f"Force deleting all active members in the group: {application_id}", on_stdout=True)
@@ -75,11 +76,11 @@ def reset_application(admin: Admin, request: ResetRequest) -> Report:
         if not dry_run:
             new = {(application_id, partition): CommittedOffset(offset) for partition, offset in offsets.items()}
             change = OffsetChange(resources, resources.read_if_allowed(new), new, "reset-offsets", topic_ids)
-            if is_attended:
+            if is_asked:
                 _confirm(change, previewed, streams_topics)
             if members:
                 admin.remove_group_members(application_id, [(member.id, member.instance_id) for member in members])
-            raise_first_error(execute_change(change, NoPrompt.CONFIRMED if is_attended else NoPrompt.UNATTENDED))
+            raise_first_error(execute_change(change, NoPrompt.CONFIRMED if is_asked else NoPrompt.UNATTENDED))
         if topic_ids:
             print_message("Done.", on_stdout=True)
         if uncertain and dry_run and not (force or requested):
@@ -113,7 +114,8 @@ def _confirm(change: OffsetChange, topics: Sequence[str], streams_topics: Stream
     lines = render.undo_preview(current, by_group(change.new))
     lines += [f"deletes the topic {topic}" for topic in topics]
     if lines:
-        confirmation.confirm(Prompt([*lines, *streams_topics.preview.lines], "Reset this application?", yes=False))
+        lines += streams_topics.preview.lines
+        confirmation.confirm(Prompt(lines, "Reset this application?", yes=False, asks=Caller.PERSON))
         streams_topics.require_still_empty()
 
 

@@ -6,7 +6,8 @@ from typing import NamedTuple
 from kcli.changes.execution import NoPrompt
 from kcli.client.admin import Admin
 from kcli.client.model import Topic, TopicListing
-from kcli.command_line import prompts
+from kcli.command_line import confirmation, prompts
+from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.topics.request import AlterRequest, DeleteRequest
 from kcli.errors import BrokerError, Failure
@@ -36,6 +37,11 @@ class ChosenTopics(NamedTuple):
     def internal_warnings(self) -> list[str]:
         internal = [topic for topic in self.topics if internal_topics.is_internal(topic.name, flagged=topic.internal)]
         return [internal_topics.warning(topic.name) for topic in internal]
+
+    @property
+    def asks(self) -> Caller:
+        """Scripts are asked about internal topics, and about an expression, which may match more than intended."""
+        return Caller.JSON_SCRIPT if self.by_expression or self.internal_warnings else Caller.PERSON
 
 
 def choose_topics(admin: Admin, request: AlterRequest | DeleteRequest) -> ChosenTopics:
@@ -78,32 +84,20 @@ def _warn_of_skipped(choices: Mapping[str, plan.TopicChoice]) -> None:
             print_message(render.spared_note(word, spared))
 
 
-def is_attended(chosen: ChosenTopics) -> bool:
-    """Return whether a user can be prompted to confirm the topic change.
-
-    A script on a terminal is prompted only if it selects topics by regular expression or changes internal topics.
-    """
-    return prompts.can_prompt() if chosen.by_expression or chosen.internal_warnings else prompts.is_typed()
-
-
 def prompt_for(chosen: ChosenTopics, effects: Sequence[str], action: str, declined: str) -> Prompt | NoPrompt:
-    """Return the prompt for a topic change, or the reason why it needs none.
-
-    Changing internal topics needs confirmation even in a script. On a terminal, selecting topics by regular expression
-    does too, because it may match more topics than intended.
-    """
+    """Return the prompt for a topic change, or the reason why it needs none. Internal topics always need one."""
     if warnings := chosen.internal_warnings:
         question = f"{action} {'it' if len(chosen.topics) == 1 else 'them'}?"
-        listing = (
-            render.listed_names(chosen.names) if len(warnings) < len(chosen.topics) and prompts.can_prompt() else []
-        )
-        return Prompt([*listing, *effects, *warnings], question, chosen.yes, is_required=True)
-    if not is_attended(chosen):
+        is_listed = len(warnings) < len(chosen.topics) and prompts.asks(chosen.asks)
+        listing = render.listed_names(chosen.names) if is_listed else []
+        return confirmation.required([*listing, *effects, *warnings], question, chosen.yes)
+    if not prompts.asks(chosen.asks):
         return NoPrompt.UNATTENDED
     if not (effects or chosen.by_expression):
         return NoPrompt.NO_LOSS
     lines = [*render.listed_names(chosen.names), *effects]
-    return Prompt(lines, render.question(action, chosen.names), chosen.yes, is_required=True, declined=declined)
+    question = render.question(action, chosen.names)
+    return Prompt(lines, question, chosen.yes, chosen.asks, is_warning=True, declined=declined)
 
 
 def warn(lines: Sequence[str]) -> None:

@@ -7,6 +7,7 @@ from kcli.changes.effects.deletion import DeletionPreview, preview_deletion
 from kcli.changes.execution import execute_change
 from kcli.changes.resources import Errors
 from kcli.client.admin import Admin
+from kcli.command_line import prompts
 from kcli.commands.topics import change
 from kcli.commands.topics.request import DeleteRequest, expression
 from kcli.presentation import Presentation
@@ -17,7 +18,7 @@ from kcli.topics.render import topics as render
 
 def delete(admin: Admin, request: DeleteRequest, presentation: Presentation) -> Report:
     chosen = change.choose_topics(admin, request)
-    is_shown = sys.stderr.isatty() if chosen.dry_run else change.is_attended(chosen) and not chosen.yes
+    is_shown = sys.stderr.isatty() if chosen.dry_run else prompts.asks(chosen.asks) and not chosen.yes
     preview = preview_deletion(admin, chosen.names) if is_shown else DeletionPreview()
     errors: Errors[str] = {}
     if chosen.dry_run:

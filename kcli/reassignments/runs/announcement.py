@@ -2,9 +2,9 @@
 
 from kcli.client.admin import Admin
 from kcli.client.model.moves import RecordedReassignment
-from kcli.command_line import dry_runs, prompts, suggestions
-from kcli.command_line.confirmation import Subject, prompt_yes_no
-from kcli.errors import ConfigurationError
+from kcli.command_line import dry_runs, suggestions
+from kcli.command_line.callers import Caller
+from kcli.command_line.confirmation import Prompt, Subject, confirm
 from kcli.printing import print_message
 from kcli.reassignments import cordons, render
 from kcli.reassignments.model import MAX_DISK
@@ -58,10 +58,9 @@ def confirm_run(admin: Admin, run: PreparedRun) -> None:
     preview = _show_preview(admin, run, with_table=True)
     # Scripts apply the plans that kcli has written without --yes, even on a terminal.
     is_from_kcli = run.plan.cluster_id and not run.task.undone
-    must_prompt = preview.needs_confirmation and prompts.is_typed() if is_from_kcli else prompts.can_prompt()
-    subject = Subject(admin, {topic for topic, _ in run.first.partitions})
-    if must_prompt and not run.task.yes and not prompt_yes_no("Apply this plan?", subject=subject):
-        raise ConfigurationError("Nothing was changed.")
+    if not run.task.yes and (preview.needs_confirmation or not is_from_kcli):
+        prompt = Prompt((), "Apply this plan?", yes=False, asks=Caller.PERSON if is_from_kcli else Caller.JSON_SCRIPT)
+        confirm(prompt, Subject(admin, {topic for topic, _ in run.first.partitions}))
 
 
 def describe_start(admin: Admin, run: PreparedRun) -> None:

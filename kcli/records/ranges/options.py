@@ -119,4 +119,5 @@ def confirm_size(estimate: Estimate, *, yes: bool) -> None:
     """
     if estimate.bytes > LARGE_BYTES:
         # Passing `where` marks this as a prompt that is not about a change.
-        confirmation.confirm_plan((), f"Read {describe_size(estimate)}?", yes=yes, where=cluster_names.current())
+        question = f"Read {describe_size(estimate)}?"
+        confirmation.confirm(confirmation.Prompt((), question, yes, where=cluster_names.current()))

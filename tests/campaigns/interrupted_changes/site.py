@@ -262,10 +262,10 @@ def _become_command(site, line, home, output):
         os.chdir(site.directory)
         words, _, input_file = line.partition(" < ")
         words, _, output_file = words.partition(" > ")
-        if os.isatty(output):
+        if os.isatty(output):  # noqa: TID251
             os.setsid()
             fcntl.ioctl(output, termios.TIOCSCTTY, 0)
-        source = output if os.isatty(output) and not input_file else os.open(input_file or os.devnull, os.O_RDONLY)
+        source = output if os.isatty(output) and not input_file else os.open(input_file or os.devnull, os.O_RDONLY)  # noqa: TID251
         results = os.open(output_file, os.O_WRONLY | os.O_CREAT | os.O_TRUNC) if output_file else output
         for descriptor, target in ((source, 0), (results, 1), (output, 2)):
             os.dup2(descriptor, target)

@@ -779,9 +779,9 @@ CHANGES = (
     ),
     GuardBug(
         name="scripts-get-the-new-prompts",
-        file="kcli/command_line/prompts.py",
-        old=" and os.tcgetpgrp(sys.stdin.fileno()) == os.getpid()",
-        new="",
+        file="kcli/command_line/callers.py",
+        old="os.tcgetpgrp(sys.stdin.fileno()) == os.getpid()",
+        new="True",
         harm="a script on a terminal stops at a prompt",
         tests=("tests/integration/kcli/changes/test_losses.py",),
     ),

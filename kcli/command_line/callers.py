@@ -1,0 +1,61 @@
+"""Who has started the running command. The parser decides this once, and only the code of confirmations reads it."""
+
+import os
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from enum import IntEnum
+
+from kcli.presentation import Presentation
+
+
+class Caller(IntEnum):
+    """The scale of callers. A prompt asks one of them, and all those above it."""
+
+    # Standard input is a pipe or a file.
+    NO_TERMINAL = 0
+    # The callers of a name such as kafka-topics.sh expect only the prompts of Kafka's tool.
+    KAFKA_SCRIPT = 1
+    # A script that asks for JSON or YAML relies on running unattended. This is the lowest caller that kcli can ask.
+    JSON_SCRIPT = 2
+    SCRIPT = 3
+    # A typed line, in any output format. So is the only command of a terminal, as under `ssh -t`.
+    PERSON = 4
+
+
+# This is no ContextVar, because the guard may prompt in any thread. A program that uses kcli as a library is not asked.
+_current = Caller.NO_TERMINAL
+
+
+def current() -> Caller:
+    return _current
+
+
+@contextmanager
+def identified(presentation: Presentation) -> Iterator[None]:
+    """Within this block, `current` returns the caller of this command line."""
+    global _current
+    outer_caller = _current
+    _current = identify(presentation)
+    try:
+        yield
+    finally:
+        _current = outer_caller
+
+
+def identify(presentation: Presentation) -> Caller:
+    if not sys.stdin.isatty():  # noqa: TID251
+        return Caller.NO_TERMINAL
+    if presentation.is_script:
+        return Caller.KAFKA_SCRIPT
+    if _leads_foreground():
+        return Caller.PERSON
+    return Caller.SCRIPT if presentation.is_text else Caller.JSON_SCRIPT
+
+
+def _leads_foreground() -> bool:
+    """An interactive shell puts each command at the head of the foreground process group; a script does not."""
+    try:
+        return os.tcgetpgrp(sys.stdin.fileno()) == os.getpid()  # noqa: TID251
+    except OSError:  # it is not the controlling terminal of this process
+        return False
