@@ -1,21 +1,37 @@
-"""How to present the result of a command line. The parser decides this once; only rendering and prompts read it.
+"""The syntax of a command line, and how its result is presented. The parser decides both once.
 
-| the line                                   | what is printed                                              |
-|--------------------------------------------|--------------------------------------------------------------|
-| a short form, on a terminal                | the terminal view: `is_terminal_view`                        |
-| --output json or yaml                      | the data of the report: not `is_text`                        |
-| Kafka's syntax, or anything into a pipe    | Kafka's text                                                 |
-| the name of a Kafka script                 | Kafka's text and Java's exceptions, no prompts: `is_script`  |
+| Syntax         | the line has                              | may omit what Kafka's | kcli's own | on a terminal |
+|                |                                           | tool requires         | behaviors  |               |
+|----------------|-------------------------------------------|-----------------------|------------|---------------|
+| KAFKA          | Kafka's words, and options that select    | no                    | no         | Kafka's text  |
+|                | the cluster                               |                       |            |               |
+| ADDED_OPTION   | --output or --yes                         | yes                   | no         | Kafka's text  |
+| SHORT_SPELLING | a spelling such as -t                     | yes                   | no         | kcli's view   |
+| KCLI           | kcli's name of the command, an action     | yes                   | yes        | kcli's view   |
+|                | without dashes, or a plain word           |                       |            |               |
+
+A pipe always gets Kafka's text, and --output json or yaml the data of the report. Under the name of a Kafka script,
+failures look like Java's exceptions. `conventions.OWN_BEHAVIORS` lists the behaviors.
 """
 
+from enum import IntEnum
 from typing import NamedTuple
+
+
+class Syntax(IntEnum):
+    """How far a line departs from Kafka's tool. The word that departs the most decides."""
+
+    KAFKA = 0
+    ADDED_OPTION = 1
+    SHORT_SPELLING = 2
+    KCLI = 3
 
 
 class Presentation(NamedTuple):
     """The defaults are those of a line in Kafka's syntax whose output a program reads.
 
     output         the value of --output
-    is_short_form  whether the line is in kcli's syntax (`topics list`), or has a spelling such as -t on a terminal
+    is_short_form  whether the syntax is KCLI, or SHORT_SPELLING on a terminal
     is_terminal    whether standard output is a terminal
     is_script      whether kcli runs under the name of a Kafka script, such as kafka-topics.sh
     """

@@ -11,7 +11,7 @@ from kcli.cluster.nodes import dir_option
 from kcli.cluster.own_client import connect_to_running
 from kcli.errors import BrokerError, Failure, few_of
 from kcli.polling import Polling
-from kcli.text.spelling import did_you_mean
+from kcli.topics.lookup import suggest_topic
 from kcli_server.model.cluster_directory import APPLY_RETENTION, COMPACT, LED_PARTITIONS
 
 POLL_S = 0.05
@@ -51,8 +51,7 @@ def check_topics(cluster: LocalCluster, topics: Sequence[str], policy: str, time
         partition_counts = {topic.name: len(topic.partitions) for topic in admin.describe_topics(topics)}
         for topic in topics:
             if topic not in partition_counts:
-                suggestion = did_you_mean(topic, [listing.name for listing in admin.list_topics()])
-                raise Failure(f"The cluster in {cluster.path} has no topic '{topic}'.", suggestion)
+                raise Failure(f"The cluster in {cluster.path} has no topic '{topic}'.", suggest_topic(admin, topic))
         resources = [ConfigResource("topic", topic) for topic in partition_counts]
         for resource, configs in admin.describe_configs(resources, ["cleanup.policy"]).items():
             if isinstance(configs, BrokerError):

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Sequence
 
 from kcli.errors import UsageError
-from kcli.presentation import Presentation
+from kcli.presentation import Presentation, Syntax
 from kcli.printing import print_message, print_result
 
 
@@ -19,10 +19,7 @@ class GivenOptions:
         self.typed: list[tuple[str, str]] = []
         # The actions that were typed without dashes.
         self.action_words: list[str] = []
-        # Whether the command's name, an action word or a plain word makes this a line in kcli's own syntax.
-        self.is_own_syntax = False
-        # Whether an option has a spelling that Kafka's tool lacks, such as -t. That never changes what a line does.
-        self.has_short_spelling = False
+        self.syntax = Syntax.KAFKA
         # The parser sets these before it checks the usage rules: the options that the action does not take, each with
         # the message that rejects it, and how the result is presented.
         self.foreign: dict[str, str] = {}
@@ -31,15 +28,16 @@ class GivenOptions:
     def add(self, name: str, value: str) -> None:
         self._values.setdefault(name, []).append(value)
         self.typed.append((name, value))
+        if name in ("output", "yes"):
+            self.add_syntax(Syntax.ADDED_OPTION)
 
     def add_action_word(self, action: str) -> None:
         self.action_words.append(action)
-        self.is_own_syntax = True
+        self.add_syntax(Syntax.KCLI)
 
-    @property
-    def is_kafka_line(self) -> bool:
-        """Whether the line is written as for Kafka's tool, and is rejected without an option that the tool requires."""
-        return not (self.is_own_syntax or self.has_short_spelling or self.has("output") or self.has("yes"))
+    def add_syntax(self, syntax: Syntax) -> None:
+        """Record that a word of the line has this syntax."""
+        self.syntax = max(self.syntax, syntax)
 
     def action(self, actions: Iterable[str]) -> str | None:
         """Return the one of `actions` that was given; None if there is none, or several."""

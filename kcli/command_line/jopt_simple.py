@@ -10,6 +10,7 @@ rejected, where Kafka ignores it.
 
 import sys
 from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
 import click
 
@@ -20,6 +21,7 @@ from kcli.command_line.given_options import GivenOptions
 from kcli.command_line.kafka_scripts import is_script_call  # noqa: TID251
 from kcli.command_line.option_types import DIRECTORY, FILE, PAIR, OptionalValue, long_name
 from kcli.errors import ConfigurationError, Failure, UsageError
+from kcli.presentation import Syntax
 from kcli.printing import print_message
 from kcli.text import spelling
 
@@ -42,6 +44,19 @@ class UnknownWord(UsageError):
         if not sys.stderr.isatty() or is_script_call():
             return self
         return UsageError(f"{ctx.command_path} has no {self.what}", self.advice)
+
+
+class OptionValue(NamedTuple):
+    option: click.Option
+    value: str
+
+
+class Follower(NamedTuple):
+    """A plain word right after an option and its value, which it may continue. `typed` is the word before it."""
+
+    word: str
+    continued: OptionValue
+    typed: str
 
 
 class Parser:
@@ -68,13 +83,13 @@ class Parser:
         normalized = list[str]()
         words = list[str]()
         rest = list(self.given.arguments)
-        # The option whose value comes before a plain word.
+        # The option before the first plain word.
         previous: click.Option | None = None
-        # The plain words that come right after an option, each with that option, its value, and the last typed word.
-        followers = list[tuple[click.Option, str, str, str]]()
-        last: tuple[click.Option, str] | None = None
+        followers = list[Follower]()
+        last: OptionValue | None = None
         while rest:
-            before = last
+            # Only the very next word can continue an option.
+            continued = last
             last = None
             token = rest.pop(0)
             if token == "--":
@@ -84,7 +99,7 @@ class Parser:
                 if option := self._option_or_short_form(token, rest):
                     normalized.append(self.take_value(option, token, rest))
                     previous = previous if words else option
-                    last = (option, self.given.typed[-1][1])
+                    last = OptionValue(option, self.given.typed[-1][1])
             elif isinstance(self._command, click.Group):
                 return [*normalized, token, *rest]
             elif self._is_action(token):
@@ -92,14 +107,16 @@ class Parser:
             elif previous and previous.multiple and previous.metavar == PAIR and "=" in token:
                 self.given.add(long_name(previous), token)
                 normalized.append(f"--{long_name(previous)}={token}")
-                last = (previous, token)
+                last = OptionValue(previous, token)
             elif self._command.kafka.ignores_pairs and "=" in token:
                 print_message(f"'{properties.hide_secrets(token)}' is ignored. {conventions.PAIR_ADVICE}")
             else:
                 words.append(token)
-                followers += [(*before, self.given.arguments[-len(rest) - 2], token)] if before else []
+                followers += [Follower(token, continued, self.given.arguments[-len(rest) - 2])] if continued else []
                 if "=" in token and (positional := self._positional()):
-                    last = (pairs, token) if (pairs := self._command.option(positional.pair_option)) else None
+                    last = (
+                        OptionValue(pairs, token) if (pairs := self._command.option(positional.pair_option)) else None
+                    )
         if words and not any(isinstance(param, click.Argument) for param in self._command.params):
             self._reject_continuations(followers, words)
             return normalized + self._name_words(words, previous)
@@ -195,15 +212,13 @@ class Parser:
         if not command.spellings.lists_by_default or self._has_action() or any(map(self.given.has, PRINTING_OPTIONS)):
             return []
         has_own_option = any(word.partition("=")[0] in conventions.OWN_OPTIONS for word in self.given.arguments)
-        if may_omit_action(is_kafka_line=self.given.is_kafka_line and not has_own_option):
+        if may_omit_action(Syntax.ADDED_OPTION if has_own_option else self.given.syntax):
             for action in ("list", "describe"):
                 if action in command.actions and all(command.takes_option(action, name) for name in self.given.names()):
                     return [self._add_action(action)]
         return []
 
-    def _reject_continuations(
-        self, followers: Sequence[tuple[click.Option, str, str, str]], words: Sequence[str]
-    ) -> None:
+    def _reject_continuations(self, followers: Sequence[Follower], words: Sequence[str]) -> None:
         """Raise UsageError for a word that would become a name, but only continues the option and value before it."""
         from kcli.command_line import short_forms
 
@@ -213,7 +228,7 @@ class Parser:
             return
         names = {word for word in words if "=" not in word and word.lower() not in command.action_values}
         names.update(self.given.values(positional.option.lstrip("-")))
-        for option, value, typed, word in followers:
+        for word, (option, value), typed in followers:
             has_other_name = any(name != word and not name.isdigit() for name in names)
             advice = short_forms.explain_continuation(
                 command, option, value, typed, word, has_other_name=has_other_name
@@ -239,7 +254,7 @@ class Parser:
         values = short_forms.option_values(command, words, self.given, default_action)
         if values is None:
             raise self._stray_word(words, previous)
-        self.given.is_own_syntax = True
+        self.given.add_syntax(Syntax.KCLI)
         actions = [self._add_action(default_action)] if default_action else []
         return actions + [self._add_value(option, value, may_repeat=option.multiple) for option, value in values]
 
@@ -275,7 +290,8 @@ class Parser:
                 if isinstance(error, UnknownWord):
                     error.advice = hints.for_unknown_option(self._command, token.partition("=")[0], self._by_spelling)
                 raise
-            self.given.has_short_spelling |= short_forms.is_short_spelling(self._command, token)
+            if short_forms.is_short_spelling(self._command, token):
+                self.given.add_syntax(Syntax.SHORT_SPELLING)
             rest[:0] = long_form
             return None
 
@@ -285,9 +301,9 @@ def options_by_spelling(ctx: click.Context) -> dict[str, click.Option]:
     return {spelled: option for option in options for spelled in _spellings(option)}
 
 
-def may_omit_action(*, is_kafka_line: bool) -> bool:
+def may_omit_action(syntax: Syntax) -> bool:
     """Return whether a command may list by default. In a pipe, a line in Kafka's syntax fails as it does in Kafka."""
-    return not is_script_call() and (not is_kafka_line or sys.stdout.isatty())
+    return not is_script_call() and (syntax is not Syntax.KAFKA or sys.stdout.isatty())
 
 
 def _spellings(option: click.Option) -> list[str]:

@@ -17,7 +17,7 @@ a Presentation (`presented`). All names that a declaration needs can be imported
 import functools
 import importlib
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, TypeVar
 
 import click
@@ -49,7 +49,7 @@ from kcli.command_line.given_options import GivenOptions
 from kcli.command_line.option_types import INT, LONG, OptionalValue, long_name
 from kcli.command_line.tool import Tool, ToolGroup
 from kcli.errors import FAILED, SUCCESS, ConfigurationError
-from kcli.presentation import Presentation
+from kcli.presentation import Presentation, Syntax
 from kcli.printing import print_message, print_result
 from kcli.report import Report, printable_json
 
@@ -140,20 +140,25 @@ def gathered(**classes: type[NamedTuple]) -> Callable[[Callable[..., Result]], C
     def decorate(body: Callable[..., Result]) -> Callable[..., Result]:
         @functools.wraps(body)
         def with_instances(**arguments: Any) -> Result:
-            for keyword, class_ in classes.items():
-                values = class_._field_defaults | {
-                    name: arguments.pop(name) for name in class_._fields if name in arguments
-                }
-                given = invocation.current().given
-                values |= dict.fromkeys(conventions.OWN_BEHAVIORS, given.is_own_syntax)
-                values["accepts_informal_time"] = not given.is_kafka_line
-                arguments[keyword] = class_._make(values[name] for name in class_._fields)
-            return body(**arguments)
+            return body(**_gather(classes, arguments))
 
         setattr(with_instances, GATHERED, classes | getattr(body, GATHERED, {}))
         return with_instances
 
     return decorate
+
+
+def _gather(classes: Mapping[str, Any], arguments: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the arguments with an instance of each class, under its keyword, in place of that class's fields."""
+    syntax = invocation.current().given.syntax
+    behaviors = dict.fromkeys(conventions.OWN_BEHAVIORS, syntax is Syntax.KCLI)
+    behaviors["accepts_informal_time"] = syntax is not Syntax.KAFKA
+    remaining = dict(arguments)
+    for keyword, class_ in classes.items():
+        fields = {name: remaining.pop(name) for name in class_._fields if name in remaining}
+        values = class_._field_defaults | fields | behaviors
+        remaining[keyword] = class_._make(values[name] for name in class_._fields)
+    return remaining
 
 
 class ChosenAction(Protocol):
@@ -174,7 +179,7 @@ def dispatched(body: Callable[..., Report]) -> Callable[..., Report]:
         def run(admin: Admin, /, **derived: object) -> Report:
             action = command.actions[name]
             parts = {field: class_ for field, class_ in action.parts.items() if field not in derived}
-            request = gathered(**parts, request=action.request)(lambda request, **_: request)(**values, **derived)
+            request = _gather({**parts, "request": action.request}, values | derived)["request"]
             return action_function(command, name)(admin, request, invocation.current().given.presentation)
 
         return body(admin=admin, action=run)

@@ -17,7 +17,7 @@ from kcli.command_line.jopt_simple import UnknownWord
 from kcli.command_line.kafka_scripts import is_script_call  # noqa: TID251
 from kcli.command_line.option_types import PATH_TYPES, Seconds
 from kcli.errors import Failure, UsageError
-from kcli.presentation import Presentation
+from kcli.presentation import Presentation, Syntax
 from kcli.printing import presenting, print_result
 from kcli.text import spelling
 
@@ -127,7 +127,7 @@ class ToolGroup(Tool, click.Group):
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         if self.spellings.lists_by_default and not any(word in self.commands for word in args):
             is_for_list = not args or (args[0].startswith("-") and args[0] not in jopt_simple.options_by_spelling(ctx))
-            if is_for_list and jopt_simple.may_omit_action(is_kafka_line=not args):
+            if is_for_list and jopt_simple.may_omit_action(Syntax.ADDED_OPTION if args else Syntax.KAFKA):
                 args = ["list", *args]
         return super().parse_args(ctx, args)
 
@@ -148,12 +148,12 @@ def _begin(ctx: click.Context, given: GivenOptions) -> None:
     call = invocation.of(ctx)
     # With actions, their spelling decides: `reassign --generate` is in Kafka's syntax.
     is_renamed = ctx.info_name in conventions.ALIASES and not declared(ctx).actions
-    given.is_own_syntax |= is_renamed or call.given.is_own_syntax
-    given.has_short_spelling |= call.given.has_short_spelling
+    given.add_syntax(Syntax.KCLI if is_renamed else call.given.syntax)
+    is_terminal = sys.stdout.isatty()
     given.presentation = Presentation(
         output=(given.values("output") or ["text"])[-1],
-        is_short_form=given.is_own_syntax or (given.has_short_spelling and sys.stdout.isatty()),
-        is_terminal=sys.stdout.isatty(),
+        is_short_form=given.syntax >= (Syntax.SHORT_SPELLING if is_terminal else Syntax.KCLI),
+        is_terminal=is_terminal,
         is_script=is_script_call(),
     )
     call.given = given

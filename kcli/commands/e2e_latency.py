@@ -27,7 +27,7 @@ from kcli.perf.disk_use import Writing
 from kcli.perf.latency_run import LatencyResult, LatencyRun, RecordShape
 from kcli.perf.limits import Limits, with_checks
 from kcli.perf.payloads import RECORD_BYTES
-from kcli.presentation import Presentation
+from kcli.presentation import Presentation, Syntax
 from kcli.printing import print_message, print_result
 from kcli.report import Report
 from kcli.waits import Wait
@@ -81,7 +81,7 @@ def name_positional_arguments(args: list[str]) -> list[str]:
 
 def check_options(given_options: GivenOptions) -> None:
     """Check the options against the usage rules of Kafka's tool, in the same order."""
-    if given_options.is_kafka_line:
+    if given_options.syntax is Syntax.KAFKA:
         length = "duration" if given_options.has("duration") else "num-records"
         given_options.need("topic", length, "producer-acks", "record-size")
     if not {*given_options.values("producer-acks")} <= {"1", "all"}:

@@ -23,7 +23,7 @@ from kcli.perf.limits import Limits, with_checks
 from kcli.perf.model import StatsWindow
 from kcli.perf.perf_consumers import ConsumerOptions
 from kcli.perf.target_topics import DEFAULT_TOPIC
-from kcli.presentation import Presentation
+from kcli.presentation import Presentation, Syntax
 from kcli.printing import print_message, print_result
 from kcli.report import Report
 
@@ -50,7 +50,7 @@ class SharePerfRequest(NamedTuple):
 
 def check_options(given: GivenOptions) -> None:
     """Apply Kafka's usage checks, in Kafka's order."""
-    if given.is_kafka_line:
+    if given.syntax is Syntax.KAFKA:
         given.need("topic")
     perf_consumers.check_records(given)
     perf_consumers.warn_of_deprecated_options(given)

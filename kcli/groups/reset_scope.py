@@ -11,7 +11,7 @@ from kcli.errors import Failure, few_of
 from kcli.groups import lookup
 from kcli.groups.options import ResetRequest
 from kcli.groups.plan import groups as plan
-from kcli.text.spelling import did_you_mean
+from kcli.topics.lookup import suggest_topic
 
 
 class PinnedTopics:
@@ -50,7 +50,7 @@ def partitions_of_topics(admin: Admin, texts: Iterable[str]) -> tuple[TopicParti
     topics = lookup.topics_of_scopes(admin, scopes)
     missing = sorted({topic for topic, numbers in scopes if numbers is None} - {topic.name for topic in topics})
     if missing:
-        suggestion = did_you_mean(missing[0], [topic.name for topic in admin.list_topics()])
+        suggestion = suggest_topic(admin, missing[0])
         advice = " ".join(filter(None, (f"There is no topic {few_of(missing)}.", suggestion)))
         raise Failure("This server does not host this topic-partition.", advice)
     partitions = plan.partitions_in(scopes, topics)

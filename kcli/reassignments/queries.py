@@ -11,7 +11,7 @@ from kcli.client.model.uncertain_errors import UNCERTAIN
 from kcli.errors import AuthenticationUnavailable, BrokerError, Failure, Unreachable, few_of
 from kcli.reassignments.model import Replicas
 from kcli.reassignments.rules.partition_status import LogDirs, replicas_by_partition
-from kcli.text import spelling
+from kcli.topics.lookup import suggest_topic
 from kcli.topics.plan.selection import MIN_ISR
 from kcli_protocol.errors import ErrorCode
 
@@ -39,7 +39,7 @@ def describe_topics(admin: Admin, names: Iterable[str]) -> tuple[Topic, ...]:
     topics = admin.describe_topics(names) if names else ()
     missing = sorted({*names} - {topic.name for topic in topics})
     if missing:
-        suggestion = spelling.did_you_mean(missing[0], (topic.name for topic in admin.list_topics()))
+        suggestion = suggest_topic(admin, missing[0])
         raise BrokerError(
             ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
             f"Topic {missing[0]} not found.",

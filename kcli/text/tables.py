@@ -227,10 +227,7 @@ def _width(text: str) -> int:
     """Return the terminal columns that a string occupies: two for a Chinese character, none for a combining accent."""
     if text.isascii():
         return len(text)
-    from unicodedata import category, east_asian_width
+    from wcwidth import wcswidth  # the rule of tabulate; most tables do not need it
 
-    return sum(
-        2 if east_asian_width(character) in ("W", "F") else 1
-        for character in text
-        if category(character) not in ("Mn", "Me", "Cf")
-    )
+    # It has no width for a text with control characters.
+    return width if (width := wcswidth(text)) >= 0 else len(text)

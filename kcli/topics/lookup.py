@@ -69,6 +69,12 @@ def _missing(admin: Admin, word: str, rejected: Collection[str], hints: Mapping[
     return MissingTopic(word, similar_topics(word, others))
 
 
+def suggest_topic(admin: Admin, name: str) -> str | None:
+    """Suggest the topics that a mistyped name may mean; None if there are none, or if the topic exists."""
+    existing = {topic.name for topic in admin.list_topics()}
+    return None if name in existing else similar_topics(name, existing)
+
+
 def similar_topics(expression: str, existing: Iterable[str]) -> str | None:
     """Suggest similar topics for an expression that matches no topic name; None if there are none."""
     # What remains of `orders*` or `orders.*` is a part of a name.

@@ -1,9 +1,6 @@
 """Suggestions for a topic that does not exist: a similar name among the other topics."""
 
-from collections.abc import Iterable
-
 from kcli.client.pipeline.network import Network
-from kcli.text import spelling
 
 METADATA_TIMEOUT_MS = 1_000.0
 
@@ -18,8 +15,3 @@ def other_topics(network: Network, timeout_ms: float = METADATA_TIMEOUT_MS) -> s
     while network.metadata_at == previous_metadata_ms and (wait_ms := deadline - network.now_ms()) > 0:
         network.poll(wait_ms)
     return {name for name, view in network.topology.topics.items() if view.leaders}
-
-
-def did_you_mean(name: str, known: Iterable[str]) -> str | None:
-    """Return a hint such as "Did you mean orders?" if a known topic has a similar name, or else None."""
-    return spelling.did_you_mean(name, known)

@@ -3,6 +3,7 @@
 from kcli.client.pipeline import topic_suggestions
 from kcli.client.pipeline.network import Network
 from kcli.errors import BrokerError, Failure, error_message
+from kcli.text.spelling import did_you_mean
 from kcli_protocol.errors import ErrorCode
 
 MAX_COMPARED = 20_000  # the most topic names that are compared with a mistyped name
@@ -48,7 +49,7 @@ class AvailablePartitions:
             waited_ms = network.now_ms() - start_ms
             if waited_ms >= self._max_block_ms:
                 message = f"Topic {name} not present in metadata after {self._max_block_ms} ms."
-                raise Failure(message, topic_suggestions.did_you_mean(name, other_topics or ()))
+                raise Failure(message, did_you_mean(name, other_topics or ()))
             if error == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION and other_topics is None:
                 other_topics = topic_suggestions.other_topics(network, self._max_block_ms - waited_ms)
                 network.keep_metadata_of({name, *self._known}, create=True)
@@ -60,7 +61,7 @@ class AvailablePartitions:
             network.poll(min(self._max_block_ms - waited_ms, PATIENCE_MS))
         if other_topics is not None and name not in other_topics:
             message = f"Topic {name} did not exist and was created."
-            network.notice(" ".join(filter(None, (message, topic_suggestions.did_you_mean(name, other_topics)))))
+            network.notice(" ".join(filter(None, (message, did_you_mean(name, other_topics)))))
 
     def _has_partitions(self, name: str) -> bool:
         topics = self._network.topology.topics

@@ -14,7 +14,7 @@ from kcli.changes.outcomes import is_rejection
 from kcli.changes.undo import Undo, carry_out_undo, plan_undo
 from kcli.client.admin import Admin, new_configs
 from kcli.client.connection import properties
-from kcli.client.model import ConfigResource, TopicListing
+from kcli.client.model import ConfigResource
 from kcli.client.model.quotas import NewScram
 from kcli.command_line import confirmation, prompts
 from kcli.command_line.callers import Caller
@@ -42,6 +42,7 @@ from kcli.report import Report
 from kcli.text.quantities import explain_config_units
 from kcli.text.spelling import did_you_mean
 from kcli.topics import lookup
+from kcli.topics.lookup import suggest_topic
 from kcli_protocol.errors import ErrorCode
 
 ConfigChange = Change[str, ConfigValue]
@@ -264,10 +265,9 @@ def _suggest_name(admin: Admin, resource: ConfigResource, names: Sequence[str]) 
 
     configs = admin.describe_configs([resource])[resource]
     if isinstance(configs, BrokerError):
-        topics: Sequence[TopicListing] = ()
         with suppress(BrokerError):  # controllers do not list topics
-            topics = admin.list_topics() if resource.kind == "topic" else ()
-        return did_you_mean(resource.name, (topic.name for topic in topics))
+            return suggest_topic(admin, resource.name) if resource.kind == "topic" else None
+        return None
     existing = [config.name for config in configs]
     unknown = next((name for name in names if name not in existing), None)
     if unknown is None:

@@ -16,7 +16,7 @@ from kcli.commands.console_consumer import consume
 from kcli.commands.console_consumer.request import ConsumerRequest
 from kcli.commands.console_consumer.spellings import SPELLINGS
 from kcli.errors import ConfigurationError, UsageError
-from kcli.presentation import Presentation
+from kcli.presentation import Presentation, Syntax
 from kcli.printing import print_message
 from kcli.records.consoles import options as shared
 from kcli.records.consoles.format_options import FormatOptions
@@ -61,7 +61,7 @@ def check_options(given: GivenOptions) -> None:
     given.forbid("newest", "last", "offset", "include")
     given.forbid("follow", "until", "until-offset")
     offset = given.values("offset")
-    if offset and given.is_kafka_line and not given.has("partition") and plan.is_offset_of_kafka(offset[0]):
+    if offset and given.syntax is Syntax.KAFKA and not given.has("partition") and plan.is_offset_of_kafka(offset[0]):
         everywhere = f"--from-offset {offset[0]}" if offset[0].isdigit() else f"--since {offset[0]}"
         raise UsageError(
             "The partition is required when offset is specified.", f"Add -p N. For all partitions: {everywhere}"
@@ -72,7 +72,7 @@ def check_options(given: GivenOptions) -> None:
             raise UsageError(f"Options --{old} and --{new} cannot be specified together.")
         if given.has(old) and given.presentation.has_kafka_notices:
             shared.print_deprecation(given, old, new)
-    if given.is_own_syntax:
+    if given.syntax is Syntax.KCLI:
         _check_topic_names(given.values("topic"))
     if "-J" in given.arguments:
         print_message("-J prints kcli's JSON, which has value and timestamp where kcat has payload and ts.")

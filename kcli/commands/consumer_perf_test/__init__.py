@@ -17,7 +17,7 @@ from kcli.perf.hints import explain_record_count
 from kcli.perf.limit_options import StartOptions
 from kcli.perf.limits import Limits
 from kcli.perf.perf_consumers import ConsumerOptions
-from kcli.presentation import Presentation
+from kcli.presentation import Presentation, Syntax
 from kcli.report import Report
 
 EXAMPLES = """
@@ -42,9 +42,9 @@ SPELLINGS = options.Spellings(
 
 def check_options(given: GivenOptions) -> None:
     """Apply Kafka's usage checks, in Kafka's order."""
-    perf_consumers.check_records(given, is_optional=not given.is_kafka_line)
+    perf_consumers.check_records(given, is_optional=given.syntax is not Syntax.KAFKA)
     selections = given.has("topic") + given.has("include")
-    if selections > 1 or (not selections and given.is_kafka_line):
+    if selections > 1 or (not selections and given.syntax is Syntax.KAFKA):
         raise UsageError("Exactly one of the following arguments is required: [topic], [include]")
     given.forbid("latency", "count-only")
     perf_consumers.warn_of_deprecated_options(given)

@@ -16,7 +16,7 @@ from kcli.commands.copy.plan import Route
 from kcli.errors import BrokerError, Failure
 from kcli.records.ranges.offset_range import Bounds, OffsetRange
 from kcli.records.ranges.source import RangeSource, UnknownTopic
-from kcli.text import spelling
+from kcli.topics.lookup import suggest_topic
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import Record
 from kcli_protocol.special_timestamps import EARLIEST
@@ -52,7 +52,7 @@ def describe(admin: Admin, names: Collection[str]) -> ClusterTopics:
 
 
 def missing_target(admin: Admin, name: str) -> Failure:
-    suggestion = spelling.did_you_mean(name, [topic.name for topic in admin.list_topics()])
+    suggestion = suggest_topic(admin, name)
     return Failure(f"Topic {name} does not exist", " ".join(filter(None, (suggestion, "To create it, add --create."))))
 
 

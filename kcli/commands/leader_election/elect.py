@@ -21,7 +21,6 @@ from kcli.printing import print_message
 from kcli.reassignments import queries
 from kcli.reassignments.rules.partition_status import replica_sizes, replicas_by_partition
 from kcli.report import Report
-from kcli.text.spelling import did_you_mean
 from kcli.topics import lookup
 from kcli.waits import Wait
 from kcli_protocol.errors import ErrorCode
@@ -216,7 +215,5 @@ def _failure_reasons(admin: Admin, election_type: str, results: ElectionResults)
 
 
 def _suggest_topic(admin: Admin, results: ElectionResults) -> str | None:
-    if not (unknown := plan.with_error(results, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)):
-        return None
-    existing = [topic.name for topic in admin.list_topics()]
-    return None if unknown[0].topic in existing else did_you_mean(unknown[0].topic, existing)
+    unknown = plan.with_error(results, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+    return lookup.suggest_topic(admin, unknown[0].topic) if unknown else None

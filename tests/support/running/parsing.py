@@ -10,6 +10,7 @@ import click
 
 from kcli import cli
 from kcli.command_line import invocation
+from kcli.presentation import Syntax
 
 
 class Parsed(NamedTuple):
@@ -29,7 +30,7 @@ def parse(line: str) -> Parsed:
 def is_own_syntax(line: str) -> bool | None:
     """Return whether the line is in kcli's own syntax; None if it is rejected."""
     context, _ = _context(line)
-    return invocation.of(context).given.is_own_syntax if context else None
+    return invocation.of(context).given.syntax is Syntax.KCLI if context else None
 
 
 def _context(line: str) -> tuple[click.Context | None, str]:
