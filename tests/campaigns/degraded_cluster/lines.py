@@ -44,6 +44,7 @@ def _plan(topic, *replicas):
 FILES = scenarios.FILES | {
     "events.json": "".join(f'{{"key": "e{n}", "value": "event-{n}", "partition": {n % 3}}}\n' for n in range(9)),
     "payments.json": _plan("payments", [1, 0]),
+    "one-replica.json": _plan("orders", [0]),
     "ledger.yaml": "topics:\n  ledger: {partitions: 1, retention.ms: 1d}\n",
 }
 

@@ -10,12 +10,13 @@ from kcli_protocol.messages.create_acls import CreateAclsRequest
 from tests.campaigns.degraded_cluster import cluster, lines
 from tests.campaigns.degraded_cluster.permissions import PRINCIPAL, UNRESTRICTED, checked_for
 from tests.campaigns.interrupted_changes.runs import PROMPT, in_fork
-from tests.campaigns.interrupted_changes.site import CLUSTER_IDS, CONTEXT, Observer, Site
+from tests.campaigns.interrupted_changes.site import CLUSTER_IDS, CONTEXT, Observer, Shell, Site
 from tests.campaigns.interrupted_changes.wire import KafkaRequest
 from tests.support.fake_brokers.managed_services import ACL_APIS, SERVICES, respond_to_acl_request
 
 SCRIPT = "in a script"
 TYPED = "on a terminal"
+SCRIPT_ON_TERMINAL = "in a script on a terminal"
 JSON = "as JSON"
 # Longer than any command waits for a read to show its change.
 LAG_S = 45
@@ -107,7 +108,8 @@ class Stage:
         text = self._expand(line.text)
         if form == JSON:
             text += f" --output json > {OUTPUT_FILE}"
-        result = site.run(text, home, observer, is_typed=form == TYPED)
+        site.shell = Shell.SCRIPT if form == SCRIPT_ON_TERMINAL else Shell.NONE
+        result = site.run(text, home, observer, is_typed=form in (TYPED, SCRIPT_ON_TERMINAL))
         site.wait(_call(lagging_node.catch_up))
         facts = self._facts()
         changes = {key: (start.get(key), facts.get(key)) for key in start | facts if start.get(key) != facts.get(key)}

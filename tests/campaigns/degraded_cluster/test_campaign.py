@@ -69,3 +69,11 @@ def test_commands_print_nothing_false_whatever_permission_is_missing():
     ]
     result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     assert result.returncode == 0, f"{' '.join(command)}\n{result.stdout}{result.stderr}"
+
+
+@pytest.mark.timeout(600)
+@pytest.mark.long
+def test_each_caller_gets_the_prompts_that_the_manual_lists():
+    command = [sys.executable, "-m", "tests.campaigns.degraded_cluster.prompt_table"]
+    result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stdout + result.stderr

@@ -17,6 +17,7 @@ import socket
 import sys
 import termios
 import traceback
+from enum import Enum, auto
 from typing import NamedTuple
 
 from kcli import cli
@@ -32,6 +33,15 @@ CRASHED = 99
 COMMAND_TIMEOUT_S = 120
 # The most that the cluster's clock advances for a sleep of the command: an idle simulation costs time, too.
 MAX_CATCH_UP_S = 2.0
+
+
+class Shell(Enum):
+    """What starts a command on a terminal."""
+
+    # The command leads the terminal's session, as under `ssh -t`.
+    NONE = auto()
+    INTERACTIVE = auto()
+    SCRIPT = auto()
 
 
 class Result(NamedTuple):
@@ -77,6 +87,7 @@ class Site:
         ]
         self.cluster = self.clusters[0]
         self.unplugged = set()
+        self.shell = Shell.NONE
         self._running = []
 
     def close(self):
@@ -256,8 +267,21 @@ def _read(descriptor):
         return b""
 
 
+def _start_from(shell, terminal):
+    """Continue in a child, as the command of a shell does. This process waits for it, and exits with its code."""
+    if shell is Shell.NONE:
+        return
+    if pid := os.fork():
+        os._exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
+    if shell is Shell.INTERACTIVE:
+        os.setpgid(0, 0)
+        handler = signal.signal(signal.SIGTTOU, signal.SIG_IGN)
+        os.tcsetpgrp(terminal, os.getpid())
+        signal.signal(signal.SIGTTOU, handler)
+
+
 def _become_command(site, line, home, output):
-    """Run a kcli command in this forked process, and exit. On a terminal, it leads the foreground process group."""
+    """Run a kcli command in this forked process, and exit."""
     try:
         os.chdir(site.directory)
         words, _, input_file = line.partition(" < ")
@@ -265,6 +289,7 @@ def _become_command(site, line, home, output):
         if os.isatty(output):  # noqa: TID251
             os.setsid()
             fcntl.ioctl(output, termios.TIOCSCTTY, 0)
+            _start_from(site.shell, output)
         source = output if os.isatty(output) and not input_file else os.open(input_file or os.devnull, os.O_RDONLY)  # noqa: TID251
         results = os.open(output_file, os.O_WRONLY | os.O_CREAT | os.O_TRUNC) if output_file else output
         for descriptor, target in ((source, 0), (results, 1), (output, 2)):

@@ -7,7 +7,6 @@ import multiprocessing
 import os
 import random
 import shlex
-import signal
 import sys
 import tempfile
 import traceback
@@ -20,7 +19,7 @@ from tests.campaigns.degraded_cluster.runs import adopt_clock, final_screen
 from tests.campaigns.interrupted_changes.clock import CLOCK
 from tests.campaigns.interrupted_changes.cluster import Layout
 from tests.campaigns.interrupted_changes.runs import in_fork
-from tests.campaigns.interrupted_changes.site import CLUSTER_IDS, CONTEXT, Observer, Site
+from tests.campaigns.interrupted_changes.site import CLUSTER_IDS, CONTEXT, Observer, Shell, Site
 from tests.campaigns.interrupted_changes.wire import KafkaRequest
 from tests.campaigns.last_release import outcomes, plays
 from tests.campaigns.last_release.differences import CRASH, Difference
@@ -32,6 +31,7 @@ from tests.support.servers.nodes import HOST
 
 LAYOUT = Layout(brokers=3, has_registry=True)
 SETTLE_S = 1
+SHELLS = {Caller.TYPED: Shell.INTERACTIVE, Caller.SCRIPT: Shell.SCRIPT}
 ERRORS_FILE = "errors.txt"
 # How often these are sent depends on the timing, and they change nothing that lasts.
 MEMBERSHIP = ("JoinGroup", "SyncGroup", "LeaveGroup", "Heartbeat", "ShareFetch", "ShareAcknowledge", "Telemetry")
@@ -85,7 +85,6 @@ class Stage(Site):
         super().__init__(LAYOUT, directory, cluster_ids=CLUSTER_IDS[:1])
         self._programs = (old, new)
         self._program = old
-        self._caller = Caller.PIPE
         self._home = directory / "home"
         self._home.mkdir()
         for name, text in plays.FILES.items():
@@ -107,11 +106,6 @@ class Stage(Site):
         # Only the line that is compared has this file. The site puts both streams into one pipe.
         if (home / ERRORS_FILE).exists() and not sys.stdout.isatty():
             os.dup2(os.open(home / ERRORS_FILE, os.O_WRONLY), 2)
-        if self._caller in (Caller.TYPED, Caller.SCRIPT) and (pid := os.fork()):
-            # This process leads the terminal's session, so it takes the place of the shell.
-            return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
-        if self._caller is Caller.TYPED:
-            _become_foreground_job()
         return self._program.call(words, home)
 
     def _allow_only_own_ports(self, event, arguments):
@@ -136,19 +130,11 @@ class Stage(Site):
             self.require([play.preparation], home)
             self.pass_time(SETTLE_S)
         (home / ERRORS_FILE).write_text("")
-        self._caller = play.line.caller
+        self.shell = SHELLS.get(play.line.caller, Shell.NONE)
         recorder = Recorder(self.cluster[0].broker)
         text = shlex.join(play.line.words) + (f" < {play.input_file}" if play.input_file else "")
         result = self.run(text, home, recorder, is_typed=play.line.is_terminal)
         return Outcome(result.code, final_screen(result.output), (home / ERRORS_FILE).read_text(), recorder.changes())
-
-
-def _become_foreground_job() -> None:
-    """Lead the terminal's foreground process group, as each command of an interactive shell does."""
-    os.setpgid(0, 0)
-    handler = signal.signal(signal.SIGTTOU, signal.SIG_IGN)
-    os.tcsetpgrp(sys.stdout.fileno(), os.getpid())
-    signal.signal(signal.SIGTTOU, handler)
 
 
 class Recorder(Observer):
