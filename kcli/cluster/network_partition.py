@@ -35,15 +35,25 @@ def parse_sides(words: Sequence[str], nodes: Collection[int]) -> tuple[tuple[int
 
 
 def format_sides(sides: Sequence[Sequence[int]]) -> str:
-    """Format the sides of a network partition as `0,1 | 2,3`, which `parse_sides` reads."""
+    """Format the sides of a network partition as `0,1 | 2,3`, which `stored_sides` reads."""
     return " | ".join(",".join(map(str, side)) for side in sides)
 
 
-def blocked_addresses(node: int, sides: Sequence[Sequence[int]], nodes: Sequence[LocalNode]) -> list[tuple[str, int]]:
-    """Return the addresses that a network partition blocks for `node`; none if the node is on no side."""
+def stored_sides(text: str) -> list[list[int]]:
+    """Unlike typed sides, these may have a node that has been removed since."""
+    return [[*map(int, side.split(","))] for side in text.split("|")]
+
+
+def cut_off_nodes(node: int, sides: Sequence[Sequence[int]]) -> set[int]:
+    """Return the nodes on the other sides of a network partition; none if `node` is on no side."""
     if not any(node in side for side in sides):
-        return []
-    other_sides = {peer for side in sides if node not in side for peer in side}
+        return set()
+    return {peer for side in sides if node not in side for peer in side}
+
+
+def blocked_addresses(node: int, sides: Sequence[Sequence[int]], nodes: Sequence[LocalNode]) -> list[tuple[str, int]]:
+    """Return the addresses that a network partition blocks for `node`."""
+    other_sides = cut_off_nodes(node, sides)
     addresses = [
         address
         for peer in nodes

@@ -103,7 +103,7 @@ def _wait_until_responding(directory: NodeDirectory, progress: ProgressLine) -> 
 
 
 def _check_majority(directory: NodeDirectory) -> None:
-    """Raise Failure unless a majority of the controllers is running, which a starting node needs."""
+    """Raise Failure unless a starting node can reach a majority of the controllers, which it needs."""
     cluster = _cluster_of(directory)
     controllers = [
         node_directory
@@ -121,6 +121,14 @@ def _check_majority(directory: NodeDirectory) -> None:
             f"{', '.join(missing)} (of {', '.join(str(node_directory.node) for node_directory in controllers)}).",
             f"See: kcli cluster start {' '.join(missing)}{dir_option(cluster)}",
         )
+    if partition := cluster.partition_text():
+        cut_off = network_partition.cut_off_nodes(directory.node, network_partition.stored_sides(partition))
+        if 2 * sum(other.node in cut_off or str(other.node) in missing for other in controllers) >= len(controllers):
+            raise Failure(
+                f"Node {directory.node} has started, but the network partition {partition} cuts it off from a majority "
+                "of the controllers.",
+                f"See: kcli cluster heal{dir_option(cluster)}",
+            )
 
 
 def _check_identity(directory: NodeDirectory) -> None:

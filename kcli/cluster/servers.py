@@ -152,11 +152,11 @@ def _startup_failure(server: StartingServer, message: str) -> Failure:
 
 
 def log_tail(log: str, log_start: int = 0) -> list[str]:
-    """The last lines of a log, from byte `log_start` on."""
+    """The last lines of a log, from byte `log_start` on. A shorter log has been rotated since, and is all new."""
     try:
         with open(log, "rb") as file:
             end = file.seek(0, os.SEEK_END)
-            file.seek(max(log_start, end - MAX_TAIL_BYTES))
+            file.seek(max(log_start if log_start <= end else 0, end - MAX_TAIL_BYTES))
             return file.read().decode(errors="replace").splitlines()[-SHOWN_LOG_LINES:]
     except FileNotFoundError:
         return []

@@ -107,6 +107,12 @@ def test_log_tail_returns_the_last_ten_lines(tmp_path: Path) -> None:
     assert servers.log_tail(str(tmp_path / "none")) == []
 
 
+def test_log_tail_has_the_reason_for_an_exit_after_a_rotation(tmp_path: Path) -> None:
+    log = tmp_path / "server.log"
+    log.write_text("The port is in use.\n")
+    assert servers.log_tail(str(log), log_start=100 << 20) == ["The port is in use."]
+
+
 def test_a_server_runs_with_this_python_and_not_from_the_current_directory() -> None:
     """The current directory may well contain a directory called `server`."""
     assert servers.server_command("c", ["a=b"]) == [sys.executable, "-P", "-m", "kcli_server", "c", "--override", "a=b"]

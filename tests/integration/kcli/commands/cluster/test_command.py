@@ -349,6 +349,19 @@ def test_cluster_up_fails_as_soon_as_one_node_exits(user: User) -> None:
 
 
 @pytest.mark.long
+def test_up_names_the_network_partition_that_keeps_a_node_from_the_quorum(user: User) -> None:
+    user.create(brokers=3)
+    user("partition", "0", "1,2")
+    assert user("up")[1:] == (
+        "Node 0 has started, but the network partition 0 | 1,2 cuts it off from a majority of the controllers.\n"
+        "See: kcli cluster heal\n",
+        1,
+    )
+    user("heal")
+    assert user("up")[2] == 0
+
+
+@pytest.mark.long
 def test_start_lists_the_stopped_controllers_that_a_node_waits_for(user: User) -> None:
     user.create(brokers=3)
     waiting = (
