@@ -11,6 +11,7 @@ from kcli.command_line.conventions import NESTED_COMMANDS
 from tools.reference import reference
 
 DIRECTORY = Path(__file__).parent.parent / "docs" / "reference" / "commands"
+COMMON = "\n## Common options\n"
 
 
 def written_pages() -> dict[str, str]:
@@ -43,8 +44,18 @@ def section(help_text: str, title: str) -> str:
     return help_text.partition(f"\n{title}:\n")[2].partition("\n\n")[0]
 
 
+def common_options_of(path: str) -> str:
+    """Return the options that the end of a command's page gives to this command, action or subcommand."""
+    words = path.split()
+    ending = (DIRECTORY / f"{words[0]}.md").read_text().partition(COMMON)[2]
+    rows = re.findall(r"^\| (`.*) \| (all)?(.*) \|$", ending, re.MULTILINE)
+    takes = (options for options, is_all, names in rows if bool(is_all) != (f"`{words[-1]}`" in names))
+    return " ".join(takes) if rows else ending
+
+
 def test_reference_has_every_command_and_option_in_the_help(capsys: pytest.CaptureFixture[str]) -> None:
-    _, *parts = re.split(r"^##? kcli (.*)$", "".join(written_pages().values()), flags=re.MULTILINE)
+    pages = "".join(text.partition(COMMON)[0] for text in written_pages().values())
+    _, *parts = re.split(r"^##? kcli (.*)$", pages, flags=re.MULTILINE)
     described = dict(zip(parts[::2], parts[1::2], strict=True))
     helps = {path: text for name in COMMANDS for path, text in help_texts(name, capsys)}
     assert {"reassign-partitions drain", "dead-letters replay", "acls check", "reassign-partitions execute"} <= set(
@@ -54,8 +65,10 @@ def test_reference_has_every_command_and_option_in_the_help(capsys: pytest.Captu
     for path, text in helps.items():
         options = set(re.findall(r"^  (?:-\w, )?(--?[\w.-]*\w)", text, re.MULTILINE))
         assert "--help" in options, path
-        sections = [part for name, part in described.items() if f"{name} ".startswith(f"{path} ")]
-        text = "".join(sections) if section(text, "Actions") else described[path]
+        names = (
+            [name for name in described if f"{name} ".startswith(f"{path} ")] if section(text, "Actions") else [path]
+        )
+        text = "".join(described[name] + common_options_of(name) for name in names)
         assert options <= set(re.findall(r"(?:`|, )(--?[\w.-]*\w)", text)), path
 
 

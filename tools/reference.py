@@ -2,12 +2,12 @@
 
 import re
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 
 import click
 
 from kcli.cli import ALIASES, COMMANDS, SECTIONS, cli
-from kcli.command_line.conventions import NESTED_COMMANDS
+from kcli.command_line.conventions import FLAG_HELP, NESTED_COMMANDS
 from kcli.command_line.help_page import (
     HelpPage,
     Kind,
@@ -29,7 +29,12 @@ of `kcli COMMAND --help-all` for a command, its actions and its subcommands. See
 [environment variables](../environment-variables.md)."""
 COMMON_OPTIONS_HEAD = """# Common options
 
-Each command's page lists which of these options it supports."""
+Each command's page ends with those of these options that it takes. It describes any that differs."""
+# These are main options in the help, but nearly all commands have them.
+SHARED_DESCRIPTIONS = (
+    *(FLAG_HELP["--dry-run"], FLAG_HELP["--yes"]),
+    *("The output format. Default: text.", "The same as --output json."),
+)
 
 
 def command_contexts() -> Iterator[tuple[str, click.Context]]:
@@ -54,6 +59,8 @@ def reference() -> dict[str, str]:
     pages = {INDEX: list(_index()), COMMON_OPTIONS: list(_common_options(helps.values()))}
     for name, page in helps.items():
         pages.setdefault(f"{name.split()[0]}.md", []).extend(_command(name, page))
+    for tool in COMMANDS:
+        pages[f"{tool}.md"] += _shared_options({name: page for name, page in helps.items() if name.split()[0] == tool})
     return {name: "\n\n".join([*blocks, GENERATED]) + "\n" for name, blocks in pages.items()}
 
 
@@ -82,7 +89,7 @@ def _common_options(helps: Iterable[HelpPage]) -> Iterator[str]:
     for kind in (Kind.CONNECTION, Kind.GENERAL):
         by_name: dict[str, OptionHelp] = {}
         for option, _ in counts.most_common():
-            if option.kind is kind:
+            if _is_shared(option) and (option.kind is Kind.CONNECTION) == (kind is Kind.CONNECTION):
                 by_name.setdefault(option.spellings[-1], option)
         yield f"## {kind.value}"
         # The page of a command says which short spellings it has.
@@ -112,10 +119,36 @@ def _command(name: str, page: HelpPage) -> Iterator[str]:
             for inner_name, inner in page.subcommands.items()
         ]
         yield _table("subcommand", rows)
-    if options := page.options_of(Kind.MAIN) + page.options_of(Kind.RARE):
-        yield _option_table("option", options)
-    common = page.options_of(Kind.CONNECTION) + page.options_of(Kind.GENERAL)
-    yield f"[Common options]({COMMON_OPTIONS}): {', '.join('/'.join(_quoted(option.spellings)) for option in common)}."
+    options = page.options_of(Kind.MAIN) + page.options_of(Kind.RARE)
+    if own_options := [option for option in options if not _is_shared(option)]:
+        yield _option_table("option", own_options)
+
+
+def _is_shared(option: OptionHelp) -> bool:
+    return option.kind in (Kind.CONNECTION, Kind.GENERAL) or option.description in SHARED_DESCRIPTIONS
+
+
+def _shared_options(helps: Mapping[str, HelpPage]) -> Iterator[str]:
+    """Yield the end of a command's page: each common option once, with the sections that take it."""
+    # A command with several actions takes no option without one of them.
+    helps = {name: page for name, page in helps.items() if not page.options_of(Kind.ACTION)[1:]}
+    takers: dict[str, list[str]] = {}
+    for name, page in helps.items():
+        for option in filter(_is_shared, page.options):
+            takers.setdefault("/".join(_quoted(option.spellings)), []).append(name)
+    rows: dict[str, list[str]] = {}
+    for option, names in takers.items():
+        others = [name for name in helps if name not in names]
+        text = ", ".join(f"`{name.split()[-1]}`" for name in min(names, others, key=len))
+        rows.setdefault(text if len(names) <= len(others) else f"all but {text}" if others else "all", []).append(
+            option
+        )
+    yield "## Common options"
+    if [*rows] == ["all"]:
+        yield f"{', '.join(rows['all'])}: see [common options]({COMMON_OPTIONS})."
+    else:
+        lines = (f"| {', '.join(options)} | {text} |" for text, options in rows.items())
+        yield "\n".join([f"| [options]({COMMON_OPTIONS}) | taken by |", "|---|---|", *lines])
 
 
 def _link(name: str, subcommand: str) -> str:
