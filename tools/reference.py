@@ -2,7 +2,7 @@
 
 import re
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Set
 
 import click
 
@@ -30,8 +30,10 @@ of `kcli COMMAND --help-all` for a command, its actions and its subcommands. See
 COMMON_OPTIONS_HEAD = """# Common options
 
 Each command's page ends with those of these options that it takes. It describes any that differs."""
+# An option that so many sections of a page have is described only once.
+MIN_SHARING_SECTIONS = 3
 # These are main options in the help, but nearly all commands have them.
-SHARED_DESCRIPTIONS = (
+COMMON_DESCRIPTIONS = (
     *(FLAG_HELP["--dry-run"], FLAG_HELP["--yes"]),
     *("The output format. Default: text.", "The same as --output json."),
 )
@@ -57,10 +59,8 @@ def reference() -> dict[str, str]:
     """The text of each page by the name of its file."""
     helps = {name: page for name, context in command_contexts() for name, page in _help_pages(name, context)}
     pages = {INDEX: list(_index()), COMMON_OPTIONS: list(_common_options(helps.values()))}
-    for name, page in helps.items():
-        pages.setdefault(f"{name.split()[0]}.md", []).extend(_command(name, page))
     for tool in COMMANDS:
-        pages[f"{tool}.md"] += _shared_options({name: page for name, page in helps.items() if name.split()[0] == tool})
+        pages[f"{tool}.md"] = [*_tool_page({name: page for name, page in helps.items() if name.split()[0] == tool})]
     return {name: "\n\n".join([*blocks, GENERATED]) + "\n" for name, blocks in pages.items()}
 
 
@@ -89,14 +89,26 @@ def _common_options(helps: Iterable[HelpPage]) -> Iterator[str]:
     for kind in (Kind.CONNECTION, Kind.GENERAL):
         by_name: dict[str, OptionHelp] = {}
         for option, _ in counts.most_common():
-            if _is_shared(option) and (option.kind is Kind.CONNECTION) == (kind is Kind.CONNECTION):
+            if _is_common(option) and (option.kind is Kind.CONNECTION) == (kind is Kind.CONNECTION):
                 by_name.setdefault(option.spellings[-1], option)
         yield f"## {kind.value}"
         # The page of a command says which short spellings it has.
         yield _option_table("option", [by_name[name]._replace(spellings=(name,)) for name in sorted(by_name)])
 
 
-def _command(name: str, page: HelpPage) -> Iterator[str]:
+def _tool_page(helps: Mapping[str, HelpPage]) -> Iterator[str]:
+    """Yield the sections of a command, its actions and its subcommands, and then the options that they share."""
+    counts = Counter(_described(option) for page in helps.values() for option in _own_options(page))
+    shared = {row for row, count in counts.items() if count >= MIN_SHARING_SECTIONS}
+    for name, page in helps.items():
+        yield from _command(name, page, shared)
+    if shared:
+        yield "## Shared options"
+        yield _table("option", [row for row in counts if row in shared])
+    yield from _common_options_of(helps)
+
+
+def _command(name: str, page: HelpPage, shared: Set[tuple[str, str]]) -> Iterator[str]:
     path = f"kcli {name}"
     yield f"{'##' if ' ' in name else '#'} {path}"
     yield from map(_escaped, page.paragraphs)
@@ -119,22 +131,28 @@ def _command(name: str, page: HelpPage) -> Iterator[str]:
             for inner_name, inner in page.subcommands.items()
         ]
         yield _table("subcommand", rows)
-    options = page.options_of(Kind.MAIN) + page.options_of(Kind.RARE)
-    if own_options := [option for option in options if not _is_shared(option)]:
-        yield _option_table("option", own_options)
+    options = _own_options(page)
+    if unshared := [option for option in options if _described(option) not in shared]:
+        yield _option_table("option", unshared)
+    if names := ["/".join(_quoted(option.spellings)) for option in options if _described(option) in shared]:
+        yield f"[Shared options](#shared-options): {', '.join(names)}."
 
 
-def _is_shared(option: OptionHelp) -> bool:
-    return option.kind in (Kind.CONNECTION, Kind.GENERAL) or option.description in SHARED_DESCRIPTIONS
+def _own_options(page: HelpPage) -> list[OptionHelp]:
+    return [option for option in page.options_of(Kind.MAIN) + page.options_of(Kind.RARE) if not _is_common(option)]
 
 
-def _shared_options(helps: Mapping[str, HelpPage]) -> Iterator[str]:
+def _is_common(option: OptionHelp) -> bool:
+    return option.kind in (Kind.CONNECTION, Kind.GENERAL) or option.description in COMMON_DESCRIPTIONS
+
+
+def _common_options_of(helps: Mapping[str, HelpPage]) -> Iterator[str]:
     """Yield the end of a command's page: each common option once, with the sections that take it."""
     # A command with several actions takes no option without one of them.
     helps = {name: page for name, page in helps.items() if not page.options_of(Kind.ACTION)[1:]}
     takers: dict[str, list[str]] = {}
     for name, page in helps.items():
-        for option in filter(_is_shared, page.options):
+        for option in filter(_is_common, page.options):
             takers.setdefault("/".join(_quoted(option.spellings)), []).append(name)
     rows: dict[str, list[str]] = {}
     for option, names in takers.items():
@@ -162,7 +180,11 @@ def _quoted(texts: Iterable[str]) -> list[str]:
 
 
 def _option_table(heading: str, options: Iterable[OptionHelp]) -> str:
-    return _table(heading, [(_escaped(f"`{option.syntax}`"), _escaped(option.description)) for option in options])
+    return _table(heading, map(_described, options))
+
+
+def _described(option: OptionHelp) -> tuple[str, str]:
+    return _escaped(f"`{option.syntax}`"), _escaped(option.description)
 
 
 def _escaped(text: str) -> str:
