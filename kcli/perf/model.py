@@ -25,8 +25,10 @@ INTERVAL_MS = 5000
 IDLE_SHARE = 0.05
 # Records that were due within this time get the same latency: counting each record would cost more than sending it.
 SAME_DUE_MS = 0.1
-# A worker with --start-at prints this line before its JSON result. It is white space, so the output stays valid JSON.
+# A worker with --start-at prints these lines before its JSON result: one at once, and one when it has that result.
+# They are white space, so the output stays valid JSON.
 START_MARK = " \t \t"
+END_MARK = "\t\t  "
 
 
 class WorkerLost(Failure):

@@ -7,7 +7,7 @@ from math import inf
 from kcli.command_line.progress import ProgressLine
 from kcli.errors import exception_class
 from kcli.perf import render, render_summary
-from kcli.perf.model import START_MARK, Interval
+from kcli.perf.model import Interval
 from kcli.presentation import Presentation
 from kcli.printing import print_message, print_result
 from kcli.text.units import format_bar
@@ -74,7 +74,7 @@ def print_produced(presentation: Presentation, interval: Interval) -> None:
     print_kafka_notice(presentation, render.window(interval.window))
 
 
-def print_start_mark(presentation: Presentation) -> None:
-    """Show `perf merge` that a worker has started, so that it notices if no result follows."""
+def print_mark(mark: str, presentation: Presentation) -> None:
+    """Show `perf merge` that a worker has started or ended, so that it notices one that leaves no result."""
     if presentation.output == "json" and not presentation.is_terminal:
-        print_result(START_MARK)
+        print_result(mark)

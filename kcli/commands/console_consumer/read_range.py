@@ -32,6 +32,7 @@ class MissingOffset(Enum):
     """What to do if no partition has the start offset."""
 
     FAIL = auto()
+    FAIL_IF_DELETED = auto()  # a script may page through a log until a page is empty
     RESET = auto()  # as auto.offset.reset says
     CONTINUE = auto()  # at the nearest offset
 
@@ -178,10 +179,10 @@ class ReadRange:
             if self._start.offset is not None:
                 raise _no_such_offset(offset, logs)
             notice(f"Offset {offset} has been deleted. Reading starts at {few_of(starts)}.")
-        elif not self._until_end and all(offset > log.stop for log in logs.values()):
+        elif all(offset > log.stop for log in logs.values()):
             if self._if_missing is MissingOffset.FAIL:
                 raise _no_such_offset(offset, logs)
-            if self._if_missing is MissingOffset.RESET:
+            if self._if_missing is MissingOffset.RESET and not self._until_end:
                 self._start = plan.StartOffset(offset=offset)
                 fetcher.assign(dict.fromkeys(logs, offset))  # it applies auto.offset.reset
 

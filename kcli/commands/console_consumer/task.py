@@ -103,7 +103,7 @@ def plan_task(
             last=request.last,
             committed=config.committed,
             key=key,
-            if_missing=_if_offset_is_missing(request, config),
+            if_missing=_if_offset_is_missing(request, config, until_end=until_end),
         ),
         formatter=formatter,
         filter=selected,
@@ -184,11 +184,13 @@ def _start(request: ConsumerRequest, config: FetchConfig) -> plan.StartOffset:
     return plan.StartOffset(word=plan.LATEST if config.reset == "none" else config.reset)
 
 
-def _if_offset_is_missing(request: ConsumerRequest, config: FetchConfig) -> MissingOffset | None:
+def _if_offset_is_missing(request: ConsumerRequest, config: FetchConfig, *, until_end: bool) -> MissingOffset | None:
     if request.offset is None:
         return None
-    has_typed_reset = "auto.offset.reset" in properties.parse_pairs(request.config_pairs) and config.reset != "none"
+    has_typed_reset = "auto.offset.reset" in properties.parse_pairs(request.config_pairs)
     if request.peek and not has_typed_reset:
+        return MissingOffset.FAIL_IF_DELETED if until_end else MissingOffset.FAIL
+    if request.peek and config.reset == "none":
         return MissingOffset.FAIL
     if request.partition is not None:  # the fetcher applies auto.offset.reset
         return None

@@ -20,8 +20,8 @@ from kcli.perf.client_option import KAFKA_PYTHON
 from kcli.perf.consumer_run import run_consumer
 from kcli.perf.consumer_stats import ConsumerResult, ConsumerTask
 from kcli.perf.log_offsets import read_offsets
-from kcli.perf.model import RunListener
-from kcli.perf.progress import print_start_mark
+from kcli.perf.model import END_MARK, START_MARK, RunListener
+from kcli.perf.progress import print_mark
 from kcli.perf.target_topics import topic_names
 from kcli.perf.workers import Worker, run_workers
 from kcli.presentation import Presentation
@@ -39,7 +39,7 @@ Offsets = Mapping[TopicPartition, range]
 
 def consume(request: ConsumerPerfRequest, presentation: Presentation) -> Report:
     if request.start.start_at:
-        print_start_mark(presentation)
+        print_mark(START_MARK, presentation)
     connection = _connection(request)
     run = _client(request, connection)
     task = _task(request, connection.configs)
@@ -52,7 +52,10 @@ def consume(request: ConsumerPerfRequest, presentation: Presentation) -> Report:
 
     with start_progress(request, tasks[0], presentation) as bar:
         result = ConsumerResult.merged(*run_workers([partial(run, share) for share in tasks], connection, bar))
-    return make_report(result, request, task.schedule, connection.configs, presentation)
+    report = make_report(result, request, task.schedule, connection.configs, presentation)
+    if request.start.start_at:
+        print_mark(END_MARK, presentation)
+    return report
 
 
 def _connection(request: ConsumerPerfRequest) -> Connection:

@@ -10,7 +10,7 @@ from kcli.errors import ConfigurationError
 from kcli.files import documents
 from kcli.perf.client_option import KCLI
 from kcli.perf.latency_kinds import MAX_TOOL
-from kcli.perf.model import START_MARK
+from kcli.perf.model import END_MARK, START_MARK
 
 STDIN = "-"
 TOOLS_WITH_CLIENT = ("producer-perf-test", "consumer-perf-test")
@@ -55,15 +55,13 @@ def load_results(path: str) -> StoredResults:
     text, repaired = MISSING_BRACE.subn("\n}{", data.decode(errors="surrogateescape"))
     gaps, parts = _split_documents(text)
     results = []
-    open_marks = 0
-    for number, (gap, part) in enumerate(zip(gaps, parts, strict=False), 1):
+    for number, part in enumerate(parts, 1):
         name = f"result {number} of {source}" if len(parts) > 1 else source
         document = documents.parse(part.encode(errors="surrogateescape"), "perf-result", name, lacking=OTHER_TOOL)
         results.append((name, _checked(document, name)))
-        has_printed_mark = "start_at_ms" in document["run"] and "merged" not in document
-        open_marks = max(open_marks + gap.count(START_MARK) - has_printed_mark, 0)
-    open_braces = max(sum(gap.count("{") for gap in gaps) - repaired, 0)
-    missing = open_marks + gaps[-1].count(START_MARK) + open_braces
+    between = "\n".join(gaps)
+    open_marks = between.count(START_MARK) - min(between.count(END_MARK), len(results))
+    missing = max(open_marks, 0) + max(between.count("{") - repaired, 0)
     return StoredResults(source, results, missing if results else max(missing, 1))
 
 

@@ -88,8 +88,7 @@ def sweep(
                 announce(f"{number} of {runs}: {combination}")
                 run_connection = connection._replace(configs={**connection.configs, **combination.configs})
                 # Unacknowledged records may still fill the link, and would slow down the next run.
-                is_awaited = combination.acks == "0" and number < runs
-                growth = LogGrowth(connection, [request.topic_name]) if is_awaited else None
+                growth = LogGrowth(connection, [request.topic_name]) if combination.acks == "0" else None
                 with ProgressBar(presentation, request.records, request.limits.duration_ms) as bar:
                     results.append(_measure(run_connection, request, room.limit(request.records, runs), bar))
                 if stopped := results[-1].run.stopped:

@@ -16,9 +16,9 @@ from kcli.commands.producer_perf_test.request import ProducerPerfRequest
 from kcli.errors import ConfigurationError, UsageError
 from kcli.perf import disk_check, record_options, target_topics
 from kcli.perf.client_option import KAFKA_PYTHON
-from kcli.perf.model import RunListener
+from kcli.perf.model import END_MARK, START_MARK, RunListener
 from kcli.perf.producer_run import CLIENT_ID, ProducerLoad, ProducerResult, run_producer
-from kcli.perf.progress import ProgressBar, print_kafka_notice, print_produced, print_start_mark
+from kcli.perf.progress import ProgressBar, print_kafka_notice, print_mark, print_produced
 from kcli.perf.workers import Worker, run_workers
 from kcli.presentation import Presentation
 from kcli.report import Report
@@ -29,7 +29,7 @@ RunProducer = Callable[[ProducerLoad, Worker, RunListener], ProducerResult]
 def produce(request: ProducerPerfRequest, presentation: Presentation) -> Report:
     schedule = request.start.schedule(request.limits.duration_ms, request.reporting_interval)
     if request.start.start_at:
-        print_start_mark(presentation)
+        print_mark(START_MARK, presentation)
     connection = _connection(request)
     config = ProducerConfig.of(connection.configs, transactions=True)
     options.warn_of_ignored_configs("producer", consumer_only_configs(connection.configs))
@@ -44,7 +44,10 @@ def produce(request: ProducerPerfRequest, presentation: Presentation) -> Report:
         target_topics.create_default_topic(connection)
     with _progress_bar(request, presentation) as bar:
         result = _measure(run, plan, connection, config, bar)
-    return make_report(result, request, plan, connection.configs, presentation)
+    report = make_report(result, request, plan, connection.configs, presentation)
+    if request.start.start_at:
+        print_mark(END_MARK, presentation)
+    return report
 
 
 def _connection(request: ProducerPerfRequest) -> Connection:

@@ -16,6 +16,10 @@ NO_REGISTRY = (
     "Some records appear to have a schema ID, but no schema registry is configured. To add one: "
     "kcli context set NAME --schema-registry URL"
 )
+NULL_IN_BASE64 = b"\x9e\xe9\x65"
+LOOKS_NULL = (
+    "Warning: A key or value reads 'null' in base64, so kcli produce would store it as null. To copy it, use hex."
+)
 # The records of these topics begin with a zero byte, which is not the start of a schema ID.
 INTERNAL_FORMATTERS = {
     "__consumer_offsets": "OffsetsMessageFormatter",
@@ -39,8 +43,9 @@ class DecodingFormatter(Formatter):
 
     Until a record has a schema ID, this costs almost nothing, and no schema registry is looked up.
 
-    escape     replaces the control characters in the printed text
-    has_hints  whether a person reads the output, and gets advice on decoding it
+    escape        replaces the control characters in the printed text
+    has_hints     whether a person reads the output, and gets advice on decoding it
+    base64_parts  the parts that are printed in base64, and as `null` if they are null
     """
 
     def __init__(
@@ -51,6 +56,7 @@ class DecodingFormatter(Formatter):
         *,
         escape: Callable[[bytes], bytes] | None = None,
         has_hints: bool = False,
+        base64_parts: Collection[str] = (),
     ) -> None:
         self._escape = escape
         self._formatter = formatter
@@ -60,6 +66,8 @@ class DecodingFormatter(Formatter):
         self._decodes_all = schema_ids is not None or any(map(decoder.has_named_format, self._parts))
         self._has_hints = has_hints
         self._hint: str | None = None
+        self._base64_parts = [part for part in self._parts if part in base64_parts]
+        self._looks_null = False
         self._census = SchemaCensus()
         self._topics = TopicIdentities()
         self._first_plain_value: bytes | None = None
@@ -80,6 +88,8 @@ class DecodingFormatter(Formatter):
             self._hint = f"To decode the records of {topic}: --formatter {INTERNAL_FORMATTERS[topic]}"
             return records
         contents = {part: list(map(attrgetter(part), records)) for part in self._parts}
+        for part in self._base64_parts:
+            self._looks_null |= NULL_IN_BASE64 in contents[part]
         if self._decodes_all or (_any_has_schema_id(records, contents) and self._has_registry()):
             decoded = [self._decoded_record(record, topic) for record in records]
             for part in self._parts:
@@ -94,6 +104,7 @@ class DecodingFormatter(Formatter):
 
     def problems(self) -> list[str]:
         hints = [self._hint] if self._hint and self._has_hints else []
+        hints += [LOOKS_NULL] if self._looks_null else []
         if frame := other_frames.frame_of(self._first_plain_value or b""):
             hints.append(f"The values appear to use the format of {frame.name}. To decode them: --value-schema FILE")
         return [*self.decoder.problems(), *self._census.sentences(), *hints]

@@ -74,8 +74,14 @@ def create_formatter(
         escape = render.escape_json
     elif presentation.is_terminal_view and printing.format is None:  # a template may have colors on purpose
         escape = render.escape_controls
+    prints_null = has_deserializers and "null.literal" not in texts
     return DecodingFormatter(
-        formatter, decoder, schema_ids if prints_ids else None, escape=escape, has_hints=presentation.is_terminal
+        formatter,
+        decoder,
+        schema_ids if prints_ids else None,
+        escape=escape,
+        has_hints=presentation.is_terminal,
+        base64_parts=[part for part in chosen if prints_null and chosen[part].name == "base64"],
     )
 
 

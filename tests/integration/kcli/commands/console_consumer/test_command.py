@@ -3,6 +3,7 @@
 Output that matches Kafka's tool is covered by tests/golden/records/console.record.
 """
 
+import base64
 import json
 import signal
 from collections.abc import Iterable
@@ -404,6 +405,7 @@ def test_a_count_starts_at_the_beginning_unless_the_line_has_a_start(kcli: Kcli,
         ("t -p 0 -o 4 -e", "There is no offset 4: t-0 has the offsets 5 to 19"),
         ("t -p 0 -o 21 -X auto.offset.reset=none", "There is no offset 21: t-0 has the offsets 5 to 19"),
         ("t -o 21 -X auto.offset.reset=none", "There is no offset 21: t-0 has the offsets 5 to 19"),
+        ("t -p 0 -o 21 -e -X auto.offset.reset=none", "There is no offset 21: t-0 has the offsets 5 to 19"),
         ("t -p 0 -o 4", "There is no offset 4: t-0 has the offsets 5 to 19"),
         ("two -p 0 -o 1", "There is no offset 1: two-0 is empty, and continues at 0"),
         ("t two -o 21", "No partition has the offset 21: the longest, t-0, has the offsets 5 to 19"),
@@ -503,6 +505,22 @@ def test_a_page_at_a_missing_offset_follows_its_end_or_a_typed_reset(kcli: Kcli,
     fill(kcli.cluster, *numbers(20))
     kcli.cluster.log_start[TopicPartition("t", 0)] = 5
     assert kcli(f"consume t {options} -n 2")[::2] == (expected, 0)
+
+
+@pytest.mark.parametrize(
+    ("options", "is_warned"),
+    [
+        ("--value-format base64", True),
+        ("--value-format base64 --formatter-property null.literal=-", False),
+        ("--value-format base64 --json", False),
+        ("--value-format hex", False),
+    ],
+)
+def test_bytes_that_read_null_in_base64_get_a_warning(kcli: Kcli, options: str, is_warned: bool) -> None:
+    """The producer would store that line as a tombstone."""
+    fill(kcli.cluster, (None, base64.b64decode("null")))
+    _, err, code = kcli(f"consume t -e {options}")
+    assert ("reads 'null' in base64" in err, code) == (is_warned, 0)
 
 
 @pytest.mark.parametrize(

@@ -10,7 +10,7 @@ from kcli.commands.perf.merging import merge_runs, summary
 from kcli.commands.perf.stored_results import load_results
 from kcli.errors import ConfigurationError
 from kcli.perf import json_results
-from kcli.perf.model import START_MARK, Latencies, RunStats, StatsWindow
+from kcli.perf.model import END_MARK, START_MARK, Latencies, RunStats, StatsWindow
 from tests.support import ROOT
 from tests.support.fake_admin.world import run
 from tests.support.project.schemas import validate
@@ -222,21 +222,23 @@ def test_implausibly_large_number_in_a_result_file_is_reported(
 @pytest.mark.parametrize(
     ("layout", "missing"),
     [
-        ("MARK WHOLE MARK WHOLE", 0),
-        ("MARK MARK WHOLE WHOLE", 0),
-        ("MARK MARK WHOLE MARK WHOLE", 1),
+        ("MARK END WHOLE MARK END WHOLE", 0),
+        ("MARK MARK END END WHOLE WHOLE", 0),
+        ("MARK MARK END WHOLE MARK END WHOLE", 1),
+        ("MARK END WHOLE MARK END", 1),
+        ("MARK END WHOLE MARK WHOLE", 1),  # the last result is one of an earlier release
         ("WHOLE WHOLE MARK", 1),
         ("BRACE BRACE BRACE REST REST REST", 0),  # workers of release 0.8 that share a pipe
         ("BRACE BRACE REST BRACE REST REST", 0),
         ("BRACE BRACE BRACE REST REST", 1),
-        ("BRACE WHOLE MARK WHOLE BRACE", 2),
+        ("BRACE WHOLE MARK END WHOLE BRACE", 2),
     ],
 )
 def test_workers_without_a_result_are_counted(tmp_path, layout, missing):
     result = json.loads((RELEASED / "producer-perf-test.jsonl").read_text().splitlines()[0])
     result["run"]["start_at_ms"] = 1000
     whole = json.dumps(result, indent=2)
-    lines = {"MARK": START_MARK, "WHOLE": whole, "BRACE": "{", "REST": whole.removeprefix("{\n")}
+    lines = {"MARK": START_MARK, "END": END_MARK, "WHOLE": whole, "BRACE": "{", "REST": whole.removeprefix("{\n")}
     (tmp_path / "all.json").write_text("".join(f"{lines[word]}\n" for word in layout.split()))
     stored = load_results(str(tmp_path / "all.json"))
     assert (len(stored.results), stored.missing) == (layout.count("WHOLE") + layout.count("REST"), missing)
