@@ -1,10 +1,8 @@
 # An image that stands in for apache/kafka: docs/guides/containers.md. `make containers` follows these lines without an engine.
 FROM python:3.12-slim AS build
-# The image has the compiled build: docs/internals/compiled-build.md. The compiler stays in this stage.
-RUN apt-get update && apt-get install --yes --no-install-recommends gcc libc6-dev
 COPY . /src
 RUN python -m venv /opt/kcli \
- && KCLI_COMPILE=1 /opt/kcli/bin/pip install --no-cache-dir --disable-pip-version-check -c /src/constraints.txt /src \
+ && /opt/kcli/bin/pip install --no-cache-dir --disable-pip-version-check -c /src/constraints.txt /src \
  && /opt/kcli/bin/pip uninstall --yes --quiet pip setuptools
 
 FROM python:3.12-slim

@@ -14,7 +14,6 @@
 ##   rewrite         update the golden files and the command reference
 ##   docs            build the manual as a site
 ##   pictures        update the README's pictures
-##   compiled        install the compiled build into build/compiled-venv
 ##
 ## Longer test campaigns
 ##   smoke           run the long tests, and each campaign and benchmark at its smallest size (PART=...)
@@ -28,7 +27,6 @@
 ##   kafka-releases  run throttled reassignments on Apache Kafka 2.8, 3.9 and 4.4 (RELEASE=...)
 ##   bad-links       run the main jobs over links that are narrow or drop connections
 ##   chaos           kill and pause the nodes of a real cluster under load (SECONDS=60)
-##   compiled-tests  run the tests of the compiled modules, and chaos, on the compiled build (SECONDS=60)
 ##   conformance     test against Apache Kafka and other clients
 ##   differential    compare the broker with Apache Kafka on generated programs (SEEDS=1000, SEED=...)
 ##   browser         test the monitor's web UI in chromium (KAFKA=1)
@@ -42,7 +40,7 @@
 ##   calibration     check the benchmarks' figures against a known link, and against Kafka's tool
 
 .DEFAULT_GOAL := help
-.PHONY: help demo test smoke thorough quick pytest lint fmt sim sim-mutants sim-seeds moves last-release kafka-releases guard-mutants bad-links chaos compiled compiled-tests conformance differential browser hosts containers bench bench-page bench-links calibration cluster rewrite docs pictures
+.PHONY: help demo test smoke thorough quick pytest lint fmt sim sim-mutants sim-seeds moves last-release kafka-releases guard-mutants bad-links chaos conformance differential browser hosts containers bench bench-page bench-links calibration cluster rewrite docs pictures
 
 # A Python built without --enable-optimizations, as pyenv builds it, is much slower. Prefer the system's Python to it.
 QUICK := import ensurepip, sys, sysconfig; \
@@ -52,7 +50,6 @@ PYTHON ?= $(or $(shell python3 -c '$(QUICK)' 2>/dev/null || /usr/bin/python3 -c 
 BIN := .venv/bin
 CODECS := server/kcli_protocol/precompiled_codecs.py
 DOCS_BIN := build/docs-venv/bin
-COMPILED_BIN := build/compiled-venv/bin
 # The demo needs only kcli itself. The tools of the tests take longer to install than kcli does.
 ifeq ($(MAKECMDGOALS),demo)
 INSTALLED := $(BIN)/.installed-for-demo
@@ -66,18 +63,12 @@ unexport PYTHONDONTWRITEBYTECODE
 # The type checker runs with `nice`, and so takes the time in which all tests wait for servers.
 LINT_AND_PYTEST := --no-print-directory --jobs 2 lint pytest
 IN_PARALLEL := -n auto --dist loadfile --no-loadscope-reorder
-TESTS_OF_COMPILED_MODULES := tests/sim $(wildcard tests/*/protocol tests/*/server tests/*/kcli/client) \
-  $(wildcard $(addprefix tests/*/kcli/commands/,console_* copy dead_letters test_*_perf_test.py)) \
-  tests/golden/test_questions.py tests/golden/test_records.py tests/conformance/test_kcli_transactions.py
-# These read or patch the source, or count Python's function calls.
-ONLY_FOR_PURE_PYTHON := --ignore tests/sim/test_mutants.py --ignore tests/unit/server/test_waiting.py \
-  --deselect tests/unit/protocol/test_api.py::test_generated_messages_are_current
 QUICK_TESTS := -p tests.support.quick -q tests/unit tests/golden/test_commands.py tests/test_docs.py tests/test_tidy.py
 
 $(INSTALLED): pyproject.toml constraints.txt
 	$(PYTHON) -c 'import sys; sys.exit("kcli needs Python 3.11 or newer: make PYTHON=python3.12") if sys.version_info < (3, 11) else None'
 	test -x $(BIN)/python || $(PYTHON) -m venv .venv
-	KCLI_COMPILE=0 $(BIN)/python -m pip install --quiet --disable-pip-version-check -c constraints.txt -e '.$(EXTRAS)'
+	$(BIN)/python -m pip install --quiet --disable-pip-version-check -c constraints.txt -e '.$(EXTRAS)'
 	$(BIN)/python -m compileall -q kcli server  # with PYTHONDONTWRITEBYTECODE each start would compile all that it imports
 	touch $(sort $@ $(BIN)/.installed-for-demo)
 
@@ -91,21 +82,6 @@ $(CODECS): $(filter-out $(CODECS),$(wildcard server/kcli_protocol/*.py server/kc
 $(BIN)/.collected: | $(READY)
 	-$(BIN)/pytest --collect-only -qq > /dev/null
 	touch $@
-
-# The compiled build has an environment of its own, and is built again after every change of the source.
-$(COMPILED_BIN)/.installed: pyproject.toml constraints.txt hatch_build.py $(filter-out $(CODECS),$(shell find kcli server -name '*.py'))
-	test -x $(COMPILED_BIN)/python || $(PYTHON) -m venv build/compiled-venv
-	KCLI_COMPILE=1 $(COMPILED_BIN)/python -m pip install --quiet --disable-pip-version-check -c constraints.txt '.[dev]'
-	touch $@
-
-compiled: $(COMPILED_BIN)/.installed ; $(COMPILED_BIN)/kcli --version
-
-# A copy of the tests runs in a directory without the source, which Python would import instead of the installation.
-compiled-tests: compiled
-	rm -rf build/compiled-tests && mkdir -p build/compiled-tests .cache
-	cp -R pyproject.toml docs schemas tests tools benchmarks build/compiled-tests && ln -s ../../.cache build/compiled-tests
-	cd build/compiled-tests && ../compiled-venv/bin/pytest $(IN_PARALLEL) tests/compiled $(TESTS_OF_COMPILED_MODULES) $(ONLY_FOR_PURE_PYTHON)
-	cd build/compiled-tests && ../compiled-venv/bin/python -m tests.campaigns.chaos --seconds $(or $(SECONDS),60) $(CHAOS)
 
 # The site's tools have an environment of their own, so that `make demo` and `make test` do not install them.
 $(DOCS_BIN)/.installed: docs/site/requirements.txt

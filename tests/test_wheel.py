@@ -94,7 +94,8 @@ def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
     run(*git, "add", "--", ROOT, f":(exclude){ROOT / 'tests'}", **no_configs)
     run(*git, "-c", "user.name=test", "-c", "user.email=", "commit", "--quiet", "--message", "All", **no_configs)
     url = f"git+{repository.as_uri()}"
-    run(sys.executable, "-m", "pip", "wheel", "--quiet", "--no-deps", "--wheel-dir", directory, url, KCLI_COMPILE="0")
+    # Scripts of earlier releases select their compiled build with this variable, and must still install kcli.
+    run(sys.executable, "-m", "pip", "wheel", "--quiet", "--no-deps", "--wheel-dir", directory, url, KCLI_COMPILE="1")
     (built,) = directory.glob("*.whl")
     return built
 
@@ -148,27 +149,8 @@ def test_wheel_contains_only_kcli_packages(wheel: Path) -> None:
     assert "kcli/monitor/page/uplot/LICENSE" in names
 
 
-def test_the_default_wheel_is_pure_python(wheel: Path) -> None:
+def test_the_wheel_is_pure_python(wheel: Path) -> None:
     assert wheel.name.endswith("-py3-none-any.whl")
-
-
-@pytest.mark.parametrize(
-    ("options", "variables", "message"),
-    [
-        (
-            [],
-            {"KCLI_COMPILE": "1", "CC": "absent-cc"},
-            "KCLI_COMPILE=1 needs a C compiler, but absent-cc was not found.",
-        ),
-        (["--editable"], {"KCLI_COMPILE": "1"}, "An editable installation cannot be compiled."),
-        ([], {"KCLI_COMPILE": "yes"}, "KCLI_COMPILE is 'yes'."),
-    ],
-)
-def test_an_impossible_compiled_build_fails_with_the_reason(
-    options: list[str], variables: dict[str, str], message: str
-) -> None:
-    with pytest.raises(AssertionError, match=re.escape(message)):
-        run(sys.executable, "-m", "pip", "install", "--dry-run", "--no-deps", *options, ROOT, **variables)
 
 
 def test_pip_installs_kcli_next_to_an_application(environment: Path, tmp_path: Path) -> None:

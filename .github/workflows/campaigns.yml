@@ -23,7 +23,6 @@ jobs:
           - make guard-mutants
           - make last-release
           - make chaos SECONDS=540
-          - make compiled-tests SECONDS=540
           - make conformance
           - make differential
           - make kafka-releases

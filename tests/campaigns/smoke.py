@@ -8,7 +8,6 @@ A failed part does not stop the others. The output of each part is kept in build
 import argparse
 import os
 import shlex
-import shutil
 import signal
 import subprocess
 import sys
@@ -54,11 +53,6 @@ def need_kafka() -> None:
         pytest.skip(str(error))
 
 
-def need_compiler() -> None:
-    if not shutil.which("cc"):
-        pytest.skip("There is no C compiler here")
-
-
 PARTS = {
     "long-tests": Part("make --no-print-directory pytest PYTEST_OPTIONS='-m long -rfEs --durations 10'"),
     "sim": Part("python -m tests.sim --seeds 3"),
@@ -83,7 +77,6 @@ PARTS = {
     "browser": Part("python -m pytest -rfEs --timeout 600 tests/browser/test_records.py", find_chromium),
     "hosts": Part("python -m pytest -rfEs tests/hosts -k second_hosts_up_changes_nothing", hosts.need_privileges),
     "containers": Part("python -m pytest -rfEs tests/containers -k without_arguments", image.need_privileges),
-    "compiled": Part("make --no-print-directory compiled-tests TESTS_OF_COMPILED_MODULES= SECONDS=1", need_compiler),
 }
 
 

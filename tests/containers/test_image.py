@@ -59,12 +59,6 @@ def test_container_without_arguments_runs_a_broker_and_stops_cleanly(docker: Eng
     assert "has stopped" in kafka.log
 
 
-def test_the_image_has_the_compiled_build(docker: Engine) -> None:
-    container = docker.run("version", {}, ["kcli", "--version"])
-    assert container.wait() == 0
-    assert container.log.endswith(" [compiled]\n")
-
-
 def test_container_stopped_during_startup_exits_without_being_killed(docker: Engine) -> None:
     """The first process of a container gets no signal for which it has no handler."""
     for line in ("===> User", "===> Configuring", "===> Using provided cluster id"):

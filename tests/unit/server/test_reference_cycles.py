@@ -125,7 +125,7 @@ async def test_deleted_partitions_and_coordinators_are_freed_without_gc() -> Non
     assert not (await world.call(ApiKey.JOIN_GROUP, join, 3)).error_code
     shard = node.broker.group_coordinator.shard_for("g")
     parts = [weakref.ref(part) for part in (shard, shard.core)]
-    log_id = id(shard.partition.log)  # a compiled class has no weak references
+    log_id = id(shard.partition.log)
     del shard
     await world.call(ApiKey.DELETE_TOPICS, DeleteTopicsRequest(topics=[DeleteTopicState("__consumer_offsets")]))
     await asyncio.sleep(600)  # the directories are deleted after a delay

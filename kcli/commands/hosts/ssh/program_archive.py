@@ -50,13 +50,10 @@ class Program(NamedTuple):
 
     def pack(self, file: IO[bytes]) -> None:
         """Write the program as a compressed archive. Raises Failure if pip cannot download a package."""
-        is_like_this_machine = host_packages.can_use(self.made_for, own_platform())
         with tarfile.open(fileobj=file, mode="w:gz", compresslevel=COMPRESSION_LEVEL) as archive:
             for name, path in self.own_files:
-                # Other platforms run the source of compiled modules.
-                if is_like_this_machine or not name.endswith(".so"):
-                    archive.add(os.path.realpath(path), name, recursive=False)
-            if is_like_this_machine:
+                archive.add(os.path.realpath(path), name, recursive=False)
+            if host_packages.can_use(self.made_for, own_platform()):
                 for name, path in _installed_files(self.needed):
                     archive.add(os.path.realpath(path), name, recursive=False)
             else:
