@@ -30,8 +30,8 @@ SAMPLE = "produce (orders --partition|users)|consume accounts --last|topics --de
 NO_RESPONSE = re.compile(r"did not answer|checks? of 0 brokers|without a response")
 # Without counts or a sample of the keys, a preview warns of all that a change may do.
 GENERAL_WARNING = re.compile("and delete records without a key|^That affects ")
-# The cluster's clock and its metadata log advance while a command waits, and tokens are random.
-LATER = re.compile(rf"{lines.RATES}|epoch|watermark|tokenId|== User:")
+# The cluster's clock and its metadata log advance while a command waits. Tokens and journal ids differ.
+LATER = re.compile(rf"{lines.RATES}|epoch|watermark|tokenId|== User:|undo TIME")
 
 
 class SlowService(Service):
