@@ -106,7 +106,8 @@ def take_snapshot(
     if plan.CERTIFICATES in parts:
         snapshot = snapshot._replace(certificates=reachability.certificates(snapshot, connection))
     not_offered: list[str] = []
-    for part, result in _run_queries(parts, snapshot, connect, connection).items():
+    query_timeout_ms = TIMEOUT_WITH_DEAD_BROKERS_MS if is_view else SILENCE_LIMIT_MS
+    for part, result in _run_queries(parts, snapshot, connect, connection, query_timeout_ms).items():
         snapshot = result.update(snapshot)
         problems[part] = result.problems
         not_offered += result.not_offered
@@ -146,12 +147,18 @@ def _hidden_replicas(snapshot: Snapshot) -> tuple[str, ...]:
 
 
 def _run_queries(
-    parts: Collection[str], snapshot: Snapshot, connect: Callable[[Connection], Admin], connection: Connection
+    parts: Collection[str],
+    snapshot: Snapshot,
+    connect: Callable[[Connection], Admin],
+    connection: Connection,
+    timeout_ms: int,
 ) -> dict[str, _QueryResult]:
+    """`timeout_ms` applies only beside a broker that cannot be reached."""
+
     def run(by_part: Mapping[str, queries.Query], known: Snapshot) -> dict[str, _QueryResult]:
         return parallel.run_all(
             {
-                part: partial(_run_query, part, query, known, connect, connection)
+                part: partial(_run_query, part, query, known, connect, connection, timeout_ms)
                 for part, query in by_part.items()
                 if part in parts
             }
@@ -171,13 +178,14 @@ def _run_query(
     snapshot: Snapshot,
     connect: Callable[[Connection], Admin],
     connection: Connection,
+    timeout_ms: int,
 ) -> _QueryResult:
     if part in BROKER_PARTS and not snapshot.reachable:
         return _QueryResult(queries.no_update, ("No broker is reachable at its advertised address",))
     failed: queries.Failed = {}
     with (
         connect(connection) as admin,
-        admin.within(TIMEOUT_WITH_DEAD_BROKERS_MS) if snapshot.contact_problems else nullcontext(),
+        admin.within(timeout_ms) if snapshot.contact_problems else nullcontext(),
     ):
         try:
             update = query(admin, snapshot, failed)

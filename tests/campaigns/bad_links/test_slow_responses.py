@@ -12,6 +12,7 @@ from kcli.cluster import membership, nodes, users
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.testing import Cluster
 from tests.support import ROOT
+from tests.support.running import in_process
 from tests.support.thorough import IS_THOROUGH
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(3600 if IS_THOROUGH else 600)]
@@ -48,3 +49,20 @@ def test_a_user_is_created_and_a_broker_removed_while_the_controller_stalls(tmp_
         cluster.stop(last.node)
         with stalling_controller(cluster, directory):
             assert membership.remove_brokers(directory, [last], force=True) == ""
+
+
+def test_can_stop_waits_for_slow_brokers_beside_an_unreachable_one(tmp_path):
+    with Cluster(tmp_path / "cluster", brokers=3, controllers=1) as cluster:
+        running = nodes.running_nodes(LocalCluster(str(tmp_path / "cluster")).directories())
+        first, stopping, last = (node for node in running if node.port)
+        host = cluster.bootstrap.partition(":")[0]
+        line = ["brokers", "can-stop", str(stopping.id), "-b", f"{host}:{first.port}"]
+        line += ["--connect-to", f"{host}:{last.port}=127.0.0.1:1"]
+        expected = in_process.kcli(line, b"", tmp_path)
+        with cluster.fault("DescribeQuorum", delay=STALL_S):
+            delayed = in_process.kcli(line, b"", tmp_path)
+    assert (delayed.stdout, delayed.stderr, delayed.returncode) == (
+        expected.stdout,
+        expected.stderr,
+        expected.returncode,
+    )
