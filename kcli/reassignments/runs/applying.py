@@ -146,6 +146,8 @@ class Job:
         entry_id = journal.save(entry)
         if entry_id is None:
             return None
+        if prepared.earlier and prepared.earlier.outcome != "done":
+            journal.JOURNAL.mark_active(entry_id)  # a rollback without an id undoes the job that ran last
         if task.undone and task.undone.claims:
             journal.record_claims(task.undone.id, {})
         return LiveEntry(entry._replace(id=entry_id))

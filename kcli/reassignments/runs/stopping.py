@@ -127,7 +127,10 @@ def begin_stop(
     goal = Goal(present, topic_ids=cluster.topic_ids, to_cancel=destinations, may_copy=False, elect=False)
     configs, _ = throttles.read_throttles(admin, cluster.controller.alive, names)
     claims = throttle_claims.claims_of_listed_moves(moves, configs, {broker for _, _, broker in relocating})
-    foreign_claims = {key: claims[key] for key in claims.keys() - entries.unreleased_claims(history).keys()}
+    foreign_claims = {
+        key: claims[key]._replace(foreign_rate=claims[key].value)
+        for key in claims.keys() - entries.unreleased_claims(history).keys()
+    }
     state = RunState(targets, Throttle(claims=foreign_claims))
     throttled = throttle_claims.places(foreign_claims).topics
     brokers = {broker for move in moves if move.topic in throttled for broker in move.replicas}

@@ -269,8 +269,9 @@ def release_claims(
         if key.kind == "broker":
             if claim.value is None and (claim.foreign_rate or claim.original is None):
                 continue  # the run has never changed this rate of another operator, or this default
-            # A refill gets back the rate that it had before the run.
-            had_rate = claim.original is not None or key._replace(kind=DEFAULT) in configs
+            # A refill gets back the rate that it had before the run. What a foreign rate has replaced is unknown.
+            had_default = claim.foreign_rate is None and key._replace(kind=DEFAULT) in configs
+            had_rate = claim.original is not None or had_default
             is_restorable = had_rate and value in (claim.original, claim.value)
             is_needed = key in others.of_moves or (key in others.of_refills and not is_restorable)
             change = _release_rate(key, claim, value, is_needed=is_needed, is_late=is_late)

@@ -238,6 +238,17 @@ def test_a_drain_that_was_stopped_and_finished_is_rolled_back_as_a_whole(script,
     assert assignment(script) == original
 
 
+def test_a_rollback_undoes_the_continued_drain_and_not_a_job_of_its_pause(script, reassign):
+    script("topic other 1:1:1")
+    original = assignment(script)
+    interrupt_after_a_batch(script, "drain 3")
+    reassign("stop --yes")
+    reassign("set-rf other 2 --yes --interval 1")
+    reassign("drain 3 --yes --interval 1")
+    reassign("rollback --yes --interval 1")
+    assert (assignment(script), len(script.world.topics["other"].partitions[0].replicas)) == (original, 2)
+
+
 def test_a_second_drain_of_a_broker_is_rolled_back_alone(script, reassign):
     script("refuse 31 incremental_alter_configs")
     reassign("drain 3 --yes --interval 1")

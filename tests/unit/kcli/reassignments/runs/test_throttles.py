@@ -3,9 +3,10 @@
 import pytest
 
 from kcli.client.model import ConfigEntry
-from kcli.client.model.moves import ConfigKey
+from kcli.client.model.moves import ConfigKey, ThrottleClaim
 from kcli.reassignments.runs.throttles import read_throttles
-from kcli.reassignments.throttles.throttle_configs import LEADER_RATE, value_in_force
+from kcli.reassignments.throttles.throttle_claims import ThrottlesInUse, release_claims
+from kcli.reassignments.throttles.throttle_configs import DEFAULT, LEADER_RATE, value_in_force
 from kcli_server.model.features import LEVELS
 from tests.support.fake_admin.world import World
 
@@ -22,3 +23,14 @@ def test_a_default_rate_counts_only_on_brokers_that_apply_it(release, rate):
     world.features["metadata.version"] = world.features["metadata.version"]._replace(highest=LEVELS[release])
     configs, _ = read_throttles(world, [1], [])
     assert value_in_force(ConfigKey("broker", "1", LEADER_RATE), configs) == rate
+
+
+@pytest.mark.parametrize(("foreign_rate", "is_kept"), [(None, False), ("50", True)])
+def test_a_refill_falls_back_to_the_default_rate_only_if_the_run_has_replaced_that(foreign_rate, is_kept):
+    """`stop` takes each rate that equals the one of a move for that move's, although it may be the refill's own."""
+    key = ConfigKey("broker", "1", LEADER_RATE)
+    claims = {key: ThrottleClaim(None, "50", stale_value="50", foreign_rate=foreign_rate)}
+    configs = {key: "50", key._replace(kind=DEFAULT): "1000"}
+    refill = ThrottlesInUse(of_refills=frozenset({key}))
+    release = release_claims(claims, (), configs, moves=(), others=refill, is_late=False)
+    assert (key in release.remaining, key in release.changes) == (is_kept, not is_kept)
