@@ -16,8 +16,9 @@ from weakref import WeakSet
 from kcli.client.admin.api_codecs import ApiCodec, codec, codec_of
 from kcli.client.connection import Address
 from kcli.client.connection.cluster_pin import ClusterPin
+from kcli.client.connection.routes import Route
 from kcli.client.transport import cluster_check, request_trace, sockets
-from kcli.client.transport.deadlines import Deadline, in_seconds, receive, send
+from kcli.client.transport.deadlines import SILENCE_LIMIT_MS, Deadline, in_seconds, receive, send
 from kcli.errors import CONTROLLER_ADDRESS, BrokerError, ConfigurationError, Unreachable
 from kcli.waits import Wait
 from kcli_protocol import api, frames
@@ -235,7 +236,8 @@ class BlockingConnection:
         return versions
 
     def _not_kafka(self) -> Unreachable:
-        return Unreachable(f"The server at {self.named} does not speak Kafka's protocol", "Check the port.")
+        server = Route(self._configs).describe(self.address)
+        return Unreachable(f"The server at {server} does not speak Kafka's protocol", "Check the port.")
 
     def _exchange(
         self,
@@ -271,9 +273,12 @@ class BlockingConnection:
                 in_flight_bytes -= in_flight.popleft()[1]
         except TimeoutError as error:
             waited_s = limit_s if self._clock() >= start_s + limit_s else timeout_s
+            broker = Route(self._configs).describe(self.address)
+            # After a short wait, the broker may only be slow.
+            doubts_port = key == ApiKey.API_VERSIONS and 1000 * waited_s >= SILENCE_LIMIT_MS
             raise NoResponse(
-                f"The broker at {self.named} did not answer {name} within {in_seconds(waited_s)}",
-                "Is this the port of a Kafka broker?" if key == ApiKey.API_VERSIONS else None,
+                f"The broker at {broker} did not answer {name} within {in_seconds(waited_s)}",
+                "Is this the port of a Kafka broker?" if doubts_port else None,
             ) from error
         except OSError as error:
             with suppress(OSError):  # if sending has failed, responses may still be waiting

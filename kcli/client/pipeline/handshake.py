@@ -9,6 +9,7 @@ from collections.abc import Callable, Mapping
 from kcli import __version__
 from kcli.client.connection import Address
 from kcli.client.connection.cluster_pin import ClusterPin
+from kcli.client.connection.routes import Route
 from kcli.client.pipeline import api_versions
 from kcli.client.pipeline.api_versions import THROTTLED_FROM, VERSIONS
 from kcli.client.pipeline.broker_connection import (
@@ -51,7 +52,7 @@ def open_connection(
     pin = pin or ClusterPin()
     has_check = pin.has_broker_check
     opened, lifetime_ms, _ = sockets.open_session(address, configs, timeout_s, pin)
-    broker = f"{address[0]}:{address[1]}"
+    broker = Route(configs).describe(address)
     step = sockets.API_VERSIONS
     try:
         deadline = Deadline(timeout_s)
@@ -69,7 +70,7 @@ def open_connection(
         pin.has_broker_check = cluster_check.is_supported(versions.versions)
         if pin.cluster_id and not checked:
             step = "Metadata"
-            pin.check(broker, _request_cluster_id(opened, deadline, broker, client_id, versions))
+            pin.check(f"{address[0]}:{address[1]}", _request_cluster_id(opened, deadline, broker, client_id, versions))
         if expected and not checked:
             step = "DescribeConfigs"
             cluster_check.check_rule(opened, expected, versions.versions, configs, pin, deadline)

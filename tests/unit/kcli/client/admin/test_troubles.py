@@ -5,6 +5,7 @@ import pytest
 from kcli.client import admin as admin_client
 from kcli.client.admin.blocking_connection import IDLE_S
 from kcli.client.connection import Connection
+from kcli.client.connection.routes import CONNECT_TO
 from kcli.client.model import CreatedTopic, NewTopic
 from kcli.client.transport import parallel
 from kcli.errors import BrokerError, ConfigurationError, Unreachable
@@ -291,3 +292,17 @@ def test_invalid_topic_error_includes_the_topic_name() -> None:
     with ScriptedBroker({"Metadata": response}) as broker, admin(broker) as kafka, pytest.raises(BrokerError) as raised:
         kafka.describe_topics(["bad name"])
     assert raised.value.advice == "'bad name' is not the name of a topic."
+
+
+@pytest.mark.parametrize("response", [b"HTTP/1.1 400 Bad Request", SILENCE], ids=["another protocol", "silence"])
+def test_a_wrong_server_behind_a_rule_is_named_with_both_addresses(response: object) -> None:
+    with ScriptedBroker({"ApiVersions": response}) as server:
+        near_end = f"{server.address[0]}:{server.address[1]}"
+        configs = {CONNECT_TO: f"127.0.0.1:1={near_end}", "request.timeout.ms": "200", "default.api.timeout.ms": "200"}
+        with (
+            admin_client.KafkaAdmin(Connection((("127.0.0.1", 1),), configs), Hasty().ports) as kafka,
+            pytest.raises(Unreachable) as failure,
+        ):
+            kafka.list_topics()
+    assert f"127.0.0.1:1 (via {near_end})" in failure.value.message
+    assert failure.value.advice != "Is this the port of a Kafka broker?", "a short silence shows no cause"
