@@ -34,6 +34,9 @@ MAX_IN_FLIGHT_BYTES = 64 * 1024
 # Users whose network drops connections sooner set connections.max.idle.ms.
 IDLE_S = 60.0
 SHORTEST_IDLE_S = 1.0
+# The advice if a new connection stays silent, after a long wait and after a short one.
+WRONG_PORT = "Is this the port of a Kafka broker?"
+MAY_BE_SLOW = "Check the port, and whether the broker or the link to it is slow."
 RENEWED = 0.85  # the usable share of a SASL session's lifetime: brokers close the connection when it ends
 # ReadTelemetry: kcli's broker lists it only for a client that sends its software name, as the first request does not.
 UNLISTED_VERSIONS = {10714: (0, 0)}
@@ -274,11 +277,10 @@ class BlockingConnection:
         except TimeoutError as error:
             waited_s = limit_s if self._clock() >= start_s + limit_s else timeout_s
             broker = Route(self._configs).describe(self.address)
-            # After a short wait, the broker may only be slow.
-            doubts_port = key == ApiKey.API_VERSIONS and 1000 * waited_s >= SILENCE_LIMIT_MS
+            advice = WRONG_PORT if 1000 * waited_s >= SILENCE_LIMIT_MS else MAY_BE_SLOW
             raise NoResponse(
                 f"The broker at {broker} did not answer {name} within {in_seconds(waited_s)}",
-                "Is this the port of a Kafka broker?" if doubts_port else None,
+                advice if key == ApiKey.API_VERSIONS else None,
             ) from error
         except OSError as error:
             with suppress(OSError):  # if sending has failed, responses may still be waiting

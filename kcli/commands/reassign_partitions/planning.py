@@ -38,6 +38,7 @@ from kcli.reassignments.rules.partition_status import leaders_by_partition, part
 from kcli.reassignments.runs import journal, live_entry, policy, render_runs, throttles
 from kcli.reassignments.runs.apply_options import ApplyOptions, Task
 from kcli.reassignments.runs.applying import apply_plan
+from kcli.reassignments.runs.decisions.entries import continued_drain
 from kcli.reassignments.runs.decisions.preview import lower_rate_notice
 from kcli.reassignments.runs.options import with_apply_options
 from kcli.reassignments.runs.policy import RulesFile
@@ -45,6 +46,7 @@ from kcli.reassignments.throttles.throttle_claims import ThrottleUse
 from kcli.reassignments.throttles.throttle_configs import ReplicationRoute
 from kcli.report import Report
 from kcli.text.quantities import parse_duration_ms
+from kcli.text.units import format_size
 from kcli.waits import Wait
 
 MAX_ADDED_BROKERS = 1000
@@ -373,6 +375,8 @@ def write_and_execute(
     if task.leaders:
         names = render_runs.names(sorted(task.leaders))
         plan_options.show(f"\nThe plan elects the preferred leader of {names}.\n")
+    if admin and plan.cordons and plan.targets and plan_options.apply_options.throttle is None:
+        _show_inherited_throttle(plan, plan_options)
     has_changes = bool(plan.targets or new_cordons or task.leaders)
     plan_file = plan_options.plan_file
     plan = plan._replace(max_disk=plan_options.apply_options.disk_limit)
@@ -398,6 +402,15 @@ def write_and_execute(
     if not (failures or report.failed or report.exit_code):
         on_success()
     return report._replace(data={**data, "applied": report.data if has_changes else None}, failures=failures)
+
+
+def _show_inherited_throttle(plan: ReassignmentPlan, plan_options: PlanOptions) -> None:
+    drain = continued_drain(journal.recent_entries(plan.cluster_id), plan)
+    if drain and drain.throttle:
+        rate = (
+            f"throttle of {format_size(drain.throttle)}/s" if isinstance(drain.throttle, int) else "automatic throttle"
+        )
+        plan_options.show(f"\nThe plan continues the drain {drain.id}, with its {rate}.\n")
 
 
 def _pending_elections(admin: Admin, planner: Planner, planned_layout: ReplicaLayout) -> set[TopicPartition]:

@@ -88,6 +88,12 @@ def is_unfinished(entry: RecordedReassignment) -> bool:
     return entry.outcome != "done" and not (entry.stop_requested or entry.ended)
 
 
+def continued_drain(entries: Entries, plan: ReassignmentPlan) -> RecordedReassignment | None:
+    """Return the entry that the plan of a drain continues. Its cordons identify it, even after a `stop`."""
+    drain = _last_related_entry(entries, plan)
+    return drain if drain and drain.cordons == plan.cordons and drain.outcome != "done" else None
+
+
 def continued_entry(
     entries: Entries,
     plan: ReassignmentPlan,
@@ -102,9 +108,8 @@ def continued_entry(
     planner      None for a plan file. Its entry names no planner, and neither do those of version 0.6
     serves_goal  recognizes the moves of such an entry
     """
-    if plan.cordons:  # they identify a drain, even one that `stop` has paused
-        drain = _last_related_entry(entries, plan)
-        return drain if drain and drain.cordons == plan.cordons and drain.outcome != "done" else None
+    if plan.cordons:
+        return continued_drain(entries, plan)
     entry = next(iter(entries), None)
     if entry is None or not is_unfinished(entry) or entry.cordons:
         return None

@@ -305,4 +305,4 @@ def test_a_wrong_server_behind_a_rule_is_named_with_both_addresses(response: obj
         ):
             kafka.list_topics()
     assert f"127.0.0.1:1 (via {near_end})" in failure.value.message
-    assert failure.value.advice != "Is this the port of a Kafka broker?", "a short silence shows no cause"
+    assert failure.value.advice.startswith("Check the port")

@@ -238,6 +238,13 @@ def test_a_drain_that_was_stopped_and_finished_is_rolled_back_as_a_whole(script,
     assert assignment(script) == original
 
 
+def test_the_preview_of_a_continued_drain_names_the_throttle_that_it_inherits(script, reassign):
+    interrupt_after_a_batch(script, "drain 3 --throttle 300kB")
+    reassign("stop --yes")
+    assert "with its throttle of 300.0 kB/s." in script("kcli reassign drain 3")
+    assert "continues" not in script("kcli reassign drain 3 --throttle 1MB")
+
+
 def test_a_rollback_undoes_the_continued_drain_and_not_a_job_of_its_pause(script, reassign):
     script("topic other 1:1:1")
     original = assignment(script)
