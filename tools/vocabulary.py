@@ -27,6 +27,8 @@ class Rule(NamedTuple):
 
 # These modules deal with prompts.
 PROMPTS = (
+    "kcli/command_line/callers.py",
+    "kcli/command_line/confirmation.py",
     "kcli/command_line/prompts.py",
     "kcli/monitor/application.py",
     "kcli/monitor/command_",
@@ -67,7 +69,7 @@ ALLOWED = (
     r"connection[ _]?(was )?refused|being refused|refused[ _]connection|refuses?[ _](the )?connections?",  # TCP's term
     r"login[ _]?(module|callback|shell)",  # terms of JAAS and Unix
     r"dead[ _-]?letter|(random|drawn|ascii|two|only|every)[ _]letter|letters beyond",
-    r"asks? for confirmation",
+    r"asks? for confirmation|^asks$",  # the second names the callers of a prompt
 )
 
 _ALLOWED = re.compile("|".join(ALLOWED), re.IGNORECASE | re.MULTILINE)

@@ -73,14 +73,14 @@ def confirm(prompt: Prompt, subject: Subject | None = None) -> None:
 
     Raises Failure if another caller lacks a required --yes, or ConfigurationError if the user declines.
     """
-    is_asked = asks(prompt.asks)
-    if not (is_asked or prompt.others_need_yes):
+    is_prompted = asks(prompt.asks)
+    if not (is_prompted or prompt.others_need_yes):
         return
     _reject_read_only(prompt.where)
     if prompt.yes:
         show_plan(() if prompt.is_warning else prompt.lines)
         return
-    if not is_asked:
+    if not is_prompted:
         raise Failure("\n".join(prompt.lines), f"{NOTHING_CHANGED} To confirm, add --yes.")
     with prompts.on_terminal():
         show_plan(prompt.lines, is_whole=prompt.is_warning)

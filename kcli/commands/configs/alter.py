@@ -209,8 +209,8 @@ def change_configs(
             text_warnings=tuple(preview.lines),
         )
     change = change._replace(precondition=preview.require_same_losses)
-    is_asked = prompts.asks(Caller.SCRIPT)
-    lines += preview.consumer_lines() if is_asked and (undo or preview.needs_prompt) else []
+    is_prompted = prompts.asks(Caller.SCRIPT)
+    lines += preview.consumer_lines() if is_prompted and (undo or preview.needs_prompt) else []
     question = UNDO_QUESTION if undo else QUESTION
     prompt = (
         confirmation.required(lines, question, yes) if preview.harms_internal_topic else Prompt(lines, question, yes)
@@ -218,7 +218,7 @@ def change_configs(
     if undo:
         errors = carry_out_undo(undo._replace(change=change), prompt)
     elif preview.needs_prompt:
-        if is_asked and not yes:
+        if is_prompted and not yes:
             resources.validate(change.new)  # nobody should confirm what the brokers will reject
         errors = execute_change(change, prompt)
     else:
@@ -228,7 +228,7 @@ def change_configs(
         raise_first_error(errors)
     edits = [edit for edit in edits if edit.entities.names[0] not in rejected]
     # A user at a terminal has seen the lines with the prompt.
-    shown = text if undo and not is_asked else ""
+    shown = text if undo and not is_prompted else ""
     completed = "".join(render.completed(edit.entities) for edit in edits)
     failures = tuple(f"{topic}: {error.message}" for topic, error in rejected.items())
     return Report(completed + shown, _data(resources, edits, changed=True), failures)

@@ -51,8 +51,8 @@ class LossPreview:
             for loss in self._losses.topics.values()
             for name, limit in zip((RETENTION_MS, RETENTION_BYTES), loss.change.limits, strict=True)
         )
-        is_asked = prompts.asks(Caller.SCRIPT if is_explicit else Caller.PERSON)
-        return self.harms_internal_topic or (is_asked and self._losses.effect is not Effect.NONE)
+        is_prompted = prompts.asks(Caller.SCRIPT if is_explicit else Caller.PERSON)
+        return self.harms_internal_topic or (is_prompted and self._losses.effect is not Effect.NONE)
 
     def _specifies(self, limit: str) -> bool:
         """Return whether the command sets the retention config `limit` on a topic, or a cleanup.policy with delete."""

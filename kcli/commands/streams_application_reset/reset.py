@@ -62,10 +62,10 @@ def reset_application(admin: Admin, request: ResetRequest) -> Report:
         if uncertain and not (force or dry_run or requested):
             raise uncertain
         own_topics = [topic for topic in internal if topic not in others]
-        is_asked = prompts.asks(Caller.PERSON) and not (dry_run or request.yes)
+        is_prompted = prompts.asks(Caller.PERSON) and not (dry_run or request.yes)
         # Kafka's tool rejects a wrong --internal-topics only after it has reset the offsets.
-        previewed = plan.topics_to_delete(own_topics, requested) if is_asked else requested or own_topics
-        streams_topics = StreamsTopics(admin, previewed, is_shown=is_asked or (dry_run and sys.stderr.isatty()))
+        previewed = plan.topics_to_delete(own_topics, requested) if is_prompted else requested or own_topics
+        streams_topics = StreamsTopics(admin, previewed, is_shown=is_prompted or (dry_run and sys.stderr.isatty()))
         members = group.members if group else ()
         if members:
             print_message(f"Force deleting all active members in the group: {application_id}", on_stdout=True)
@@ -76,11 +76,11 @@ def reset_application(admin: Admin, request: ResetRequest) -> Report:
         if not dry_run:
             new = {(application_id, partition): CommittedOffset(offset) for partition, offset in offsets.items()}
             change = OffsetChange(resources, resources.read_if_allowed(new), new, "reset-offsets", topic_ids)
-            if is_asked:
+            if is_prompted:
                 _confirm(change, previewed, streams_topics)
             if members:
                 admin.remove_group_members(application_id, [(member.id, member.instance_id) for member in members])
-            raise_first_error(execute_change(change, NoPrompt.CONFIRMED if is_asked else NoPrompt.UNATTENDED))
+            raise_first_error(execute_change(change, NoPrompt.CONFIRMED if is_prompted else NoPrompt.UNATTENDED))
         if topic_ids:
             print_message("Done.", on_stdout=True)
         if uncertain and dry_run and not (force or requested):

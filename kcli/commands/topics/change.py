@@ -40,7 +40,7 @@ class ChosenTopics(NamedTuple):
 
     @property
     def asks(self) -> Caller:
-        """Scripts are asked about internal topics, and about an expression, which may match more than intended."""
+        """Scripts must confirm internal topics, and an expression, which may match more than intended."""
         return Caller.JSON_SCRIPT if self.by_expression or self.internal_warnings else Caller.PERSON
 
 

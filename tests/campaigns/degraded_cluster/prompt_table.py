@@ -68,9 +68,9 @@ def main() -> int:
     wrong = 0
     with tempfile.TemporaryDirectory() as directory:
         stage = Stage(Path(directory))
-        for example, lowest_asked, others in rows:
+        for example, lowest_prompted, others in rows:
             for caller, run in runs_of(stage, example):
-                expected = "asked" if caller >= CALLERS[lowest_asked] else others
+                expected = "asked" if caller >= CALLERS[lowest_prompted] else others
                 if treatment(run) != expected:
                     wrong += 1
                     sys.stdout.write(f"kcli {example}, for {caller.name}: {treatment(run)}, not {expected}\n")
