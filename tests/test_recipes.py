@@ -73,7 +73,7 @@ exit 1
 TESTS_OF_ALL_COMMANDS = (
     "tests/unit/kcli/command_line/test_actions.py",
     "tests/unit/kcli/command_line/test_help.py",
-    "tests/campaigns/degraded_cluster/test_campaign.py::test_every_action_has_a_case_in_the_permission_tests",
+    "tests/campaigns/degraded_cluster/test_campaign.py::test_every_action_and_subcommand_has_a_line",
     "tests/unit/kcli/test_cli.py::test_the_readme_lists_every_command_once",
     "tests/unit/kcli/commands/doctor/test_command.py::test_doctor_checks_reference_lists_every_check_once",
 )

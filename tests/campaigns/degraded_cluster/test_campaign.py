@@ -47,7 +47,7 @@ def test_every_job_that_changes_a_cluster_declares_it():
     assert jobs_in(lines.CHANGES) - changing_jobs() == set()
 
 
-def test_every_action_and_subcommand_has_a_case_in_the_permission_tests():
+def test_every_action_and_subcommand_has_a_line():
     jobs = {job for job in all_jobs() if job.split()[0] not in WITHOUT_LINE}
     assert jobs - jobs_in(lines.VIEWS + lines.CHANGES) == JOBS_WITHOUT_LINE
 
