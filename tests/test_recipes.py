@@ -98,6 +98,7 @@ def add_command_with_options(copy: Path) -> None:
     insert_before(copy / "kcli/cli.py", '"history": "', '"brokers-count": "Count the brokers of a cluster.",\n')
     insert_before(copy / "docs/reference/overview.md", "`brokers`, `lag`", "`brokers-count`, ")
     (copy / "schemas/output/brokers-count.schema.json").write_text(format_schema(SCHEMA))
+    insert_before(copy / "tests/campaigns/degraded_cluster/lines.py", 'Line("topics --list"', 'Line("brokers-count"),')
     (golden_text,) = recipe("Golden tests", language="")
     (copy / "tests/golden/brokers_count").mkdir()
     (copy / "tests/golden/brokers_count/all.txt").write_text(golden_text + MORE_GOLDEN_TEXT)

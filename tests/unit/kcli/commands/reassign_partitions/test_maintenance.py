@@ -204,7 +204,7 @@ def test_a_rollback_restores_the_state_before_the_first_attempt(command, job, re
 
 
 def test_a_watch_says_that_its_time_ran_out(script, tmp_path):
-    script("steps 1000\nkcli reassign generate orders -p 0 --replicas 1,3 --plan-file plan.json")
+    script("steps 1000000\nkcli reassign generate orders -p 0 --replicas 1,3 --plan-file plan.json")
     script("kcli reassign execute plan.json")
     _, errors, exit_code = run(["reassign", "status", "--watch", "--timeout", "3s"], script.world, tmp_path)
     assert exit_code == 1
