@@ -8,16 +8,7 @@ import click
 
 from kcli.cli import ALIASES, COMMANDS, SECTIONS, cli
 from kcli.command_line.conventions import FLAG_HELP, NESTED_COMMANDS
-from kcli.command_line.help_page import (
-    HelpPage,
-    Kind,
-    OptionHelp,
-    action_page,
-    actions,
-    help_page,
-    subcommands,
-    summary,
-)
+from kcli.command_line.help_page import HelpPage, Kind, OptionHelp, action_page, actions, help_page, subcommands
 
 GENERATED = "<!-- Generated from the help by `pytest tests/test_reference.py --rewrite`. -->"
 INDEX, COMMON_OPTIONS = "README.md", "common-options.md"
@@ -121,16 +112,12 @@ def _command(name: str, page: HelpPage, shared: Set[tuple[str, str]]) -> Iterato
         lines = [f"{command:{width}}  # {comment}" if comment else command for command, comment in page.examples]
         yield "\n".join(["```shell", *lines, "```"])
     if (flags := page.options_of(Kind.ACTION))[1:]:
-        links = [f"[`{flag.name}`]({_link(name, flag.name)}), `{flag.syntax}`" for flag in flags]
-        yield _table("action", [(link, _escaped(flag.description)) for link, flag in zip(links, flags, strict=True)])
+        links = [f"[`{flag.name}`]({_link(name, flag.name)}) (`{flag.syntax}`)" for flag in flags]
+        yield f"Actions: {', '.join(links)}."
     elif flags:
         yield _option_table("action", flags)
-    if page.subcommands:
-        rows = [
-            (f"[`{inner_name}`]({_link(name, inner_name)})", _escaped(summary(inner)))
-            for inner_name, inner in page.subcommands.items()
-        ]
-        yield _table("subcommand", rows)
+    if links := [f"[`{subcommand}`]({_link(name, subcommand)})" for subcommand in page.subcommands]:
+        yield f"Subcommands: {', '.join(links)}."
     options = _own_options(page)
     if unshared := [option for option in options if _described(option) not in shared]:
         yield _option_table("option", unshared)
