@@ -9,7 +9,7 @@ from kcli.brokers.offered import NOT_OFFERED
 from kcli.brokers.plan.features import METADATA_VERSION
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigChange, ConfigResource, TopicPartition
-from kcli.client.model.moves import ALL_LOG_DIRS, CORDONED_LOG_DIRS, Cordons
+from kcli.client.model.moves import ALL_LOG_DIRS, CORDONED_LOG_DIRS, Cordons, RecordedReassignment
 from kcli.command_line.unknown import without_java_object
 from kcli.errors import BrokerError, Failure, Unreachable, few_of
 from kcli.polling import Polling
@@ -76,6 +76,13 @@ def additions(admin: Admin, requested: Cordons) -> list[CordonChange]:
         if after != before:
             changes.append(CordonChange(broker, before, after))
     return changes
+
+
+def is_drain_ended(admin: Admin, entry: RecordedReassignment) -> bool:
+    """Whether a stopped drain has lost the cordon that it had set, as after `drain --end` on another machine."""
+    return entry.stop_requested and any(
+        change.broker in entry.previous_cordons for change in additions(admin, entry.cordons)
+    )
 
 
 def restorations(admin: Admin, previous: Cordons) -> list[CordonChange]:

@@ -376,7 +376,7 @@ def write_and_execute(
         names = render_runs.names(sorted(task.leaders))
         plan_options.show(f"\nThe plan elects the preferred leader of {names}.\n")
     if admin and plan.cordons and plan.targets and plan_options.apply_options.throttle is None:
-        _show_inherited_throttle(plan, plan_options)
+        _show_inherited_throttle(admin, plan, plan_options)
     has_changes = bool(plan.targets or new_cordons or task.leaders)
     plan_file = plan_options.plan_file
     plan = plan._replace(max_disk=plan_options.apply_options.disk_limit)
@@ -404,9 +404,9 @@ def write_and_execute(
     return report._replace(data={**data, "applied": report.data if has_changes else None}, failures=failures)
 
 
-def _show_inherited_throttle(plan: ReassignmentPlan, plan_options: PlanOptions) -> None:
+def _show_inherited_throttle(admin: Admin, plan: ReassignmentPlan, plan_options: PlanOptions) -> None:
     drain = continued_drain(journal.recent_entries(plan.cluster_id), plan)
-    if drain and drain.throttle:
+    if drain and drain.throttle and not cordons.is_drain_ended(admin, drain):
         rate = (
             f"throttle of {format_size(drain.throttle)}/s" if isinstance(drain.throttle, int) else "automatic throttle"
         )

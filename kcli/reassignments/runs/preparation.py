@@ -7,7 +7,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import Cluster, TopicPartition
 from kcli.client.model.moves import ReassignmentPlan, RecordedReassignment
 from kcli.clock import monotonic_ms
-from kcli.reassignments import queries
+from kcli.reassignments import cordons, queries
 from kcli.reassignments.rules import checks
 from kcli.reassignments.rules.copies import Copy
 from kcli.reassignments.rules.end_state import EndState
@@ -103,7 +103,7 @@ def prepare(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task: T
     if not (resumed or task.undone or task.of_manifest) and (plan.former or plan.cordons):
         present = replicas_by_partition(observer.surveyed_topics) | {tp: first.replicas(tp) for tp in first.moves}
         earlier = entries.continued_entry(history, plan, present, planner=task.planner, serves_goal=task.serves_goal)
-        if earlier and not plan.cordons and live_entry.is_running(earlier.id):
+        if earlier and (cordons.is_drain_ended(admin, earlier) if plan.cordons else live_entry.is_running(earlier.id)):
             earlier = None
     options = options._replace(disk_limit=options.disk_limit or plan.max_disk)
     options = options.inheriting(earlier).inheriting(task.undone)

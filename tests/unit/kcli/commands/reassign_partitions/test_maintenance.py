@@ -229,7 +229,21 @@ def test_stop_ends_a_job_so_that_the_next_one_is_rolled_back_alone(script, reass
     assert assignment(script) == stopped
 
 
-def test_a_drain_that_was_stopped_and_finished_is_rolled_back_as_a_whole(script, reassign):
+def test_a_stopped_drain_that_another_machine_has_ended_is_not_continued(script, reassign, elsewhere):
+    interrupt_after_a_batch(script, "drain 3 --throttle 300kB")
+    reassign("stop --yes")
+    assert elsewhere("drain 3 --end") == 0
+    ended = assignment(script)
+    assert "continues" not in script("kcli reassign drain 3")
+    reassign("drain 3 --yes --interval 1")
+    reassign("rollback --yes --interval 1")
+    assert assignment(script) == ended
+
+
+@pytest.mark.parametrize("has_cordons", [True, False])
+def test_a_drain_that_was_stopped_and_finished_is_rolled_back_as_a_whole(has_cordons, script, reassign):
+    if not has_cordons:
+        script("refuse 31 incremental_alter_configs")
     original = assignment(script)
     interrupt_after_a_batch(script, "drain 3")
     reassign("stop --yes")
