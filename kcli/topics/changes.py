@@ -199,7 +199,16 @@ class TopicGrowth(_Topics[int]):
         return {topic.name: len(topic.partitions) for topic in self.admin.describe_topics([*keys])}
 
     def send(self, values: Mapping[str, int]) -> Errors[str]:
-        return self.admin.create_partitions(values, self._assignments)
+        errors = dict(self.admin.create_partitions(values, self._assignments))
+        # After a lost response, the client takes the requested count for a success, even if the topic had it before.
+        unchanged = {
+            name: count
+            for name, count in values.items()
+            if errors.get(name) is None and count == len(self._topics[name].partitions)
+        }
+        if unchanged:
+            errors |= self.admin.create_partitions(unchanged, self._assignments, validate_only=True)
+        return errors
 
     def to_entry(self, previous: Mapping[str, int], new: Mapping[str, int]) -> Document | None:
         topics = [_recorded(self._topics[name], None) for name in new if previous[name] < new[name]]

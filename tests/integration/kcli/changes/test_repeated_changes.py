@@ -56,6 +56,8 @@ def test_the_deletion_of_a_credential_that_the_repetition_does_not_find_stays_in
         ("CreateTopics", "topics --create --topic orders"),
         ("CreateTopics", "topics --create --topic orders --partitions 7"),
         ("CreateTopics", "topics --create --topic refunds --replication-factor 9"),
+        ("CreatePartitions", "topics --alter --topic orders --partitions 1"),
+        ("CreatePartitions", "topics --alter --topic orders --partitions 2"),
         ("IncrementalAlterConfigs", "configs --alter --topic orders --add-config retention.ms=-7"),
         ("OffsetDelete", "consumer-groups --delete-offsets --group mistyped --topic orders"),
         ("DeleteGroups", "consumer-groups --delete --group mistyped"),
@@ -67,6 +69,12 @@ def test_a_rejection_that_the_first_attempt_has_not_caused_keeps_its_error(clust
     with cluster.fault(api, lose_response=True, times=1):
         assert kcli(line) == (output, code)
     assert (code, outcomes(kcli)) == (1, previous_outcomes)
+
+
+def test_partitions_are_added_although_the_response_is_lost(cluster, kcli):
+    create_topic(cluster.bootstrap, "fares", partitions=1)
+    with cluster.fault("CreatePartitions", lose_response=True, times=1):
+        assert kcli("topics --alter --topic fares --partitions 2")[1] == 0
 
 
 def test_a_group_is_deleted_although_the_repetition_does_not_find_it(cluster, kcli):
