@@ -83,6 +83,7 @@ class DirectReader(TaskReader):
                 return
             elif self._output_poll.poll(0):
                 return
+        read_range.note_early_end(network.notice)
 
     def _on_timeout(self) -> None:
         if not self._task.until_end or self._leaderless.current():

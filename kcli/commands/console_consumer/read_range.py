@@ -167,18 +167,25 @@ class ReadRange:
         self._requested -= complete
         return wait_ms
 
+    def note_early_end(self, notice: Callable[[str], None]) -> None:
+        """Report a deleted start offset if enough records were read before all leaders had responded."""
+        offset = self._checked_offset
+        if offset is not None and self._requested and (note := _deletion_note(offset, self._known_logs())):
+            notice(note)
+
+    def _known_logs(self) -> dict[TopicPartition, range]:
+        starts = self._lookups[EARLIEST].found
+        ends = self._lookups.get(END_WITH_OPEN_TRANSACTIONS, self._lookups[LATEST]).found
+        partitions = sorted(starts.keys() & ends.keys())
+        return {partition: range(starts[partition].offset, ends[partition].offset) for partition in partitions}
+
     def _check_offset(self, offset: int, fetcher: Fetcher, notice: Callable[[str], None]) -> None:
         """Act on a start offset that no partition has. Raises Failure."""
-        ends = self._lookups.get(END_WITH_OPEN_TRANSACTIONS, self._lookups[LATEST]).found
-        logs = {
-            partition: range(self._offset(EARLIEST, partition), ends[partition].offset) for partition in sorted(ends)
-        }
-        if any(offset in log for log in logs.values()):
-            return
-        if starts := [f"offset {log.start} of {partition}" for partition, log in logs.items() if offset < log.start]:
+        logs = self._known_logs()
+        if note := _deletion_note(offset, logs):
             if self._start.offset is not None:
                 raise _no_such_offset(offset, logs)
-            notice(f"Offset {offset} has been deleted. Reading starts at {few_of(starts)}.")
+            notice(note)
         elif all(offset > log.stop for log in logs.values()):
             if self._if_missing is MissingOffset.FAIL:
                 raise _no_such_offset(offset, logs)
@@ -263,6 +270,13 @@ class ReadRange:
         if end is not None:
             chunk.end = min(chunk.end, end)
         return self._last.take(chunk)
+
+
+def _deletion_note(offset: int, logs: Mapping[TopicPartition, range]) -> str | None:
+    starts = [f"offset {log.start} of {partition}" for partition, log in logs.items() if offset < log.start]
+    if not starts or any(offset in log for log in logs.values()):
+        return None
+    return f"Offset {offset} has been deleted. Reading starts at {few_of(starts)}."
 
 
 def _no_such_offset(offset: int, logs: Mapping[TopicPartition, range]) -> Failure:

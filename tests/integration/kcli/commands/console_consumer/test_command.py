@@ -534,6 +534,15 @@ def test_a_deleted_start_offset_is_noted(kcli: Kcli, options: str, has_note: boo
     assert kcli(f"consume {options}") == (b"5\n", f"{note}Processed a total of 1 messages\n", 0)
 
 
+@pytest.mark.parametrize(("offset", "has_note"), [(0, True), (5, False)])
+def test_a_deleted_start_offset_is_noted_before_all_leaders_respond(kcli: Kcli, offset: int, has_note: bool) -> None:
+    fill(kcli.cluster, *numbers(20), topic="two")
+    kcli.cluster.log_start[TopicPartition("two", 0)] = 5
+    kcli.cluster.leaders[TopicPartition("two", 1)] = -1
+    out, err, code = kcli(f"consume two -o {offset} -n 1")
+    assert (out, "Reading starts at offset 5 of two-0." in err, code) == (b"5\n", has_note, 0)
+
+
 @pytest.mark.parametrize(
     ("options", "code"),
     [
