@@ -66,6 +66,7 @@ class QueuedBatch:
         "encoded",
         "in_flight",
         "is_part_of_uncertain",
+        "is_repeated",
         "leader",
         "may_be_in_log",
         "number",
@@ -80,6 +81,7 @@ class QueuedBatch:
         self.in_flight = False
         self.leader = NO_LEADER  # the broker that it was last sent to
         self.may_be_in_log = False
+        self.is_repeated = False  # it was sent again without idempotence, although it may be in the log
         self.is_part_of_uncertain = False  # it was split from a batch that may be in the log
         self.size = batch.size  # kept, since it is read several times for each batch
 
@@ -384,5 +386,6 @@ class PartitionQueue:
             closed_half = half.close(batch.encoded.codec, self._config.level)
             queued = QueuedBatch(closed_half, batch.created_ms, number)
             queued.may_be_in_log = queued.is_part_of_uncertain = batch.may_be_in_log
+            queued.is_repeated = batch.is_repeated
             self._queue.insert(position, queued)
             self._buffer_use.held_bytes += closed_half.size

@@ -100,7 +100,7 @@ class Sender:
         self._producer_ids = identity or ProducerIdSource(network, config)
         self._max_burst = min(config.in_flight, MOST_AT_ONCE)
         self._leader_watch = LeaderWatch(network) if config.adapts_to_link else None
-        self.repeated_count = 0  # the delivered records that may be stored twice, since there is no idempotence
+        self.repeated_count = 0  # the records that may be stored twice, since there is no idempotence
         self.hold: DeferredStop | None = None  # checked during every wait
         _keep_freed_memory()
 
@@ -310,6 +310,9 @@ class Sender:
         batches = sender.queue.next_batches(now_ms, max_batches, self._linger_ms)
         for batch in batches:
             batch.leader = sender.leader
+            if batch.may_be_in_log and not (self._configs.idempotence or batch.is_repeated):
+                batch.is_repeated = True
+                self.repeated_count += batch.encoded.count
             if self._network.meter:
                 self._network.meter.add(CLIENT, "queue", now_ms - batch.created_ms)
         return batches
@@ -381,8 +384,6 @@ class Sender:
             queue.on_delivered(batches)
             self._has_new_results = True
             for batch in batches:
-                if batch.may_be_in_log and not self._configs.idempotence:
-                    self.repeated_count += batch.encoded.count
                 encoded = batch.encoded._replace(offset=result.base_offset) if self._wants_offsets else batch.encoded
                 self._delivered(queue.topic, queue.partition, encoded)
         else:

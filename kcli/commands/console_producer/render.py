@@ -16,7 +16,7 @@ LineRange = tuple[int, int | None]  # the first and the last line; None stands f
 class Outcome(NamedTuple):
     """How many records were acknowledged, are certainly not stored, and have an unknown outcome.
 
-    repeated        the acknowledged records that were sent again without idempotence, after an unknown outcome
+    repeated        the records that were sent again without idempotence, after an unknown outcome
     open_lines      the input lines without an acknowledgment, in order; empty if the input cannot be sent again
     has_text_lines  whether tail and sed number the lines in the same way
     has_acks        whether brokers acknowledge records; with acks=0, `sent` only counts what was written to them
@@ -54,7 +54,7 @@ def report(topic: str, outcome: Outcome, presentation: Presentation) -> Report:
     produced = _produced(topic, outcome)
     if outcome.sent and not outcome.has_acks:
         produced += " With acks=0, no broker has confirmed them."
-    summary += filter(None, (produced, repeats, _how_to_continue(outcome)))
+    summary += filter(None, (produced, _how_to_continue(outcome), repeats))
     if outcome.error is None:
         return Report("", data, tuple(summary), exit_code=outcome.exit_code)
     outcome.error.add_note("\n".join(summary))

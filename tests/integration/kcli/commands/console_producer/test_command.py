@@ -449,6 +449,13 @@ def test_short_form_counts_the_records_that_may_be_stored_twice(kcli: Kcli, line
     assert (err.splitlines()[-1] == warning, code) == (is_reported, 0)
 
 
+@pytest.mark.parametrize(("retries", "is_reported"), [(3, True), (0, False)])
+def test_a_failed_run_counts_each_repeated_record_once(kcli: Kcli, retries: int, is_reported: bool) -> None:
+    kcli.cluster.troubles.extend([LOSE] * 6)
+    _, err, code = kcli(f"produce t --acks 1 -X retries={retries} {QUICK_RETRIES}", b"a\nb\n")
+    assert (err.splitlines()[-1].startswith("2 records may be stored twice"), code) == (is_reported, 1)
+
+
 @pytest.mark.parametrize(
     ("configs", "is_short_form", "timeout_ms"),
     [
