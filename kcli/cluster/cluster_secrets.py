@@ -5,12 +5,12 @@ import socket
 from collections.abc import Collection
 from secrets import token_urlsafe
 
+from kcli.client.connection.routes import LOOPBACK
 from kcli.client.model.nodes import ScramCredential
 from kcli.cluster import certificate_authority
 from kcli.cluster.security_configs import ADMIN, MECHANISM, NODE, USER, Secrets
 from kcli.server_files import plan as storage
 
-LOOPBACK = ("localhost", "127.0.0.1", "::1")
 CERTIFICATE_BEGIN = "-----BEGIN CERTIFICATE-----"
 
 

@@ -3,14 +3,13 @@
 from collections.abc import Collection
 
 from kcli.client.connection import Address
+from kcli.client.connection.routes import LOOPBACK
 from kcli.client.model.nodes import LocalNode
 from kcli.cluster import node_configs
 from kcli.cluster.local_cluster import LocalCluster, default_path
 from kcli.cluster.node_directory import RUNNING
 from kcli.cluster.nodes import read_node
 from kcli.errors import Failure
-
-LOOPBACK = ("localhost", "127.0.0.1", "::1")
 
 
 def _nodes(*, running: bool) -> list[LocalNode]:

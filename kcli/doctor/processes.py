@@ -4,11 +4,11 @@ import os
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 
+from kcli.client.connection.routes import LOOPBACK
 from kcli.client.model import Broker
 from kcli.cluster import ports
 from kcli.doctor.model import BrokerProcess, LocalMachine, ResourceUse
 
-LOOPBACK_NAMES = ("localhost", "127.0.0.1", "::1")
 STRAY_SUFFIX = "-stray"
 
 
@@ -21,7 +21,7 @@ def local_machine(
     """
     if not os.path.isdir("/proc/self/fd"):
         return None
-    local_names = {*LOOPBACK_NAMES, os.uname().nodename}
+    local_names = {*LOOPBACK, os.uname().nodename}
     pids = {broker.id: ports.listening_pid(broker.port) for broker in brokers if broker.host in local_names}
     running = {broker: pid for broker, pid in sorted(pids.items()) if pid is not None}
     if not running:

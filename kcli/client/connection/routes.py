@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping
 from kcli.errors import ConfigurationError, few_of
 
 Address = tuple[str, int]
+LOOPBACK = ("localhost", "127.0.0.1", "::1")
 
 PROXY = "kcli.proxy"
 CONNECT_TO = "kcli.routes"  # ADVERTISED_HOST:PORT=HOST:PORT,...
@@ -66,11 +67,12 @@ class Route:
 
     def targets(self, address: Address) -> list[Address]:
         """The advertised addresses that an address stands for as the near end of a rule, unless a rule replaces it."""
-        near_end = address[0].lower(), address[1]
         if self.destination(address) != address:
             return []
         return [
-            target for target, (host, port) in self._destinations.items() if (host.lower(), port) == near_end != target
+            target
+            for target, near_end in self._destinations.items()
+            if _is_same_place(address, near_end) and not _is_same_place(address, target)
         ]
 
     def is_tunnel(self, address: Address) -> bool:
@@ -79,8 +81,8 @@ class Route:
 
     def server_name(self, address: Address) -> str:
         """The name that TLS and Kerberos verify: the advertised one, even if `address` is the near end of a tunnel."""
-        names = {host for host, _ in self.targets(address)}
-        return names.pop() if len(names) == 1 else address[0]
+        names = {host for (host, _), destination in self._destinations.items() if destination == address}
+        return names.pop() if len(names) == 1 and self.destination(address) == address else address[0]
 
     def describe(self, address: Address) -> str:
         """Format an address for a message, with the other end of its rule if it has one."""
@@ -105,6 +107,11 @@ class Route:
             return f"the broker at {address[0]}:{address[1]}"
         targets = few_of([*map(format_address, self.targets(address) or [address])])
         return f"the tunnel at {format_address(self.destination(address))} or its target {targets}"
+
+
+def _is_same_place(first: Address, second: Address) -> bool:
+    hosts = {first[0].lower(), second[0].lower()}
+    return first[1] == second[1] and (len(hosts) == 1 or hosts <= {*LOOPBACK})
 
 
 DIRECT = Route({})

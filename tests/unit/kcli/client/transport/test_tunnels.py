@@ -129,6 +129,21 @@ def test_the_near_end_of_a_rule_is_a_tunnel_in_messages_and_is_not_rerouted():
     assert Route(configs).destination(near_end) == near_end
 
 
+@pytest.mark.parametrize(
+    ("address", "is_tunnel", "server_name"),
+    [
+        (("127.0.0.1", 19092), True, "kafka-0"),
+        (("localhost", 19092), True, "localhost"),
+        (("localhost", 9092), False, "localhost"),
+        (("kafka-1", 19092), False, "kafka-1"),
+    ],
+)
+def test_another_name_of_the_near_end_changes_only_messages(address, is_tunnel, server_name):
+    route = Route({CONNECT_TO: "kafka-0:9092=127.0.0.1:19092"})
+    assert (route.is_tunnel(address), route.server_name(address)) == (is_tunnel, server_name)
+    assert route.destination(address) == address
+
+
 def test_a_forward_that_is_down_is_not_taken_for_a_missing_cluster():
     port = free_port()
     with pytest.raises(TunnelFailed) as failure:
