@@ -102,16 +102,29 @@ def main(arguments: Sequence[str], disk: Disk | None = None) -> int:
 
 
 class RotatingOutput(RotatingFileHandler):
-    """Logs to the file that is also standard output and error. A full file is renamed to PATH.1."""
+    """Logs to the file that is also standard output and error. A full file is renamed to PATH.1.
+
+    Nodes with the same LOG_DIR share the file. The first that finds it full renames it, and the others only follow.
+    """
 
     def __init__(self, path: str, max_bytes: int) -> None:
-        super().__init__(path, maxBytes=max_bytes, backupCount=1, encoding="utf-8", errors="backslashreplace")
+        super().__init__(path, maxBytes=max_bytes, encoding="utf-8", errors="backslashreplace")
+
+    def shouldRollover(self, record: logging.LogRecord) -> bool:
+        # The record's size does not count, or a short line would still go to a file that another node has renamed.
+        return self.stream is not None and os.fstat(self.stream.fileno()).st_size >= self.maxBytes
 
     def doRollover(self) -> None:
-        super().doRollover()
         assert self.stream is not None
-        for output in (sys.stdout, sys.stderr):
-            os.dup2(self.stream.fileno(), output.fileno())
+        path = self.baseFilename
+        with open(path, "ab") as file:
+            fcntl.flock(file, fcntl.LOCK_EX)
+            with suppress(FileNotFoundError):  # another node has just renamed it
+                if os.path.samestat(os.fstat(self.stream.fileno()), os.stat(path)):
+                    os.replace(path, f"{path}.1")
+        with open(path, "ab") as file:
+            for output in (self.stream, sys.stdout, sys.stderr):
+                os.dup2(file.fileno(), output.fileno())
 
 
 def allow_open_files() -> None:

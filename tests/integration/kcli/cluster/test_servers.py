@@ -132,7 +132,7 @@ def test_full_log_of_a_node_is_rotated_with_its_standard_streams(tmp_path: Path)
     program = """
 import logging, sys
 from kcli_server.__main__ import RotatingOutput
-logging.basicConfig(handlers=[RotatingOutput("server.log", max_bytes=15)], format="%(message)s")
+logging.basicConfig(handlers=[RotatingOutput("server.log", max_bytes=14)], format="%(message)s")
 for number in range(6):
     logging.warning("line %d", number)
 sys.exit("the reason")
@@ -142,4 +142,23 @@ sys.exit("the reason")
     assert {path.name: path.read_text() for path in tmp_path.iterdir()} == {
         "server.log.1": "line 2\nline 3\n",
         "server.log": "line 4\nline 5\nthe reason\n",
+    }
+
+
+def test_nodes_that_share_a_full_log_rotate_it_once(tmp_path: Path) -> None:
+    log = tmp_path / "kafkaServer.out"
+    old_lines = "an old line\n" * 10
+    log.write_text(old_lines)
+    program = """
+import logging
+from kcli_server.__main__ import RotatingOutput
+outputs = [RotatingOutput("kafkaServer.out", max_bytes=100) for _ in range(3)]
+for node_id, output in enumerate(outputs):
+    output.handle(logging.makeLogRecord({"msg": f"node {node_id}"}))
+"""
+    process = processes.spawn([sys.executable, "-c", program], str(log), str(tmp_path), servers.server_environment())
+    assert processes.wait_for_exit(process, 60)
+    assert {path.name: path.read_text() for path in tmp_path.iterdir()} == {
+        "kafkaServer.out.1": old_lines,
+        "kafkaServer.out": "node 0\nnode 1\nnode 2\n",
     }
