@@ -20,6 +20,7 @@ from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import Rejected
 from kcli_protocol.records import batch, body, build, control
 from kcli_server.background.steps import run_to_end
+from kcli_server.log import file_names
 from kcli_server.log.sync import sync_all
 from kcli_server.metadata.metadata_records import Record
 from kcli_server.metadata.record_format import decode, encode
@@ -113,9 +114,9 @@ class Snapshots:
         return self._disk.read(path)
 
     def clear_unfinished(self) -> None:
-        """Remove the incomplete snapshots that an earlier process had fetched."""
+        """Remove the incomplete snapshots that an earlier process was fetching or writing."""
         for name in self._disk.list(self._directory):
-            if name.endswith(f".checkpoint{PART}"):
+            if name.endswith((f".checkpoint{PART}", f".checkpoint{file_names.NEW}")):
                 self._disk.remove(f"{self._directory}/{name}")
 
     def finish(self, id_: SnapshotId) -> None:

@@ -360,6 +360,20 @@ async def test_metadata_segments_are_deleted_with_their_snapshots() -> None:
     await world.node.stop()
 
 
+@pytest.mark.parametrize("suffix", [".part", ".tmp"])
+async def test_unfinished_metadata_snapshot_is_removed_at_the_next_start(suffix: str) -> None:
+    world = OneNode(properties=FREQUENT_SNAPSHOTS)
+    await world.start()
+    names = await create_until_snapshots_expire(world)
+    await world.node.stop()
+    unfinished = f"{METADATA_DIRECTORY}/00000000000000009999-0000000001.checkpoint{suffix}"
+    world.disk.replace(unfinished, b"half of a snapshot")
+    await world.start()
+    assert not world.disk.exists(unfinished)
+    assert sorted(world.node.broker.image.topics) == names
+    await world.node.stop()
+
+
 async def test_metadata_log_beyond_its_retention_shrinks_at_the_next_start() -> None:
     world = OneNode(properties=FREQUENT_SNAPSHOTS)
     await world.start()
