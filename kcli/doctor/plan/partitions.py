@@ -185,10 +185,8 @@ def replication(snapshot: Snapshot) -> Iterator[Finding]:
     for (factor, min_isr), topics in sorted(topics_by_safety.items()):
         facts: dict[str, Fact] = {"topics": names(topics), "factor": factor, "least": min_isr}
         if min_isr > factor:
-            message = (
-                "All writes with acks=all fail: min.insync.replicas={least}, but there is {factor replica}: {topics}."
-            )
-            message = message.replace("there is", "there are") if factor > 1 else message
+            replicas = "there are {factor replica}" if factor > 1 else "there is {factor replica}"
+            message = "All writes with acks=all fail: min.insync.replicas={least}, but " + replicas + ": {topics}."
             commands = _set_min_isr(topics, factor - 1 if factor >= SAFE_FACTOR else factor)
             advice = "Add replicas, or lower min.insync.replicas:"
             yield Finding(
