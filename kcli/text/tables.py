@@ -65,7 +65,7 @@ def table_lines(
     # A terminal shows control characters as escapes, which take up columns. A line break must not begin another row.
     table = [*rows] if columns is None else [[*map(printable, row)] for row in rows]
     lines = _padded_lines(table, right) if headings is None else _tabulated_lines(headings, table, right, spacious)
-    if columns is None or all(_width(line) <= columns for line in lines):
+    if columns is None or all(text_width(line) <= columns for line in lines):
         return lines[1:] if continued else lines
     return _fitted_lines(headings or (), table, right, optional, columns, continued=continued)
 
@@ -94,16 +94,16 @@ def wrapped_text(lines: Iterable[str]) -> str:
 def labelled_lines(label: str, text: str) -> list[str]:
     """Return the lines of `label` followed by `text`. On a terminal, the text is wrapped with a hanging indent."""
     columns = _terminal_columns.get()
-    if columns is None or _width(label + text) <= columns:
+    if columns is None or text_width(label + text) <= columns:
         return [label + text]
-    if columns - _width(label) < READABLE_WIDTH:
+    if columns - text_width(label) < READABLE_WIDTH:
         return [*_wrap(label.rstrip(" "), columns), *(GAP + line for line in _wrap(text, columns - len(GAP)))]
-    first_line, *other_lines = _wrap(text, columns - _width(label))
-    return [label + first_line, *(" " * _width(label) + line for line in other_lines)]
+    first_line, *other_lines = _wrap(text, columns - text_width(label))
+    return [label + first_line, *(" " * text_width(label) + line for line in other_lines)]
 
 
 def column_widths(rows: Iterable[Sequence[str]]) -> list[int]:
-    return [max(map(_width, column)) for column in zip_longest(*rows, fillvalue="")]
+    return [max(map(text_width, column)) for column in zip_longest(*rows, fillvalue="")]
 
 
 def table_width(rows: Iterable[Sequence[str]]) -> int:
@@ -163,10 +163,10 @@ def _narrowed_widths(headings: Sequence[str], rows: Rows, right: Container[int],
     Return None if the narrowed table would be unreadable.
     """
     cell_widths = column_widths([[""] * len(headings), *rows])
-    natural = [max(_width(heading), width) for heading, width in zip(headings, cell_widths, strict=True)]
+    natural = [max(text_width(heading), width) for heading, width in zip(headings, cell_widths, strict=True)]
     minimum = [
         max(
-            min(max(map(_width, HEADING_WORD.findall(heading)), default=1), READABLE_WIDTH),
+            min(max(map(text_width, HEADING_WORD.findall(heading)), default=1), READABLE_WIDTH),
             min(width, READABLE_WIDTH if column in right else SHORT_CELL),
         )
         for column, (heading, width) in enumerate(zip(headings, cell_widths, strict=True))
@@ -183,14 +183,14 @@ def _narrowed_widths(headings: Sequence[str], rows: Rows, right: Container[int],
 
 def _cells_below_each_other(headings: Sequence[str], rows: Rows, columns: int) -> list[str]:
     """Lay out a table vertically, each cell after its heading. Without headings, a row's first cell is its heading."""
-    indent = min(max(map(_width, headings), default=0), columns // 3) + len(GAP)
+    indent = min(max(map(text_width, headings), default=0), columns // 3) + len(GAP)
     lines: list[str] = []
     for row in rows:
         named_cells = (
             zip(headings, row, strict=False) if headings else [(row[0], ""), *(("", cell) for cell in row[1:])]
         )
         for heading, cell in named_cells:
-            is_above = _width(heading) + len(GAP) > indent
+            is_above = text_width(heading) + len(GAP) > indent
             labels, texts = _wrap(heading, columns), _wrap(cell, columns - indent)
             beside = zip_longest([] if is_above else labels, texts, fillvalue="")
             lines += labels if is_above and heading else []
@@ -204,7 +204,7 @@ def _wrap(text: str, width: int) -> list[str]:
     lines, start = list[str](), 0
     while True:
         line = text[start : start + max(width, 1)]
-        while len(line) > 1 and _width(line) > width:
+        while len(line) > 1 and text_width(line) > width:
             line = line[:-1]
         if start + len(line) == len(text):
             return [*lines, line]
@@ -219,11 +219,11 @@ def _wrap(text: str, width: int) -> list[str]:
 
 
 def _pad(cell: str, width: int, *, to_right: bool = False) -> str:
-    padding = " " * (width - _width(cell))
+    padding = " " * (width - text_width(cell))
     return padding + cell if to_right else cell + padding
 
 
-def _width(text: str) -> int:
+def text_width(text: str) -> int:
     """Return the terminal columns that a string occupies: two for a Chinese character, none for a combining accent."""
     if text.isascii():
         return len(text)

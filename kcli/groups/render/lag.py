@@ -13,7 +13,7 @@ from kcli.client.model.groups import GroupLag, PartitionLag
 from kcli.command_line import unknown
 from kcli.command_line.unknown import Failed
 from kcli.errors import few_of
-from kcli.text.tables import GAP, column_widths, table_lines
+from kcli.text.tables import column_widths, table_lines, table_width, text_width
 from kcli.text.units import format_duration
 
 MISSING = "-"
@@ -174,14 +174,10 @@ def _table(rows: Rows, window: Window | None) -> str:
 
 def _fit_width(rows: Rows, columns: int) -> Rows:
     """Fit rows into `columns`: drop UNREAD SINCE, which BEHIND implies, and then shorten names if necessary."""
-
-    def excess() -> int:
-        return sum(column_widths(rows)) + len(GAP) * (len(rows[0]) - 1) - columns
-
-    if excess() > 0 and SINCE in rows[0]:
+    if table_width(rows) > columns and SINCE in rows[0]:
         since = rows[0].index(SINCE)
         rows = [row[:since] + row[since + 1 :] for row in rows]
-    while (over := excess()) > 0:
+    while (over := table_width(rows) - columns) > 0:
         widths = [
             (width, column) for column, width in enumerate(column_widths(rows)) if rows[0][column] in NAME_COLUMNS
         ]
@@ -194,9 +190,11 @@ def _fit_width(rows: Rows, columns: int) -> Rows:
     return rows
 
 
-def _shorten(name: str, length: int) -> str:
-    """Shorten a name by eliding its middle, because similar names usually differ at their ends."""
-    if len(name) <= length:
-        return name
-    front = (length - len(DOTS)) // 2
-    return name[:front] + DOTS + name[len(name) - (length - len(DOTS) - front) :]
+def _shorten(name: str, width: int) -> str:
+    """Shorten a name to `width` columns by eliding its middle, because similar names usually differ at their ends."""
+    shortened, kept_count = name, min(len(name), width - len(DOTS))
+    while text_width(shortened) > width:
+        front = kept_count // 2
+        shortened = name[:front] + DOTS + name[len(name) - (kept_count - front) :]
+        kept_count -= 1
+    return shortened

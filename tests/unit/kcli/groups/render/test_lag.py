@@ -1,8 +1,11 @@
 """The output of kcli lag fits the terminal, and omitted rows are counted."""
 
+import pytest
+
 from kcli.client.model.groups import GroupLag, PartitionLag
 from kcli.groups.render import lag
 from kcli.groups.render.lag import Window
+from kcli.text.tables import text_width
 
 ROW = PartitionLag("orders", 0, 3, 1_000_000, 999_997, 5_160_000, 1_700_000_780_000)
 
@@ -49,3 +52,9 @@ def test_narrow_lag_table_drops_the_unread_since_column_before_cutting_group_nam
     assert "UNREAD SINCE" not in table(85)
     assert "orders-enrichment" in table(85)
     assert max(map(len, table(70).splitlines())) <= 70
+
+
+@pytest.mark.parametrize("name", ["注文処理サービス本番環境グループ", "注文" * 40, "e\u0301" * 40, "orders-" * 10])
+def test_a_group_name_is_shortened_by_its_columns_and_not_by_its_characters(name: str) -> None:
+    for columns in range(76, 120):
+        assert max(map(text_width, lag.groups(groups(name), Window(columns, None)).splitlines())) <= columns
