@@ -10,7 +10,13 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, LogDirectory, ReassignmentPlan, TargetReplicas
 from kcli.commands.reassign_partitions.placement.balance_scope import BalanceScope
 from kcli.commands.reassign_partitions.plan_input import moves_in_progress
-from kcli.commands.reassign_partitions.planning import PlanOptions, lower_rate_notes, read_cluster, write_and_execute
+from kcli.commands.reassign_partitions.planning import (
+    PlanOptions,
+    lower_rate_notes,
+    read_cluster,
+    with_inherited_throttle,
+    write_and_execute,
+)
 from kcli.errors import Failure, UsageError
 from kcli.reassignments.model import ClusterLayout
 from kcli.reassignments.planner.disks import DiskMove, balance_directories, drain_directories
@@ -148,6 +154,8 @@ def _show_and_execute(
     order.check(cluster.layout.policy.max_disk)
     changes = _directory_changes(log_dirs, moves)
     rates = cluster.layout.rates
+    plan = ReassignmentPlan(order.targets, cluster.cluster_id, previous, cordons).for_topics(cluster.topic_ids)
+    plan_options = with_inherited_throttle(admin, plan, plan_options)
     apply_options = plan_options.apply_options
     copies = [
         Copy(
@@ -173,7 +181,6 @@ def _show_and_execute(
         warnings += throttle_warnings(copies, apply_options.fixed_rate)
     for line in (*notes, *(f"Warning: {warning}" for warning in warnings)):
         plan_options.show(f"\n{line}\n")
-    plan = ReassignmentPlan(order.targets, cluster.cluster_id, previous, cordons).for_topics(cluster.topic_ids)
     data = {
         "action": action,
         "directories": [_change_data(change) for change in changes],

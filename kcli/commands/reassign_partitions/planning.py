@@ -9,7 +9,7 @@ import click
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection
 from kcli.client.model import Reassignment, TopicPartition
-from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, ReassignmentPlan
+from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, ReassignmentPlan, RecordedReassignment
 from kcli.command_line import dry_runs, options, prompts, suggestions
 from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Subject, prompt_yes_no
@@ -113,6 +113,7 @@ class PlanOptions(NamedTuple):
     apply_options: ApplyOptions
     presentation: Presentation
     rules_file: RulesFile | None = None
+    inherits_throttle_from: RecordedReassignment | None = None
 
     def show(self, text: str) -> None:
         """Print a part of the preview, which comes before the prompt."""
@@ -243,10 +244,6 @@ def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOp
         order = order_moves(layout, moves)
     order.check(layout.policy.max_disk)
     planned_layout = layout_after(layout, order) if moves else layout
-    data = _show_preview(
-        admin, planner, plan_options, source, layout=layout, moves=moves, planned_layout=planned_layout
-    )
-
     previous = {partition: layout.partitions[partition] for partition in moves}
     # The new replicas of an adopted move stay in the log directories that they are in.
     targets = tuple(
@@ -254,6 +251,11 @@ def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOp
         for target in order.targets
     )
     plan = ReassignmentPlan(targets, current.cluster_id, previous, planner.cordons, demoted=planner.demoted)
+    plan_options = with_inherited_throttle(admin, plan, plan_options)
+    data = _show_preview(
+        admin, planner, plan_options, source, layout=layout, moves=moves, planned_layout=planned_layout
+    )
+
     elections = set[TopicPartition]()
     if admin is not None and plan_options.apply_options.elect:
         # The run itself elects a preferred leader that the plan changes.
@@ -375,8 +377,8 @@ def write_and_execute(
     if task.leaders:
         names = render_runs.names(sorted(task.leaders))
         plan_options.show(f"\nThe plan elects the preferred leader of {names}.\n")
-    if admin and plan.cordons and plan.targets and plan_options.apply_options.throttle is None:
-        _show_inherited_throttle(admin, plan, plan_options)
+    if drain := plan_options.inherits_throttle_from:
+        plan_options.show(f"\nThe plan continues the drain {drain.id}, with its {_throttle_name(drain)}.\n")
     has_changes = bool(plan.targets or new_cordons or task.leaders)
     plan_file = plan_options.plan_file
     plan = plan._replace(max_disk=plan_options.apply_options.disk_limit)
@@ -404,13 +406,19 @@ def write_and_execute(
     return report._replace(data={**data, "applied": report.data if has_changes else None}, failures=failures)
 
 
-def _show_inherited_throttle(admin: Admin, plan: ReassignmentPlan, plan_options: PlanOptions) -> None:
+def with_inherited_throttle(admin: Admin | None, plan: ReassignmentPlan, plan_options: PlanOptions) -> PlanOptions:
+    """Replace the context's throttle with that of the drain that the plan continues, as its run will."""
+    if not (admin and plan.cordons and plan.targets) or plan_options.apply_options.throttle is not None:
+        return plan_options
     drain = continued_drain(journal.recent_entries(plan.cluster_id), plan)
-    if drain and drain.throttle and not cordons.is_drain_ended(admin, drain):
-        rate = (
-            f"throttle of {format_size(drain.throttle)}/s" if isinstance(drain.throttle, int) else "automatic throttle"
-        )
-        plan_options.show(f"\nThe plan continues the drain {drain.id}, with its {rate}.\n")
+    if not (drain and drain.throttle) or cordons.is_drain_ended(admin, drain):
+        return plan_options
+    apply_options = plan_options.apply_options._replace(default_throttle=drain.throttle)
+    return plan_options._replace(apply_options=apply_options, inherits_throttle_from=drain)
+
+
+def _throttle_name(drain: RecordedReassignment) -> str:
+    return f"throttle of {format_size(drain.throttle)}/s" if isinstance(drain.throttle, int) else "automatic throttle"
 
 
 def _pending_elections(admin: Admin, planner: Planner, planned_layout: ReplicaLayout) -> set[TopicPartition]:

@@ -90,6 +90,8 @@ def prepare(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task: T
         checks.check_cluster(plan, cluster.id)
     history = journal.recent_entries(cluster.id)
     resumed = entries.resumed_entry(history, plan, task.undone.id if task.undone else None)
+    if resumed and task.planner and cordons.is_drain_ended(admin, resumed):
+        resumed = None  # a new drain makes the same plan if the ended one has moved nothing
     targets = entries.with_entry(plan, resumed).targets if resumed else plan.targets
     observer = Observer(admin, [target.topic_partition for target in targets], surveys=True)
     first = observer.observe(targets)

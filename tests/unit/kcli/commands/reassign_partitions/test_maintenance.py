@@ -259,6 +259,30 @@ def test_the_preview_of_a_continued_drain_names_the_throttle_that_it_inherits(sc
     assert "continues" not in script("kcli reassign drain 3 --throttle 1MB")
 
 
+def test_the_preview_of_a_continued_drain_estimates_its_time_at_the_inherited_throttle(script, reassign):
+    interrupt_after_a_batch(script, "drain 3 --throttle 300kB")
+    reassign("stop --yes")
+    preview = reassign("drain 3")["preview"]
+    assert preview == reassign("drain 3 --throttle 300kB")["preview"]
+    assert preview != reassign("drain 3 --throttle none")["preview"]
+
+
+@pytest.mark.parametrize(
+    ("is_ended", "retry", "entry_count"), [(True, "drain 3", 2), (False, "drain 3", 1), (True, APPLY, 1)]
+)
+def test_a_drain_that_was_stopped_before_any_move_ends_with_its_cordon(
+    is_ended, retry, entry_count, script, reassign, elsewhere
+):
+    script("steps never\nat 7 signal SIGTERM")
+    assert "Still moving" in script("kcli reassign drain 3 --plan-file plan.json --batch-size 1 --yes --interval 1")
+    reassign("stop --yes")
+    if is_ended:
+        assert elsewhere("drain 3 --end") == 0
+    script("steps 1")
+    reassign(f"{retry} --yes --interval 1")
+    assert sum(entry["action"] == "apply" for entry in reassign("history")["entries"]) == entry_count
+
+
 def test_a_rollback_undoes_the_continued_drain_and_not_a_job_of_its_pause(script, reassign):
     script("topic other 1:1:1")
     original = assignment(script)
