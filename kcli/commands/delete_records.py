@@ -26,6 +26,7 @@ from kcli.files import documents
 from kcli.presentation import Presentation
 from kcli.report import Report
 from kcli.text import parse_timestamps as timestamps
+from kcli.text.spelling import similar_topics
 from kcli.topics import lookup
 from kcli.topics.plan import internal_topics
 from kcli.topics.plan import offsets as plan
@@ -264,7 +265,7 @@ def _suggest_topics(admin: Admin, failed: Mapping[TopicPartition, BrokerError]) 
     missing = {topic for (topic, _), error in failed.items() if error.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION}
     existing = {topic.name for topic in admin.list_topics()} if missing else set[str]()
     mistyped = sorted(missing - existing)[:MAX_SUGGESTIONS]
-    return tuple(filter(None, (lookup.similar_topics(topic, existing) for topic in mistyped)))
+    return tuple(filter(None, (similar_topics(topic, existing) for topic in mistyped)))
 
 
 def _preview(

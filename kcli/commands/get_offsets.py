@@ -15,6 +15,7 @@ from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text import parse_timestamps as timestamps
+from kcli.text.spelling import similar_topics
 from kcli.topics import lookup
 from kcli.topics.plan import offsets as plan
 from kcli.topics.render import offsets as render
@@ -127,7 +128,7 @@ def _get_offsets(admin: Admin, request: OffsetsRequest, presentation: Presentati
     partitions = [tp for tp in partitions if is_requested(*tp)]
     if not partitions:
         names = [described.name for described in topics]
-        suggestion = lookup.similar_topics(expression, names) if expression and expression not in names else None
+        suggestion = similar_topics(expression, names) if expression and expression not in names else None
         raise ConfigurationError(
             "Could not match any topic-partitions with the specified filters",
             suggestion or "See which topics exist:",

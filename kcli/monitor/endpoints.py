@@ -21,7 +21,7 @@ from kcli.monitor.poll_loop import PollLoop
 from kcli.monitor.samples import GROUP, LAG, Sample, Series
 from kcli.monitor.state import ClusterState
 from kcli.text import shell_commands
-from kcli.text.spelling import did_you_mean
+from kcli.text.spelling import did_you_mean, similar_topics
 
 TREND_MS = 10 * MINUTE  # a trend compares the lag with that of this long ago
 MAX_DIGITS = 18  # of a number in a query
@@ -109,7 +109,7 @@ class Endpoints:
         name = query.get("name", "")
         topic = next((topic for topic in state.poll.topics if topic.name == name), None)
         if topic is None:
-            raise NotFound(f"There is no topic {name}", did_you_mean(name, state.topics))
+            raise NotFound(f"There is no topic {name}", similar_topics(name, state.topics))
         return json_output.topic_details(topic, state, self._earlier_sample(state), self._cluster.cluster_options)
 
     def groups(self, query: QueryParams) -> Row:

@@ -7,6 +7,8 @@ import re
 from collections.abc import Iterable, Mapping
 from itertools import islice
 
+from kcli.errors import few_of
+
 # The minimum similarity of a suggestion, as difflib measures it. For a short name, that is two letters of three.
 MIN_SIMILARITY = 0.75
 MIN_SIMILARITY_OF_SHORT = 0.65
@@ -67,6 +69,15 @@ def did_you_mean(name: str, existing: Iterable[str]) -> str | None:
     """The advice for a name that does not exist: "Did you mean orders?"; None if no other name resembles it."""
     suggestion = nearest(name, existing)
     return f"Did you mean {suggestion}?" if suggestion else None
+
+
+def similar_topics(expression: str, existing: Iterable[str]) -> str | None:
+    """Suggest similar topics for an expression that matches no topic name; None if there are none."""
+    # What remains of `orders*` or `orders.*` is a part of a name.
+    similar = similar_names(re.sub(r"\.?[*+]|[$^]", "", expression), {*existing} - {expression})
+    if not similar:
+        return None
+    return f"Similar topics: {few_of(similar)}" if similar[1:] else f"Did you mean {similar[0]}?"
 
 
 def is_text(name: str) -> bool:

@@ -5,8 +5,8 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 
 from kcli.client.admin import PAGE, Admin
 from kcli.client.model import Topic, TopicListing
-from kcli.errors import Failure, few_of
-from kcli.text.spelling import similar_names
+from kcli.errors import Failure
+from kcli.text.spelling import similar_topics
 from kcli.topics.plan import selection
 
 # Returns the names that a word selects among the listed topics.
@@ -73,12 +73,3 @@ def suggest_topic(admin: Admin, name: str) -> str | None:
     """Suggest the topics that a mistyped name may mean; None if there are none, or if the topic exists."""
     existing = {topic.name for topic in admin.list_topics()}
     return None if name in existing else similar_topics(name, existing)
-
-
-def similar_topics(expression: str, existing: Iterable[str]) -> str | None:
-    """Suggest similar topics for an expression that matches no topic name; None if there are none."""
-    # What remains of `orders*` or `orders.*` is a part of a name.
-    similar = similar_names(re.sub(r"\.?[*+]|[$^]", "", expression), existing)
-    if not similar:
-        return None
-    return f"Similar topics: {few_of(similar)}" if similar[1:] else f"Did you mean {similar[0]}?"

@@ -10,7 +10,7 @@ from kcli.client.pipeline import topic_suggestions
 from kcli.client.pipeline.network import FOREVER_MS, Network
 from kcli.client.pipeline.topology import Topology
 from kcli.errors import Failure
-from kcli.text.spelling import did_you_mean
+from kcli.text.spelling import similar_topics
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import EARLIEST
 
@@ -52,7 +52,7 @@ class TopicSelection(NamedTuple):
             suggestion = None
         else:
             message = f"Topic {name} does not exist"
-            suggestion = did_you_mean(name, topic_suggestions.other_topics(network))
+            suggestion = similar_topics(name, topic_suggestions.other_topics(network))
             self.keep_metadata(network)
         if not waits:
             raise Failure(message, suggestion)

@@ -16,7 +16,7 @@ from kcli.errors import BrokerError, ConfigurationError, UsageError, exception_c
 from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
-from kcli.text.spelling import did_you_mean, similar_names
+from kcli.text.spelling import did_you_mean, similar_names, similar_topics
 from kcli.topics import lookup
 
 KINDS = {kind: option for kind, option in plan.TYPES.items() if kind not in QUOTA_TYPES}
@@ -57,7 +57,8 @@ def _describe_configs(
     kind = entities.types[0]
     if entities.names and not every and not _exists(admin, kind, entities.names[0], controllers=controllers):
         existing = _all_names(admin, kind, controllers=controllers) if kind in SUGGESTED else ()
-        suggestion = did_you_mean(entities.names[0], existing)
+        suggest = similar_topics if kind == "topics" else did_you_mean
+        suggestion = suggest(entities.names[0], existing)
         failures = (suggestion,) if suggestion else ()
         if kind == "topics" and presentation.is_terminal_view and is_any_topic_hidden(admin, entities.names[:1]):
             failures = ("It may exist: this user is not authorized to describe a topic with that name.", *failures)

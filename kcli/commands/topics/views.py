@@ -5,9 +5,9 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from kcli.client.model import ZERO_ID, Partition, Topic, TopicDescription, TopicPartition
 from kcli.commands.topics.size_cells import UNKNOWN, PartitionSize, partition_cells, topic_cells
+from kcli.text.spelling import similar_topics
 from kcli.text.tables import labelled_lines, table_lines
 from kcli.text.units import count_of
-from kcli.topics.lookup import similar_topics
 from kcli.topics.plan import selection
 from kcli.topics.plan.internal_topics import is_internal
 from kcli.topics.render.configs import config_table

@@ -15,7 +15,7 @@ from kcli.reassignments.rules.broker_health import brokers_text
 from kcli.reassignments.rules.controller_rules import controller_of, find_obstacle
 from kcli.reassignments.rules.directories import layout_after, order_moves
 from kcli.text.patterns import compile_pattern
-from kcli.text.spelling import did_you_mean
+from kcli.text.spelling import similar_topics
 
 
 class BrokerLoads:
@@ -212,9 +212,7 @@ def unused_expressions(layout: ReplicaLayout, expressions: Iterable[str]) -> lis
     """A line for each regular expression that matches no topic."""
     topics = _topics(layout)
     unused = [text for text in expressions if not any(map(_topic_matcher(text, topics), topics))]
-    return [
-        " ".join(filter(None, (f"No topic matches '{text}'.", did_you_mean(text, sorted(topics))))) for text in unused
-    ]
+    return [" ".join(filter(None, (f"No topic matches '{text}'.", similar_topics(text, topics)))) for text in unused]
 
 
 def selected_topics(layout: ReplicaLayout, included: str | None, excluded: Iterable[str]) -> set[str]:
@@ -237,7 +235,7 @@ def _matching_topics(layout: ReplicaLayout, topics: str) -> set[str]:
     all_topics = _topics(layout)
     names = {*filter(_topic_matcher(topics, all_topics), all_topics)}
     if not names:
-        suggestion = did_you_mean(topics, sorted(all_topics))
+        suggestion = similar_topics(topics, all_topics)
         raise Failure(
             f"No topic matches '{topics}'",
             suggestion or "To see all topics:",

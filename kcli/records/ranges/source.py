@@ -22,7 +22,7 @@ from kcli.records.ranges.last_records import LastRecords
 from kcli.records.ranges.leaderless import LeaderlessPartitions, partition_names
 from kcli.records.ranges.offset_range import EVERYTHING, Bounds, Estimate, OffsetRange, ReadProgress, extrapolate
 from kcli.records.ranges.reader import RangeReader, without_waiting
-from kcli.text.spelling import did_you_mean
+from kcli.text.spelling import similar_topics
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
@@ -267,7 +267,7 @@ class RangeSource:
         views = {name: network.topology.topics[name] for name in names}
         for name, view in views.items():
             if view.error == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
-                suggestion = did_you_mean(name, topic_suggestions.other_topics(network))
+                suggestion = similar_topics(name, topic_suggestions.other_topics(network))
                 network.keep_metadata_of(self._topics)
                 raise UnknownTopic(f"Topic {name} does not exist", suggestion)
             if view.error == ErrorCode.TOPIC_AUTHORIZATION_FAILED:

@@ -52,6 +52,19 @@ def test_nearest_topic_is_suggested_for_a_mistyped_name(typed: str, meant: str |
     assert spelling.did_you_mean(typed, TOPICS) == (meant and f"Did you mean {meant}?")
 
 
+@pytest.mark.parametrize(
+    ("typed", "suggestion"),
+    [
+        ("payments", "Did you mean prod.payments.v1?"),
+        ("prod*", "Similar topics: prod.orders.v1, prod.payments.v1"),
+        ("audti", "Did you mean audit?"),
+        ("audit", None),  # somebody has created it meanwhile
+    ],
+)
+def test_topics_that_contain_a_missing_name_are_suggested(typed: str, suggestion: str | None) -> None:
+    assert spelling.similar_topics(typed, ["prod.payments.v1", "prod.orders.v1", "audit"]) == suggestion
+
+
 def test_spelling_suggestions_compare_only_a_limited_number_of_names() -> None:
     many = [f"x{number}" for number in range(spelling.MAX_COMPARED)]
     assert spelling.nearest("ordrs", [*many[1:], "orders"]) == "orders"
