@@ -54,7 +54,9 @@ def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
         cleared = release_entries(admin, history)
         stopping.end_job(history)
         text = "No partition is moving.\n" + (render.unthrottled(cleared.places) if cleared.data else "")
-        text += "".join(f"Ended the run {entry.id}.\n" for entry in stopping.unfinished_job(history))
+        for entry in stopping.unfinished_job(history):
+            text += f"Ended the run {entry.id}.\n"
+            text += "That does not end its drain: repeat the drain, or add --end to it.\n" if entry.cordons else ""
         return Report(text, {"action": "cancel", **lists, "clearedThrottles": cleared.data}, cleared.remaining)
     orders = previous_orders(history, {move.topic_partition: replicas_if_cancelled(move) for move in moves})
     lines = [f"  the run {run.id} ends" for run in runs]

@@ -229,6 +229,14 @@ def test_stop_ends_a_job_so_that_the_next_one_is_rolled_back_alone(script, reass
     assert assignment(script) == stopped
 
 
+@pytest.mark.parametrize(("job", "is_drain"), [("drain 3", True), ("set-rf orders 3", False)])
+def test_stop_says_that_it_ends_only_the_run_of_a_drain(job, is_drain, script):
+    interrupt_after_a_batch(script, job)
+    output = script("kcli reassign stop --yes")
+    assert "Ended the run" in output
+    assert ("That does not end its drain" in output) == is_drain
+
+
 def test_a_stopped_drain_that_another_machine_has_ended_is_not_continued(script, reassign, elsewhere):
     interrupt_after_a_batch(script, "drain 3 --throttle 300kB")
     reassign("stop --yes")
