@@ -359,6 +359,7 @@ def test_up_names_the_network_partition_that_keeps_a_node_from_the_quorum(user: 
     )
     user("heal")
     assert user("up")[2] == 0
+    user("down")
 
 
 @pytest.mark.long
