@@ -115,6 +115,9 @@ def _table(table: Table, parts: Sequence[PartResult], runs: Sequence[Run]) -> st
         text = _markdown(
             ("Cluster", "CPU time", "Plan"), ((line.what, *_figures(line), line.note) for _, line in measured)
         )
+    elif table is Table.KCAT:  # the table of the tools has kcli's run time
+        cells = (_cells(line.what, line) for _, line in measured)
+        text = _markdown(("Benchmark", "kcat", "Ratio"), ((what, kcat, ratio) for what, _, kcat, ratio in cells))
     else:
         text = _markdown(("Benchmark", *table.columns, "Ratio"), (_cells(line.what, line) for _, line in measured))
     numbers = dict.fromkeys(f"run {runs.index(run) + 1}" for run, _ in measured)
