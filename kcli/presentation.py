@@ -11,7 +11,8 @@
 |                | without dashes, or a plain word           |                       |            |               |
 
 A pipe always gets Kafka's text, and --output json or yaml the data of the report. Under the name of a Kafka script,
-failures look like Java's exceptions. `conventions.OWN_BEHAVIORS` lists the behaviors.
+failures look like Java's exceptions. `conventions.OWN_BEHAVIORS` lists the behaviors. Informal values of
+--to-datetime, such as 07:00, are accepted from ADDED_OPTION on.
 """
 
 from enum import IntEnum

@@ -10,12 +10,11 @@ from kcli.client.model.nodes import Quorum, QuorumReplica
 from kcli.errors import Failure
 
 STATUS_OR_REPLICATION = "One of --status or --replication must be specified with describe sub-command"
-SEE_VOTERS = "To see the ids and directories of the voters:"
+WRONG_VOTER = ("INVALID_REQUEST", "VOTER_NOT_FOUND")
 DESCRIBE = ("metadata-quorum", "describe", "--status")
 ADVICE = {  # by error code
     "DUPLICATE_VOTER": "Remove the voter with that id first, or give the new controller another node.id and format it.",
-    "INVALID_REQUEST": SEE_VOTERS,
-    "VOTER_NOT_FOUND": SEE_VOTERS,
+    **dict.fromkeys(WRONG_VOTER, "To see the ids and directories of the voters:"),
     "REQUEST_TIMED_OUT": "Check that the controller is running and can reach the others, and try again.",
     "UNSUPPORTED_VERSION": "The voters are fixed by controller.quorum.voters until kraft.version is upgraded to 1.",
 }

@@ -98,8 +98,8 @@ def _add_advice() -> Iterator[None]:
     try:
         yield
     except BrokerError as error:
+        error.command = plan.DESCRIBE if error.name in plan.WRONG_VOTER and not error.advice else ()
         error.advice = error.advice or plan.ADVICE.get(error.name)
-        error.command = plan.DESCRIBE if error.advice == plan.SEE_VOTERS else ()
         raise
 
 

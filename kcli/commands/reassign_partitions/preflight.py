@@ -96,8 +96,8 @@ def show_preview(
     if presentation.is_terminal_view:
         print_result(wrapped_text([render_runs.moves(title, preview.moves, listing_advice)]), nl=False)
     # A script in Kafka's syntax gets nothing on standard error that it already knows.
-    is_kafka_script = presentation.is_script or not (presentation.is_short_form or presentation.is_terminal)
-    is_quiet = is_kafka_script and not dry_run and preview.rate in (preview.limits.rate, preview.limits.log_dir_rate)
+    mirrors_kafka = presentation.is_script or not (presentation.is_short_form or presentation.is_terminal)
+    is_quiet = mirrors_kafka and not dry_run and preview.rate in (preview.limits.rate, preview.limits.log_dir_rate)
     for line in preview.warnings if is_quiet else preview.notices:
         print_message(line)
     if preview.throttle and preview.limits.rate is None and default not in (None, NO_THROTTLE):
