@@ -32,16 +32,23 @@ class Prompt(NamedTuple):
     is_warning       whether the lines are a warning, which is never cut and which --yes omits, rather than a plan
     where            the name of the cluster, if it is not the one that this command connects to
     declined         the message shown if the user declines
+    on_stdout        whether the question goes to standard output, if that is a terminal
     """
 
     lines: Sequence[str]
     question: str
     yes: bool
-    asks: Caller = Caller.SCRIPT
+    asks: Caller
     others_need_yes: bool = False
     is_warning: bool = False
     where: str | None = None
     declined: str = NOTHING_CHANGED
+    on_stdout: bool = False
+
+    @property
+    def lacks_yes(self) -> bool:
+        """Whether the caller cannot be asked and must pass --yes. A command may check this before slow work."""
+        return self.others_need_yes and not (self.yes or asks(self.asks))
 
 
 class Subject(NamedTuple):
@@ -73,19 +80,23 @@ def confirm(prompt: Prompt, subject: Subject | None = None) -> None:
 
     Raises Failure if another caller lacks a required --yes, or ConfigurationError if the user declines.
     """
-    is_prompted = asks(prompt.asks)
-    if not (is_prompted or prompt.others_need_yes):
-        return
+    if not may_proceed(prompt, subject):
+        raise ConfigurationError(prompt.declined)
+
+
+def may_proceed(prompt: Prompt, subject: Subject | None = None) -> bool:
+    """Like `confirm`, but return False if the user declines."""
+    if not (asks(prompt.asks) or prompt.others_need_yes):
+        return True
     _reject_read_only(prompt.where)
     if prompt.yes:
         show_plan(() if prompt.is_warning else prompt.lines)
-        return
-    if not is_prompted:
+        return True
+    if prompt.lacks_yes:
         raise Failure("\n".join(prompt.lines), f"{NOTHING_CHANGED} To confirm, add --yes.")
     with prompts.on_terminal():
         show_plan(prompt.lines, is_whole=prompt.is_warning)
-    if not prompt_yes_no(prompt.question, where=prompt.where, subject=subject):
-        raise ConfigurationError(prompt.declined)
+    return _await_confirmation(lambda: _read_reply(prompt), subject, prompt.where)
 
 
 def required(consequences: Sequence[str], question: str, yes: bool, *, where: str | None = None) -> Prompt:
@@ -97,24 +108,12 @@ def require_confirmation(consequences: Sequence[str], question: str, *, yes: boo
     confirm(required(consequences, question, yes, where=where))
 
 
-def prompt_yes_no(question: str, *, where: str | None = None, subject: Subject | None = None, err: bool = True) -> bool:
-    """Show a yes/no prompt that includes the cluster, and return whether the user confirms.
-
-    An example is "Delete it at prod (kafka-1:9093)?".
-
-    where    the name of the cluster, if it is not the one that this command connects to
-    subject  the topics that must not change while the prompt is open; if they do, a yes raises ConfigurationError
-    err      whether to prompt on standard error even if standard output is a terminal
-    """
-    _reject_read_only(where)
-    text = f"{question.removesuffix('?')} at {where or cluster_names.current()}?"
-
-    def read_reply() -> bool:
-        with prompts.on_terminal():
-            wrapped = format_message(f"{text} [y/N]:")
-            return click.confirm(wrapped, prompt_suffix=" ", show_default=False, err=err or not sys.stdout.isatty())
-
-    return _await_confirmation(read_reply, subject, where)
+def _read_reply(prompt: Prompt) -> bool:
+    """Ask the question with the name of its cluster, as in "Delete it at prod (kafka-1:9093)?"."""
+    text = f"{prompt.question.removesuffix('?')} at {prompt.where or cluster_names.current()}? [y/N]:"
+    on_stderr = not (prompt.on_stdout and sys.stdout.isatty())
+    with prompts.on_terminal():
+        return click.confirm(format_message(text), prompt_suffix=" ", show_default=False, err=on_stderr)  # noqa: TID251
 
 
 def prompt_as_kafka(question: str) -> bool:

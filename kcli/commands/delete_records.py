@@ -172,7 +172,7 @@ def command(admin: Admin, typed: OffsetOptions, presentation: Presentation, dry_
         if losses or is_unknown or any(deletion.until > deletion.start for deletion in deletions):
             *partitions, total = preview_lines(deletions, failed)
             lines = [*(() if losses else partitions), *losses, *_preview_notes(admin, deletions), total]
-            prompt = Prompt(lines, question, yes)
+            prompt = Prompt(lines, question, yes, Caller.SCRIPT)
     starts = _LogStarts(admin)
     errors = execute_change(Change(starts, {}, offsets, NoEntry.IRREVERSIBLE, ids), prompt)
     results = {partition: errors[partition] or starts.offsets[partition] for partition in offsets}

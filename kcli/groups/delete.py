@@ -7,6 +7,7 @@ from kcli.changes.resources import Errors
 from kcli.client.admin import Admin
 from kcli.client.model.groups import EMPTY
 from kcli.command_line import dry_runs, unknown
+from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Prompt
 from kcli.errors import BrokerError, exception_class
 from kcli.groups import lookup
@@ -38,7 +39,9 @@ class GroupRemoval(ABC):
     def run(self, presentation: Presentation) -> Report:
         if self.request.dry_run:
             return self.dry_run()
-        prompt = Prompt([f"  {name}" for name in self.names], f"Delete these {self.noun}s?", self.request.yes)
+        prompt = Prompt(
+            [f"  {name}" for name in self.names], f"Delete these {self.noun}s?", self.request.yes, Caller.SCRIPT
+        )
         rejections = {name: error for name, error in self.delete(prompt).items() if error}
         for name, error in rejections.items():
             self.errors[name] = DeletionError(exception_class(error.code), error.message)

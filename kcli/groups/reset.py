@@ -51,7 +51,9 @@ class GroupReset(ABC):
         preview = self.preview(resets)
         failures: Sequence[str] = ()
         if self.request.execute:
-            prompt = Prompt([*unknown.error_lines(self.failed), *preview], "Reset these offsets?", self.request.yes)
+            prompt = Prompt(
+                [*unknown.error_lines(self.failed), *preview], "Reset these offsets?", self.request.yes, Caller.SCRIPT
+            )
             resets, failures = self.commit(resets, prompt)
         else:
             self.show_dry_run(preview if any(resets.values()) else ())

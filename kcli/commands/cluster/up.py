@@ -8,9 +8,9 @@ from kcli.cluster import node_configs, status_text
 from kcli.cluster import nodes as local
 from kcli.cluster.node_directory import PAUSED
 from kcli.cluster.security_configs import ADMIN
-from kcli.command_line import argparse4j, dry_runs, options, prompts
+from kcli.command_line import argparse4j, dry_runs, options
 from kcli.command_line.callers import Caller
-from kcli.command_line.confirmation import prompt_yes_no
+from kcli.command_line.confirmation import Prompt, may_proceed
 from kcli.commands.cluster import clone, cluster_directory
 from kcli.commands.cluster.cluster_directory import cluster_at, dir_option, existing_cluster
 from kcli.commands.cluster.foreground import foreground_option
@@ -111,11 +111,8 @@ def wipe(dry_run: bool, yes: bool, path: str | None) -> Report:
             )
         if dry_run:
             return dry_runs.report([f"remove {cluster.path} with all its data"])
-        if (
-            not yes
-            and prompts.asks(Caller.JSON_SCRIPT)
-            and not prompt_yes_no("Remove the cluster and all its data?", where=cluster.path)
-        ):
+        prompt = Prompt((), "Remove the cluster and all its data?", yes, Caller.JSON_SCRIPT, where=cluster.path)
+        if not may_proceed(prompt):
             raise click.Abort
         external_directories = cluster.external_directories()
         cluster.remove()

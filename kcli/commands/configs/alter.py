@@ -140,7 +140,7 @@ def undo(admin: Admin, entry: ChangeEntry, *, dry_run: bool, yes: bool) -> Repor
         report = change_configs(resources, change, dry_run=dry_run, yes=yes, undo=reverse)
     else:
         if not dry_run:
-            raise_first_error(carry_out_undo(reverse, Prompt((), UNDO_QUESTION, yes)))
+            raise_first_error(carry_out_undo(reverse, Prompt((), UNDO_QUESTION, yes, Caller.SCRIPT)))
         data = _data(resources, resources.edits(change.former, change.new), changed=False)
         report = Report("The values are already those before that change.\n", data)
     return report._replace(failures=(*(error.message for error in errors), *report.failures))
@@ -209,20 +209,23 @@ def change_configs(
             text_warnings=tuple(preview.lines),
         )
     change = change._replace(precondition=preview.require_same_losses)
-    is_prompted = prompts.asks(Caller.SCRIPT)
-    lines += preview.consumer_lines() if is_prompted and (undo or preview.needs_prompt) else []
+    asks = Caller.SCRIPT if undo else preview.asks
+    is_prompted = prompts.asks(asks)
+    lines += preview.consumer_lines() if is_prompted and (undo or preview.has_losses) else []
     question = UNDO_QUESTION if undo else QUESTION
     prompt = (
-        confirmation.required(lines, question, yes) if preview.harms_internal_topic else Prompt(lines, question, yes)
+        confirmation.required(lines, question, yes)
+        if preview.harms_internal_topic
+        else Prompt(lines, question, yes, asks)
     )
     if undo:
         errors = carry_out_undo(undo._replace(change=change), prompt)
-    elif preview.needs_prompt:
+    elif preview.has_losses:
         if is_prompted and not yes:
             resources.validate(change.new)  # nobody should confirm what the brokers will reject
         errors = execute_change(change, prompt)
     else:
-        errors = execute_change(change, NoPrompt.NO_LOSS if prompts.asks(Caller.PERSON) else NoPrompt.UNATTENDED)
+        errors = execute_change(change, NoPrompt.NO_LOSS if is_prompted else NoPrompt.UNATTENDED)
     rejected = {resources.topic(key): error for key, error in errors.items() if error}
     if not has_several or len(rejected) == len(edits):
         raise_first_error(errors)

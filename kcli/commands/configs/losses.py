@@ -15,6 +15,7 @@ class LossPreview:
     The cluster is queried only if the command prints the preview or may prompt.
 
     harms_internal_topic  whether the change endangers an internal topic, which even a script must confirm
+    has_losses            whether it does that, or can delete records
     """
 
     def __init__(self, resources: EntityConfigs, new: Values, *, is_printed: bool) -> None:
@@ -37,22 +38,18 @@ class LossPreview:
             and (losses.effect is not Effect.NONE or internal_topics.ends_compaction(changes[resource]))
         ]
         self.harms_internal_topic = bool(self._harmed)
+        self.has_losses = self.harms_internal_topic or self._losses.effect is not Effect.NONE
         self.lines = render.retention_lines(self._losses) + internal_topics.warnings(self._harmed)
 
     @property
-    def needs_prompt(self) -> bool:
-        """Return whether the user must confirm this config change.
-
-        A change that harms an internal topic always needs confirmation. Any other change that can delete records needs
-        it if the command was typed by hand, or explicitly lowers a topic's retention.
-        """
+    def asks(self) -> Caller:
+        """Whom to prompt: a script only if the change harms an internal topic, or explicitly lowers a retention."""
         is_explicit = any(
             limit is not None and self._specifies(name)
             for loss in self._losses.topics.values()
             for name, limit in zip((RETENTION_MS, RETENTION_BYTES), loss.change.limits, strict=True)
         )
-        is_prompted = prompts.asks(Caller.SCRIPT if is_explicit else Caller.PERSON)
-        return self.harms_internal_topic or (is_prompted and self._losses.effect is not Effect.NONE)
+        return Caller.SCRIPT if self.harms_internal_topic or is_explicit else Caller.PERSON
 
     def _specifies(self, limit: str) -> bool:
         """Return whether the command sets the retention config `limit` on a topic, or a cleanup.policy with delete."""

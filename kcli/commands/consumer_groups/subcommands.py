@@ -55,7 +55,7 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     if dry_run:
         return dry_runs.report(render.planned_offsets(current, by_group(reverse.new)), failures)
     preview = render.undo_preview(current, by_group(reverse.new))
-    errors = carry_out_undo(undo_plan, Prompt([*failures, *preview], "Restore these offsets?", yes))
+    errors = carry_out_undo(undo_plan, Prompt([*failures, *preview], "Restore these offsets?", yes, Caller.SCRIPT))
     restored = by_group({key: offset for key, offset in reverse.new.items() if errors[key] is None})
     # A user at a terminal has already seen these offsets in the confirmation prompt.
     is_shown = prompts.asks(Caller.SCRIPT) and not any(errors.values())
@@ -113,7 +113,7 @@ def copy(admin: Admin, source: str, target: str, topic: tuple[str, ...], dry_run
     failures: tuple[str, ...] = ()
     if resets and not dry_run:
         preview = render.reset_preview(plans)
-        prompt = Prompt([*unknown_lines, *preview], f"Commit these offsets for {target}?", yes)
+        prompt = Prompt([*unknown_lines, *preview], f"Commit these offsets for {target}?", yes, Caller.SCRIPT)
         change = plan_commit(admin, plans, {target: {**committed[target], **offsets}}, ids, is_relative=False)
         plans, failures = commit_resets(change._replace(action="copy"), plans, prompt)
     data = {

@@ -78,7 +78,9 @@ class Replay:
         if prompts.asks(Caller.SCRIPT) and not self._yes and (preview := self._preview()).sent:
             self._bar.clear()
             question = "Every consumer of these topics will receive the records again. Replay them?"
-            confirmation.confirm(confirmation.Prompt(render.replay_lines(preview), question, yes=False))
+            confirmation.confirm(
+                confirmation.Prompt(render.replay_lines(preview), question, yes=False, asks=Caller.SCRIPT)
+            )
             self._newer_values.refresh()
         guard.approve_change()
         result = ReplayResult(self._selection.topic, dry_run=False)

@@ -2,18 +2,20 @@
 
 from collections.abc import Sequence
 
-from kcli.command_line import options, prompts, suggestions
+from kcli.command_line import options, suggestions
 from kcli.command_line.callers import Caller
-from kcli.command_line.confirmation import prompt_yes_no
+from kcli.command_line.confirmation import Prompt, may_proceed
 from kcli.doctor.model import Finding
 from kcli.doctor.render import finding_lines
 from kcli.errors import SUCCESS, Failure, UsageError
 from kcli.printing import print_message, print_result, terminal_columns
 
+PROMPT = Prompt((), "Run this?", yes=False, asks=Caller.KAFKA_SCRIPT, others_need_yes=True, on_stdout=True)
+
 
 def require_terminal() -> None:
     """Check that there is a terminal to prompt the user on. Raises UsageError."""
-    if not prompts.asks(Caller.KAFKA_SCRIPT):
+    if PROMPT.lacks_yes:
         raise UsageError(
             "--fix needs confirmation for each command, but there is no terminal.", "Add --yes, or omit --fix."
         )
@@ -26,7 +28,7 @@ def run_fixes(findings: Sequence[Finding], cluster_options: Sequence[str], *, ye
         if not finding.fixable:
             continue
         print_result("\n".join(finding_lines(finding, cluster_options, terminal_columns())))
-        if yes or prompt_yes_no("Run this?", err=False):
+        if yes or may_proceed(PROMPT):
             successes += [_run([*words, *suggestions.cluster_options(private=True)]) for words in finding.commands]
         print_result("")
     return successes

@@ -10,9 +10,8 @@ from kcli.client.admin import Admin
 from kcli.client.connection import Connection
 from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, ReassignmentPlan, RecordedReassignment
-from kcli.command_line import dry_runs, options, prompts, suggestions
-from kcli.command_line.callers import Caller
-from kcli.command_line.confirmation import Subject, prompt_yes_no
+from kcli.command_line import dry_runs, options, suggestions
+from kcli.command_line.confirmation import Subject, may_proceed, required
 from kcli.command_line.progress import ProgressLine
 from kcli.commands.reassign_partitions.placement import snapshots
 from kcli.commands.reassign_partitions.plan_files import write_plan
@@ -51,6 +50,7 @@ from kcli.waits import Wait
 
 MAX_ADDED_BROKERS = 1000
 WITHOUT_SNAPSHOT = "run this against the cluster, without --snapshot, to see the command."
+PROMPT = required((), "\nApply this plan?", yes=False)
 
 
 def _parse_window(context: click.Context, parameter: click.Parameter, text: str | None) -> int | None:
@@ -141,7 +141,7 @@ class PlanOptions(NamedTuple):
                 f"{flag} cannot be used with --add-brokers",
                 "Start the new brokers, then plan again without --add-brokers.",
             )
-        if not self.yes and not prompts.asks(Caller.JSON_SCRIPT):
+        if not self.yes and PROMPT.lacks_yes:
             advice = "Use --yes, or save the plan for review with --plan-file FILE."
             raise UsageError("There is no terminal to ask for confirmation", advice)
 
@@ -446,9 +446,7 @@ def _rates_of_copies(admin: Admin, layout: ReplicaLayout, moves: Moves) -> dict[
 def _is_confirmed(admin: Admin, plan: ReassignmentPlan, plan_options: PlanOptions) -> bool:
     if not plan_options.is_carried_out:
         return False
-    return plan_options.yes or prompt_yes_no(
-        "\nApply this plan?", subject=Subject(admin, {target.topic for target in plan.targets})
-    )
+    return plan_options.yes or may_proceed(PROMPT, Subject(admin, {target.topic for target in plan.targets}))
 
 
 def _next_step(plan_options: PlanOptions) -> str:

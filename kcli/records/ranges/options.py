@@ -4,6 +4,7 @@ import click
 
 from kcli.clock import wall_clock_ms
 from kcli.command_line import cluster_names, confirmation, options
+from kcli.command_line.callers import Caller
 from kcli.errors import ConfigurationError
 from kcli.records.ranges.offset_range import Bounds, Estimate, describe_size
 from kcli.text import parse_timestamps as timestamps
@@ -120,4 +121,4 @@ def confirm_size(estimate: Estimate, *, yes: bool) -> None:
     if estimate.bytes > LARGE_BYTES:
         # Passing `where` marks this as a prompt that is not about a change.
         question = f"Read {describe_size(estimate)}?"
-        confirmation.confirm(confirmation.Prompt((), question, yes, where=cluster_names.current()))
+        confirmation.confirm(confirmation.Prompt((), question, yes, Caller.SCRIPT, where=cluster_names.current()))
