@@ -63,6 +63,12 @@ kcli topics leaders orders --broker 1 --json
   }
 }
 
+kcli topics leaders ordres
+----
+Error while executing topic command : Topic 'ordres' does not exist as expected
+! Did you mean orders?
+exit 1
+
 kcli topics delete orders --broker 1
 ----
 ! Option "[broker]" can't be used with option "[delete]"

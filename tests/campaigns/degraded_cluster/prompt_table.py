@@ -1,7 +1,7 @@
 """The table of prompts in the manual is true: python -m tests.campaigns.degraded_cluster.prompt_table.
 
-Each example of the table runs for each caller. It must prompt exactly those that its row names, and treat the others
-as the row says.
+Each example that the simulation supports runs for each caller. It must prompt exactly those that its row names, and
+treat the others as the row says.
 """
 
 import logging
@@ -22,18 +22,19 @@ from tests.campaigns.degraded_cluster.lines import SET_RETENTION, SLOW_MOVE, Lin
 from tests.campaigns.degraded_cluster.runs import SCRIPT, SCRIPT_ON_TERMINAL, TYPED, Run, Stage  # noqa: E402
 from tests.campaigns.interrupted_changes.campaign import import_commands  # noqa: E402
 from tests.campaigns.interrupted_changes.runs import PROMPT  # noqa: E402
-from tests.support import ROOT  # noqa: E402
+from tests.support.listed_prompts import listed_prompts  # noqa: E402
 
-PAGE = ROOT / "docs" / "reference" / "conventions.md"
-ROW = re.compile(r"(?m)^\|[^|]+\| `kcli ([^`]+)` \| ([^|]+) \| (proceed|need `--\w+`) \|$")
-CALLERS = {
-    "no terminal": Caller.NO_TERMINAL,
-    "Kafka script": Caller.KAFKA_SCRIPT,
-    "JSON script": Caller.JSON_SCRIPT,
-    "script": Caller.SCRIPT,
-    "person": Caller.PERSON,
+BEFORE = {
+    "undo": (SET_RETENTION,),
+    "reassign stop": (SLOW_MOVE,),
+    "reassign drain 1 --end --execute": ("reassign drain 1 --yes",),
+    "copy users --to-topic bystander": ("copy users --to-topic bystander --key u7",),
 }
-BEFORE = {"undo": (SET_RETENTION,), "reassign stop": (SLOW_MOVE,)}
+# These need what the simulation lacks: gigabytes, a lost ISR, processes, real time or SSH. Their declarations are
+# compared with the table in test_declared_prompts.py.
+NOT_SIMULATED = ("sql", "leader-election unclean", "cluster wipe", "perf max", "hosts")
+# What a row says in its first column.
+EXCEPTIONS = {("reassign drain 1 --end --execute", Caller.NO_TERMINAL): "need `--yes`"}
 
 
 def runs_of(stage: Stage, example: str) -> Iterator[tuple[Caller, Run]]:
@@ -44,10 +45,11 @@ def runs_of(stage: Stage, example: str) -> Iterator[tuple[Caller, Run]]:
     yield Caller.NO_TERMINAL, run(example, SCRIPT)
     if tool in TOOLS and arguments.startswith("--"):
         yield Caller.KAFKA_SCRIPT, run(f"kafka-{tool}.sh {arguments}", TYPED)
-    yield Caller.JSON_SCRIPT, run(f"{example} --json", SCRIPT_ON_TERMINAL)
     yield Caller.SCRIPT, run(example, SCRIPT_ON_TERMINAL)
     yield Caller.PERSON, run(example, TYPED)
-    yield Caller.PERSON, run(f"{example} --json", TYPED)
+    if not example.endswith("--fix"):  # it prints only text
+        yield Caller.JSON_SCRIPT, run(f"{example} --json", SCRIPT_ON_TERMINAL)
+        yield Caller.PERSON, run(f"{example} --json", TYPED)
 
 
 def treatment(run: Run) -> str:
@@ -64,13 +66,13 @@ def main() -> int:
         del os.environ[name]
     import_commands()
     logging.getLogger().addHandler(logging.NullHandler())  # for the nodes
-    rows = ROW.findall(PAGE.read_text())
+    rows = [row for row in listed_prompts() if not row.example.startswith(NOT_SIMULATED)]
     wrong = 0
     with tempfile.TemporaryDirectory() as directory:
         stage = Stage(Path(directory))
-        for example, lowest_prompted, others in rows:
+        for _, example, lowest_prompted, others in rows:
             for caller, run in runs_of(stage, example):
-                expected = "asked" if caller >= CALLERS[lowest_prompted] else others
+                expected = "asked" if caller >= lowest_prompted else EXCEPTIONS.get((example, caller), others)
                 if treatment(run) != expected:
                     wrong += 1
                     sys.stdout.write(f"kcli {example}, for {caller.name}: {treatment(run)}, not {expected}\n")

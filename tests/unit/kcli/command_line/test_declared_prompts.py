@@ -1,0 +1,80 @@
+"""Every prompt that the source declares has a row in the manual's table, which names the same callers."""
+
+import ast
+import re
+
+from kcli.command_line.callers import Caller
+from tests.support import ROOT
+from tests.support.listed_prompts import listed_prompts
+
+# For each module below kcli/, how its rows begin: one for each declaration, in the order of the source.
+ROWS = {
+    "commands/acls/change": ["removing ACLs", "an undo"],
+    "commands/cluster/for_tests": ["resetting or wiping"],
+    "commands/cluster/up": ["resetting or wiping"],
+    "commands/configs/alter": ["an undo", "changing an internal topic", "a lower retention"],
+    "commands/console_consumer/consume": ["moving a group"],
+    "commands/console_consumer/filtered_group": ["moving a group"],
+    "commands/consumer_groups/subcommands": ["an undo", "copying offsets"],
+    "commands/copy/run": ["copying records again"],
+    "commands/dead_letters/replay": ["replaying dead letters"],
+    "commands/delete_records": ["changing an internal topic", "deleting records"],
+    "commands/doctor/fixes": ["fixing findings"],
+    "commands/features/level_changes": ["an undo"],
+    "commands/hosts/confirmation": ["changing hosts"],
+    "commands/hosts/start_stop": ["changing hosts", "changing hosts"],
+    "commands/leader_election/elect": ["an unclean election"],
+    "commands/perf/max_rate/__init__": ["a search"],
+    "commands/reassign_partitions/end_maintenance": ["ending a drain"],
+    "commands/reassign_partitions/execute": ["executing a plan"],
+    "commands/reassign_partitions/planning": ["carrying out"],
+    "commands/reassign_partitions/stop": ["cancelling"],
+    "commands/schemas/change": ["deleting a schema"],
+    "commands/share_groups/subcommands": ["an undo"],
+    "commands/streams_application_reset/reset": ["resetting a Streams application"],
+    "commands/topics/change": ["changing an internal topic", "deleting a topic"],
+    "commands/topics/journal": ["an undo", "an undo"],
+    "groups/delete": ["deleting all groups"],
+    "groups/reset": ["resetting offsets"],
+    "manifests/applying": ["applying a manifest", "applying a manifest"],
+    "perf/target_topics": ["a benchmark"],
+    "reassignments/runs/announcement": ["applying a plan"],
+    "records/ranges/options": ["querying"],
+}
+FIXED_CALLERS = {
+    "required": ({Caller.JSON_SCRIPT}, "need `--yes`"),
+    "require_confirmation": ({Caller.JSON_SCRIPT}, "need `--yes`"),
+    "prompt_as_kafka": ({Caller.KAFKA_SCRIPT}, "need `--force`"),
+}
+
+
+def declarations(source):
+    """Yield the possible lowest callers of each prompt, and what the others do. A computed caller may be any."""
+    calls = [node for node in ast.walk(ast.parse(source)) if isinstance(node, ast.Call)]
+    for call in sorted(calls, key=lambda call: (call.lineno, call.col_offset)):
+        function = ast.unparse(call.func).removeprefix("confirmation.")
+        if function == "Prompt":
+            text = ast.unparse(call)
+            callers = {Caller[name] for name in re.findall(r"Caller\.(\w+)", text)} or {*Caller}
+            yield callers, "need `--yes`" if "others_need_yes=True" in text else "proceed"
+        elif function in FIXED_CALLERS:
+            yield FIXED_CALLERS[function]
+
+
+def test_each_declared_prompt_has_a_row_with_its_callers():
+    package = ROOT / "kcli"
+    declared = {
+        str(path.relative_to(package).with_suffix("")): prompts
+        for path in package.rglob("*.py")
+        if "confirmation" in (source := path.read_text()) and (prompts := [*declarations(source)])
+    }
+    del declared["command_line/confirmation"]
+    counts = {module: len(prompts) for module, prompts in declared.items()}
+    assert counts == {module: len(rows) for module, rows in ROWS.items()}, "List it in conventions.md, and in ROWS."
+
+    table = listed_prompts()
+    for module, prompts in declared.items():
+        for (callers, lower_callers), beginning in zip(prompts, ROWS[module], strict=True):
+            (row,) = (row for row in table if row.change.startswith(beginning))
+            assert row.asks in callers, module
+            assert row.lower_callers == lower_callers, module
