@@ -115,7 +115,7 @@ def _table(table: Table, parts: Sequence[PartResult], runs: Sequence[Run]) -> st
         text = _markdown(
             ("Cluster", "CPU time", "Plan"), ((line.what, *_figures(line), line.note) for _, line in measured)
         )
-    elif table is Table.KCAT:  # the table of the tools has kcli's run time
+    elif table is Table.KCAT:  # the table of the tools already has the run time of topics --describe
         cells = (_cells(line.what, line) for _, line in measured)
         text = _markdown(("Benchmark", "kcat", "Ratio"), ((what, kcat, ratio) for what, _, kcat, ratio in cells))
     else:

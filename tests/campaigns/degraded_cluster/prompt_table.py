@@ -1,7 +1,7 @@
 """The table of prompts in the manual is true: python -m tests.campaigns.degraded_cluster.prompt_table.
 
-Each example that the simulation supports runs for each caller. It must prompt exactly those that its row names, and
-treat the others as the row says.
+Each example that the simulation supports runs for each caller; as a Kafka script, only if it is in Kafka's syntax. It
+must prompt exactly those that its row names, and treat the others as the row says.
 """
 
 import logging
