@@ -10,8 +10,8 @@ import gc
 import os
 import signal
 import threading
-from collections.abc import Callable, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from functools import partial
 from multiprocessing.connection import wait
 from multiprocessing.process import BaseProcess
@@ -145,10 +145,17 @@ def _run_spawned(pipe: Pipe, stop_reader: Pipe) -> NoReturn:
 
 
 def _run_until_stopped(work: Callable[[], None]) -> None:
-    """End a child's work quietly on SIGTERM, or if its parent is gone. The child starts with signals blocked."""
-    with suppress(KeyboardInterrupt, EOFError, ConnectionError), stop_on_signals():
+    """End a child's work quietly on SIGTERM, or if its parent is gone."""
+    with suppress(KeyboardInterrupt, EOFError, ConnectionError), signals_of_a_child():
+        work()
+
+
+@contextmanager
+def signals_of_a_child() -> Iterator[None]:
+    """Stop only on the parent's SIGTERM. The process must have been started with signals blocked."""
+    with stop_on_signals():
         # A terminal sends the others to all processes, but only the parent handles them.
         for number in EXIT_CODES.keys() - {signal.SIGTERM}:
             signal.signal(number, signal.SIG_IGN)
         unblock_signals()  # raises Stopped if SIGTERM has already arrived
-        work()
+        yield
