@@ -23,6 +23,11 @@ from tests.support.project.pages import code_blocks
 ROOT = Path(__file__).parent.parent
 SECONDS = 120  # for one step
 NO_INDEX = re.compile(r"from versions: none|Failed to fetch|Connection|Temporary failure")
+PRINT_FILES_FOR_HOSTS = """
+from kcli.commands.hosts.ssh.program_archive import own_platform, programs_for
+(program,) = programs_for([own_platform()]).values()
+print(*dict(program.own_files))
+"""
 SMALL_JOB = """
 address() { sed -n 's/.*"bootstrapServers": *"\\([^"]*\\)".*/\\1/p'; }
 trap 'kcli cluster down; test ! -d secured || kcli cluster down --dir secured' EXIT
@@ -180,6 +185,9 @@ def test_a_checkout_and_its_packages_have_all_schemas(tmp_path: Path, has_links:
     line = [sys.executable, "-m", "kcli", "perf", "plot", checkout / "result.json"]
     errors = [subprocess.run(line, cwd=source, capture_output=True, check=False).stderr for source in (ROOT, checkout)]
     assert errors[0] == errors[1] != b""
+
+    names = subprocess.check_output([sys.executable, "-c", PRINT_FILES_FOR_HOSTS], cwd=checkout, text=True).split()
+    assert {name.partition("/")[2] for name in names if name.startswith("kcli/schemas")} == schemas
 
 
 def test_the_wheel_is_pure_python(wheel: Path) -> None:

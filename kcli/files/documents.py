@@ -10,6 +10,7 @@ import sys
 from collections.abc import Callable, Iterator, Mapping
 from functools import cache
 from importlib import resources
+from importlib.resources.abc import Traversable
 from itertools import islice
 from pathlib import Path
 from typing import Any, BinaryIO
@@ -273,11 +274,14 @@ def _number(text: str) -> int | float:
     return int(value) if value.is_integer() else value
 
 
-def _schema(name: str) -> Any:
+def schema_directory() -> Traversable:
+    """The directory of the JSON schemas. In a checkout without symbolic links, kcli/schemas is only a text file."""
     directory = resources.files("kcli") / "schemas"
-    if not directory.is_dir():  # a checkout without symbolic links has a text file here
-        directory = Path(__file__).parents[2] / "schemas"
-    return json.loads((directory / f"{name}.schema.json").read_bytes())
+    return directory if directory.is_dir() else Path(__file__).parents[2] / "schemas"
+
+
+def _schema(name: str) -> Any:
+    return json.loads((schema_directory() / f"{name}.schema.json").read_bytes())
 
 
 def _path_text(path: Any) -> str:

@@ -23,9 +23,11 @@ import kcli
 from kcli.commands.hosts.ssh import host_packages
 from kcli.commands.hosts.ssh.remote.host_state import own_platform
 from kcli.errors import ConfigurationError, Failure
+from kcli.files import documents
 
 DISTRIBUTION = "kcli-kafka"
 OWN_PACKAGES = ("kcli", "kcli_protocol", "kcli_schemas", "kcli_security", "kcli_server")
+SCHEMAS = "kcli/schemas"
 EXCLUDED = frozenset({"__pycache__", "bin", "..", "tests", "test"})  # directories of packages that hosts do not need
 OPTIONAL_PACKAGES = ("numpy",)  # brokers use them if they are installed
 REQUIREMENT = re.compile(r"[A-Za-z0-9._-]+")
@@ -140,12 +142,19 @@ def _source_files(package: str) -> Iterator[tuple[str, str]]:
     spec = importlib.util.find_spec(package)
     assert spec
     assert spec.origin
-    root = os.path.dirname(spec.origin)
+    for name, path in _files_below(os.path.dirname(spec.origin), package):
+        if name == SCHEMAS:  # a text file, in a checkout without symbolic links
+            yield from _files_below(str(documents.schema_directory()), SCHEMAS)
+        else:
+            yield name, path
+
+
+def _files_below(root: str, root_in_archive: str) -> Iterator[tuple[str, str]]:
     for directory, _, names in os.walk(root, followlinks=True):
         if EXCLUDED.isdisjoint(os.path.relpath(directory, root).split(os.sep)):
             for name in names:
                 path = os.path.join(directory, name)
-                yield os.path.join(package, os.path.relpath(path, root)), path
+                yield os.path.join(root_in_archive, os.path.relpath(path, root)), path
 
 
 def _needed_packages() -> list[metadata.Distribution]:
