@@ -27,7 +27,7 @@ ENVIRONMENT = {
 }
 WINE = shutil.which("wine64", path=ENVIRONMENT["PATH"]) or "wine"
 HOW_TO_INSTALL = {
-    WINE: "On Debian or Ubuntu: sudo apt-get install --no-install-recommends wine wine64",
+    WINE: "On Debian or Ubuntu: sudo apt-get install --no-install-recommends wine wine64 wine64-preloader",
     "ld": "On Debian or Ubuntu: sudo apt-get install binutils",
     "uv": "Install it with: pipx install uv",
     "micromamba": "Install it from conda-forge, which also provides Windows' Python.",
