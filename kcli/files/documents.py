@@ -275,7 +275,7 @@ def _number(text: str) -> int | float:
 
 
 def schema_directory() -> Traversable:
-    """The directory of the JSON schemas. In a checkout without symbolic links, kcli/schemas is only a text file."""
+    """The directory of the JSON schemas. A checkout without symbolic links has a text file in place of the link."""
     directory = resources.files("kcli") / "schemas"
     return directory if directory.is_dir() else Path(__file__).parents[2] / "schemas"
 
