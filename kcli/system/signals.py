@@ -3,6 +3,10 @@
 import os
 import signal
 import sys
+import time
+from contextlib import suppress
+
+FOREGROUND_CHECK_S = 0.02
 
 if sys.platform == "win32":
     from kcli.system import windows_api
@@ -36,3 +40,7 @@ def suspend_job() -> None:
         signal.raise_signal(signal.SIGTSTP)
         os.killpg(0, signal.SIGTSTP)
         signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGTSTP})
+        # After `bg`, using the terminal would stop the other threads again. No signal announces a later `fg`.
+        with suppress(OSError):  # the terminal is closed, or is not the controlling terminal
+            while os.tcgetpgrp(sys.stdin.fileno()) != os.getpgrp():  # noqa: TID251
+                time.sleep(FOREGROUND_CHECK_S)

@@ -92,6 +92,21 @@ def test_a_long_line_is_complete_after_ctrl_z_and_fg(kcli, terminal, arrives):
         assert shell.wait(SECONDS) == 0
 
 
+def test_pending_records_are_sent_after_ctrl_z_and_bg(kcli, terminal, arrives):
+    produce = f"{shlex.quote(sys.executable)} -m kcli produce t --timeout 1000 -b {kcli.cluster.bootstrap}"
+    script = produce + "; stty icanon icrnl; bg; echo BACKGROUND; read; fg"
+    ends = {"stdin": terminal.theirs, "stdout": terminal.theirs, "stderr": terminal.theirs}
+    with subprocess.Popen([*IN_TERMINAL_SESSION, "bash", "-mc", script], **ends) as shell, closing(terminal):
+        terminal.shows(b">")
+        arrives(b"pending\r\x1a", b"pending")
+        terminal.shows(b"BACKGROUND")
+        terminal.type(b"\r")
+        until(lambda: not terminal.attributes()[tty.LFLAG] & termios.ICANON, SECONDS, "the editor to resume")
+        arrives(b"x" * 6000 + b"\r", b"x" * 6000)
+        terminal.type(b"\x04")
+        assert shell.wait(SECONDS) == 0
+
+
 @pytest.mark.parametrize("stop", [b"\x03", signal.SIGTERM, signal.SIGHUP])
 def test_the_terminal_is_restored_while_the_last_lines_are_sent(
     kcli: Kcli, terminal: Terminal, stop: bytes | signal.Signals
