@@ -16,7 +16,6 @@ from itertools import groupby
 from typing import TYPE_CHECKING, Any
 
 from kcli.files import line_history
-from kcli.system.signals import suspend_job
 from kcli.system.standard_streams import selector_for_input
 from kcli.system.terminal_modes import HAS_TERMINAL_MODES, TerminalError, save_modes
 
@@ -142,7 +141,6 @@ def _input() -> "Input":
 
 def _session() -> "PromptSession[str]":
     from prompt_toolkit import PromptSession
-    from prompt_toolkit.application import run_in_terminal
     from prompt_toolkit.key_binding import KeyBindings
     from prompt_toolkit.layout.processors import TabsProcessor
     from prompt_toolkit.output import create_output
@@ -157,10 +155,6 @@ def _session() -> "PromptSession[str]":
     def _(event: Any) -> None:
         event.current_buffer.insert_text("\t")  # it separates a key from its value
 
-    @keys.add("c-z")
-    def _(event: Any) -> None:
-        run_in_terminal(suspend_job)  # the library's own binding can restore raw mode before the process has stopped
-
     shown = create_output()
     shown.enable_cpr = False  # type: ignore[attr-defined]  # not all terminals report the position of their cursor
     # Several pasted lines are shown as such; Enter sends them all.
@@ -171,6 +165,7 @@ def _session() -> "PromptSession[str]":
         prompt_continuation="",
         reserve_space_for_menu=0,
         input_processors=[TabsProcessor(tabstop=8, char1=" ", char2=" ")],
+        enable_suspend=True,
         input=_input(),
         output=shown,
     )
