@@ -5,6 +5,7 @@ import re
 from collections.abc import Collection, Mapping
 from hashlib import blake2b
 from http import HTTPStatus
+from types import GenericAlias
 from typing import Any, NamedTuple, TypeVar
 
 from kcli_protocol.errors import ErrorCode
@@ -160,7 +161,8 @@ def _checked(value: T) -> T:
     """Raise ValueError if a field, other than a tuple of values, has another type than declared, or is negative."""
     for name, declared in type(value).__annotations__.items():
         field = getattr(value, name)
-        expected: Any = int | float if declared is float else getattr(declared, "__origin__", declared)
+        plain_type = declared.__origin__ if isinstance(declared, GenericAlias) else declared
+        expected: Any = int | float if plain_type is float else plain_type
         if not isinstance(field, expected) or (isinstance(field, int) and field < 0):
             raise ValueError(f"{name} cannot be {field!r}")
     return value
