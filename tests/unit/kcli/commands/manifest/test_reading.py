@@ -122,7 +122,8 @@ def test_manifest_error_messages_never_contain_a_password(user):
         ("topics:\n  a: {}\n  a: {}", "line 3: duplicate key a"),
         ("users: {a: {scram-sha-512: @/run/a}}", "line 1: invalid YAML"),
         ("manages:\n  topics:\n    - !old", "line 3: a value that begins with ! needs quotes"),
-        ("a: " + "[" * 5000, "nested too deeply"),
+        ("a: " + "[" * 60, "nested too deeply"),
+        ("a: " + "[" * 5000, "nested too deeply|exceeded maximum nesting depth"),  # the latter is PyYAML 6.0.5's limit
         ("a: &a [*a]", "an alias has no anchor"),
         ("\n".join(["a0: &a0 x", *(f"a{n + 1}: &a{n + 1} [*a{n}, *a{n}, *a{n}]" for n in range(30))]), "more than"),
         ("\n".join(["a0: &a0 x", *(f"a{n + 1}: &a{n + 1} {'[' * 40}*a{n}{']' * 40}" for n in range(39))]), "deeply"),
@@ -132,7 +133,7 @@ def test_manifest_error_messages_never_contain_a_password(user):
         ("topics:\n  a: {replicas:\u00a03}", "line 2: a no-break space"),
         ("topics:\n\u00a0\u00a0a: {}", "line 2: a no-break space"),
     ],
-    ids=range(12),
+    ids=range(13),
 )
 def test_invalid_yaml_file_is_rejected(text, message):
     with pytest.raises(ConfigurationError, match=message):
