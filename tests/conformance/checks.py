@@ -117,11 +117,20 @@ def _with_sorted_offsets(out: str) -> str:
     return re.sub(offsets, lambda match: match[1] + ",".join(sorted(match[2].split(","), key=int)), out)
 
 
+def _messages_with_sorted_options(printed: records.Printed) -> list[str]:
+    """Sort the options of a rejected combination: Kafka's tools print them from a `Set.of`, whose order varies."""
+    options = r'(?<=^Option combination "\[).*?(?=\]")'
+    return [
+        re.sub(options, lambda match: ", ".join(sorted(match[0].split(", "))), line)
+        for line in records.message_lines(printed)
+    ]
+
+
 def _compare(step: records.Step, got: records.Printed) -> list[str]:
     assert step.kafka
     pairs = {
         "standard output": (_with_sorted_offsets(step.kafka.out), _with_sorted_offsets(got.out)),
-        "messages": (records.message_lines(step.kafka), records.message_lines(got)),
+        "messages": (_messages_with_sorted_options(step.kafka), _messages_with_sorted_options(got)),
         "exit code": (step.kafka.exit, got.exit),
     }
     return [f"{what} was {was!r}" for what, (was, now) in pairs.items() if was != now]
