@@ -1,5 +1,6 @@
 """Consumer groups with third-party clients: partitions are shared, taken over, and read from the committed offset."""
 
+import gc
 from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
@@ -51,6 +52,8 @@ def test_librdkafka_consumers_share_partitions_and_take_over_on_leave(groups_bro
         )
 
 
+# kafka-python can leave a socket open if a consumer is closed while it connects or sends.
+@pytest.mark.filterwarnings("ignore:unclosed <socket:ResourceWarning")
 def test_kafka_python_resumes_at_its_commit_even_after_a_broker_restart(
     tmp_path: Path, broker_kind: type[Node]
 ) -> None:
@@ -85,6 +88,7 @@ def test_kafka_python_resumes_at_its_commit_even_after_a_broker_restart(
         node.kill()
         node.start()
         assert read(20) == list(range(40, 60))
+    gc.collect()  # or else the warning about such a socket would fail a later test
 
 
 def test_partitions_of_a_stalled_consumer_are_reassigned_after_its_timeout(groups_broker: Node) -> None:
