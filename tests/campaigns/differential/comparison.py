@@ -55,7 +55,7 @@ def _first_difference(program: Program, kafka_results: list[str], kcli_results: 
     for index, (step, kafka_result, kcli_result) in enumerate(zip(program, kafka_results, kcli_results, strict=True)):
         if ends_comparison(step, kafka_result):
             break
-        if not agree(program[: index + 1], kafka_result, kcli_result):
+        if not agree(program[: index + 1], kafka_results[: index + 1], kcli_result):
             return Difference(program[: index + 1], comparable(step, kafka_result), comparable(step, kcli_result))
     return None
 

@@ -7,14 +7,18 @@ _BATCH = re.compile(r"(?P<first>\d+)\.\.(?P<last>\d+) epoch=")
 _RECORD = re.compile(r" (?P<offset>\d+):[^ @]+@\S+")
 
 
-def agree(program: Sequence[str], kafka_result: str, kcli_result: str) -> bool:
-    """Return whether the results of a program's last step are equal apart from known differences."""
+def agree(program: Sequence[str], kafka_results: Sequence[str], kcli_result: str) -> bool:
+    """Return whether the results of a program's last step are equal apart from known differences.
+
+    kafka_results  the results of all steps of the program
+    """
     step = program[-1]
-    kafka_result = comparable(step, kafka_result)
+    kafka_result = comparable(step, kafka_results[-1])
     kcli_result = comparable(step, kcli_result)
     verbs = {earlier_step.split()[0] for earlier_step in program}
     # Apache Kafka searches a segment below the log start for a timestamp, until its next retention check deletes it.
-    if re.match(r"list_offsets time=-?\d", step) and "delete_records" in verbs:
+    # Its search also ends at a segment that compaction has emptied.
+    if re.match(r"list_offsets time=-?\d", step) and ("delete_records" in verbs or _has_emptied_segment(kafka_results)):
         return kafka_result == kcli_result or " offset=-1 " in kafka_result
     # If the log starts inside the first batch of an open transaction, Apache Kafka's last stable offset is before that.
     if step.startswith("read ") and "delete_records" in verbs:
@@ -47,6 +51,13 @@ def comparable(step: str, result: str) -> str:
 def _log_start(result: str) -> int:
     match = re.search(r"(?:log_start_offset=|epochs: \[\(\d+, )(\d+)", result)
     return int(match[1]) if match else 0
+
+
+def _has_emptied_segment(results: Sequence[str]) -> bool:
+    """Return whether the latest list of files has a segment without batches before the active segment."""
+    files = next((result for result in reversed(results) if ".log " in result), "")
+    segments = re.findall(r"\d+\.log", files.partition("\n")[0])
+    return any(f"\n{segment}: " not in files for segment in segments[:-1])
 
 
 def _without_base_timestamp_if_compacted(line: str) -> str:
