@@ -139,9 +139,7 @@ def test_consume_on_a_terminal_omits_the_total_and_wraps_messages(kcli):
 
 def test_on_a_terminal_a_consumer_without_a_start_says_that_it_waits(kcli):
     lines, _ = kcli.on_terminal("consume t", until_shown=b"Waiting")
-    notice = "Waiting for new records. For older ones: --from-beginning, or --last 5."
-    # If Ctrl-C arrives during the write of the notice, it stays in Python's buffer and is written again.
-    assert lines in ([notice, "No records were read."], [notice, notice, "No records were read."])
+    assert lines == ["Waiting for new records. For older ones: --from-beginning, or --last 5.", "No records were read."]
 
 
 def test_newest_skips_uncommitted_records_unless_they_are_requested(kcli):
