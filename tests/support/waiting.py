@@ -1,7 +1,8 @@
 """Waits for other processes, with a deadline."""
 
-import contextlib
+import os
 import random
+import secrets
 import select
 import socket
 import struct
@@ -39,25 +40,41 @@ def responds(host: str, port: int, seconds: float = 2) -> bool:
         return False
 
 
-_recent_ports = deque[int](maxlen=200)
+def _ports_of_this_worker() -> range:
+    """Return this pytest-xdist worker's share of the ports that neither Linux nor `kcli cluster up` assigns."""
+    worker = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
+    return range(61_000 + worker, 65_500, int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1")))
+
+
+_OWN_PORTS = _ports_of_this_worker()
+_recent_ports = deque[int](maxlen=len(_OWN_PORTS) // 2)
 
 
 def free_port() -> int:
-    """Return a free port that was not returned recently, since an earlier caller's server may not have started yet."""
-    while True:
-        with socket.socket() as probe:
-            probe.bind(("127.0.0.1", 0))
-            port: int = probe.getsockname()[1]
-        if port not in _recent_ports:
+    """Return a port that stays free until its server starts, and while that server is restarted.
+
+    Binding to port 0 would give an ephemeral port, which any other test's socket can get in the meantime.
+    """
+    for _ in _OWN_PORTS:
+        port = secrets.choice(_OWN_PORTS)  # some campaigns seed `random`
+        if port not in _recent_ports and _can_bind(port):
             _recent_ports.append(port)
             return port
+    raise OSError(f"found no free port in {_OWN_PORTS}")
 
 
 def free_ports(count: int, *, below: int = 32_000) -> int:
     """The first of `count` free ports in a row, none of which the system uses for outgoing connections."""
     while True:
         first = random.randrange(10_000, below)
-        with contextlib.ExitStack() as probes, contextlib.suppress(OSError):
-            for port in range(first, first + count):
-                probes.enter_context(socket.socket()).bind(("127.0.0.1", port))
+        if all(_can_bind(port) for port in range(first, first + count)):
             return first
+
+
+def _can_bind(port: int) -> bool:
+    with socket.socket() as probe:
+        try:
+            probe.bind(("127.0.0.1", port))
+        except OSError:
+            return False
+    return True
