@@ -112,7 +112,7 @@ def test_only_tests_that_start_a_cluster_fail(kcli):
     Path("test_application.py").write_text(
         "import kcli.testing\ndef test_without(): pass\ndef test_with(kcli_cluster): kcli_cluster()\n"
     )
-    output = run(kcli, sys.executable, "-m", "pytest", "-W", "error").stdout
+    output = run(kcli, sys.executable, "-m", "pytest", "--basetemp=tmp", "-W", "error").stdout
     assert b"1 failed, 1 passed" in output
     assert b"A local cluster does not run on Windows." in output
     assert b"Use kcli in WSL" in output

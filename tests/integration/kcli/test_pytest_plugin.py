@@ -39,8 +39,9 @@ def installed(tmp_path: Path) -> Path:
 def run(directory: Path, site: Path, test: str, *options: str) -> "subprocess.CompletedProcess[str]":
     (directory / "test_example.py").write_text(test)
     path = os.pathsep.join([str(site), str(ROOT)])
+    plugins = ["-p", "no:cacheprovider", "-p", "no:kcli"]
     return subprocess.run(
-        [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "-p", "no:kcli", "-W", "error", *options],
+        [sys.executable, "-m", "pytest", "-q", "--basetemp=tmp", *plugins, "-W", "error", *options],
         cwd=directory,
         env={**os.environ, "PYTHONPATH": path, "PYTEST_ADDOPTS": ""},
         capture_output=True,
@@ -77,12 +78,14 @@ def test_failed_test_shows_node_warnings_and_stops_the_nodes(tmp_path: Path, ins
     result = run(
         tmp_path,
         installed,
+        "from pathlib import Path\n"
         "def test_it(kcli_cluster):\n"
         "    cluster = kcli_cluster(config={'no.such.setting': '1'})\n"
-        "    open('port', 'w').write(cluster.bootstrap.rpartition(':')[2])\n"
+        "    Path('port').write_text(cluster.bootstrap.rpartition(':')[2])\n"
         "    raise ValueError('of the test')\n",
     )
     assert result.returncode == 1
+    assert result.stdout.splitlines()[-1].startswith("1 failed in "), result.stdout
     assert "ValueError: of the test" in result.stdout
     assert re.search(r"Warnings of the nodes:\n  node 0: .* WARNING .*no\.such\.setting", result.stdout)
     assert not responds("127.0.0.1", int((tmp_path / "port").read_text()))

@@ -73,7 +73,7 @@ def test_the_pytest_fixture_works_on_macos(tmp_path: Path) -> None:
         "    cluster.kill(0)\n"
         "    assert cluster.state(0) == 'crashed'\n"
     )
-    result = Surrounding(tmp_path).mac().run("$KCLI --version; ${KCLI% kcli} pytest -q")
+    result = Surrounding(tmp_path).mac().run("$KCLI --version; ${KCLI% kcli} pytest -q --basetemp=tmp")
     assert "1 passed" in result.stdout, result.stdout + result.stderr
 
 
