@@ -105,6 +105,7 @@ class Network:
         self._wake_sender, self._wake_receiver = socket.socketpair()
         self._wake_sender.setblocking(False)
         self._wake_receiver.setblocking(False)
+        self._wake_lock = threading.Lock()  # under Wine, one of two simultaneous sends can fail
         self._selector.register(self._wake_receiver, selectors.EVENT_READ)
         self.throttled = False  # whether a quota has throttled any connection
         self._throttle_time = ThrottleTime(self.now_ms())
@@ -472,7 +473,10 @@ class Network:
             result = failure
         self._opened_connections.append((node, address, result))
         try:
-            self._wake_sender.send(b"!")
+            with self._wake_lock:
+                self._wake_sender.send(b"!")
+        except BlockingIOError:  # the socket is full, so `poll` will wake up and accept this result too
+            return
         except OSError:  # the network is closed
             if isinstance(result, BrokerConnection):
                 result.close()

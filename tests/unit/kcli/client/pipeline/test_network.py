@@ -1,11 +1,12 @@
 """Connections to brokers: the errors of unreachable ones, and the length of polls."""
 
+import threading
 import time
 
 from kcli.client.connection import Connection
 from kcli.client.pipeline.network import Network
 from kcli_protocol.messages import metadata
-from tests.support.fake_brokers.scripted import ScriptedBroker
+from tests.support.fake_brokers.scripted import SILENCE, ScriptedBroker
 
 BROKER = metadata.MetadataResponseBroker(7, "127.0.0.1", 1)
 
@@ -46,3 +47,18 @@ def test_stale_metadata_causes_no_busy_polling_while_throttled() -> None:
                 network.poll(1000 * (ends - time.monotonic()))
                 polls += 1
     assert polls <= 5
+
+
+def test_new_connection_stays_open_if_the_wakeup_socket_is_full() -> None:
+    """It fills up when hundreds of connections open between two polls."""
+    with ScriptedBroker({"Metadata": SILENCE}) as broker, Network(Connection((broker.address,), {})) as network:
+        for _ in range(10_000):
+            network.wake()
+        network.topology.nodes[7] = broker.address
+        earlier_threads = set(threading.enumerate())
+        assert network.connection_to(7) is None
+        for thread in set(threading.enumerate()) - earlier_threads:
+            if "_open_in_thread" in thread.name:
+                thread.join()
+        network.poll(0)
+        assert network.connection_to(7) is not None
