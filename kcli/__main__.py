@@ -72,10 +72,11 @@ class _LenientFile(io.FileIO):
     """A file that drops what it cannot write, so that a failed message does not change a command's result."""
 
     def write(self, data: Any, /) -> int:
-        try:
-            return super().write(data)
-        except OSError:
-            return len(data)
+        unwritten = memoryview(data)
+        with suppress(OSError):
+            while unwritten:
+                unwritten = unwritten[os.write(self.fileno(), unwritten) :]
+        return len(data)
 
 
 def _lenient_standard_error() -> io.TextIOWrapper:
@@ -84,8 +85,8 @@ def _lenient_standard_error() -> io.TextIOWrapper:
     Python's own would raise an error in the middle of a command, or exit with code 120.
     """
     encoding = getattr(sys.stderr, "encoding", None) or "utf-8"
-    buffer = io.BufferedWriter(_LenientFile(2, "w", closefd=False))
-    return io.TextIOWrapper(buffer, encoding=encoding, errors="backslashreplace", line_buffering=True)
+    file = _LenientFile(2, "w", closefd=False)  # a BufferedWriter would repeat a write that Ctrl-C interrupts
+    return io.TextIOWrapper(file, encoding=encoding, errors="backslashreplace", line_buffering=True)
 
 
 def _keep_original_bytes(error: UnicodeError) -> tuple[str | bytes, int]:

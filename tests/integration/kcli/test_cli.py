@@ -139,6 +139,28 @@ def test_ctrl_c_ends_with_130_and_no_traceback() -> None:
     assert process.returncode == 130
 
 
+INTERRUPTED_NOTICE = """
+import sys
+from kcli.__main__ import _lenient_standard_error
+
+def press_ctrl_c(frame, event, function):
+    if event == "c_return" and function.__name__ == "write":
+        raise KeyboardInterrupt
+
+sys.stderr = _lenient_standard_error()
+try:
+    sys.setprofile(press_ctrl_c)
+    print("Waiting for new records.\\n", end="", file=sys.stderr)
+except KeyboardInterrupt:
+    print("No records were read.", file=sys.stderr)
+"""
+
+
+def test_a_message_is_not_repeated_if_ctrl_c_arrives_while_it_is_written() -> None:
+    result = subprocess.run([sys.executable, "-c", INTERRUPTED_NOTICE], cwd=ROOT, capture_output=True, text=True)
+    assert result.stderr == "Waiting for new records.\nNo records were read.\n"
+
+
 NO_PRINCIPAL = "Error while executing ACL command: expected a string in format principalType:principalName but got ann"
 
 
