@@ -113,7 +113,7 @@ macos: lint
 help:                  ; @sed -n 's/^## \{0,1\}//p' Makefile
 demo: $(READY)         ; @$(BIN)/python -m tools.demo
 pictures: $(READY)     ; $(BIN)/python -m tools.pictures
-lint: $(READY)         ; $(BIN)/ruff format --check . && $(BIN)/ruff check . && nice $(BIN)/mypy && $(BIN)/lint-imports && $(BIN)/python -m tools.vocabulary && nice $(BIN)/python -m tools.portability
+lint: $(READY)         ; $(BIN)/ruff format --check . && $(BIN)/ruff check . && nice $(BIN)/mypy && $(BIN)/lint-imports && nice $(BIN)/python -m tools.portability
 fmt: $(READY)          ; $(BIN)/ruff format . && $(BIN)/ruff check --fix .
 test: $(READY)         ; @$(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS="-m 'not long' -rfEs --durations 15"
 smoke: $(READY)        ; @$(BIN)/python -m tests.campaigns.smoke $(PART)

@@ -1,1 +1,1 @@
-"""Programs for maintainers: the demo, the generators and the vocabulary linter."""
+"""Programs for maintainers: the demo, the generators and the portability linter."""
