@@ -20,7 +20,7 @@ from typing import NamedTuple
 import pytest
 
 from kcli.printing import print_result
-from tests.conformance.updates import RELEASES
+from tests.conformance.updates import LAST_RELEASE
 from tests.support import ROOT
 from tests.support.apache_kafka import kafka
 from tests.support.machines import hosts, image
@@ -66,7 +66,7 @@ PARTS = {
     "chaos-exactly-once": Part("python -m tests.campaigns.chaos.exactly_once --records 1000 --seed 1"),
     "chaos-manifests": Part("python -m tests.campaigns.chaos.manifests --rounds 1"),
     "chaos-moving": Part("python -m tests.campaigns.chaos.moving --seconds 1 --seed 1"),
-    "update": Part(f"python -m tests.conformance --only 'kcli 0.{len(RELEASES)}'"),
+    "update": Part(f"python -m tests.conformance --only 'kcli {LAST_RELEASE}'"),
     "last-release": Part("python -m tests.campaigns.last_release --sample"),
     "portable": Part("python -m tests.campaigns.portable"),
     "conformance": Part("python -m tests.conformance --only 'kafka-producer-perf-test'", need_kafka),

@@ -94,12 +94,12 @@ TABLE: list[tuple[str, Callable[[Bench], str]]] = [
     ("update: folders that the other side has only formatted", updates.only_formatted),
     ("update: from kcli 0.1, all nodes at once", updates.from_release(updates.VERSION_0_1, node_by_node=False)),
     *(
-        (f"update: from kcli 0.{number}, node by node", updates.from_release(commit, node_by_node=True))
-        for number, commit in enumerate(updates.RELEASES[1:], start=2)
+        (f"update: from kcli {version}, node by node", updates.from_release(commit, node_by_node=True))
+        for version, commit in [*updates.RELEASES.items()][1:]
     ),
     *(
-        (f"update: the journal of kcli 0.{number}", updates.journal_of_release(commit))
-        for number, commit in enumerate(updates.RELEASES, start=1)
+        (f"update: the journal of kcli {version}", updates.journal_of_release(commit))
+        for version, commit in updates.RELEASES.items()
     ),
     ("kafka-python's own tests, on both brokers", kafka_python.as_client_of("4.3.1")),
     ("kafka-python's own tests, as a client of 2.1", kafka_python.as_client_of("2.1.0")),

@@ -28,23 +28,19 @@ LEVELS_4_3, LEVELS_4_4 = {"metadata.version": 30, "share.version": 1}, {"metadat
 VERSION_0_1 = "821f4fb"
 VERSION_0_2 = "ccaefbe0"
 VERSION_0_3 = "dbd761ab"
-VERSION_0_4 = "134de107"
-VERSION_0_5 = "74891b2f"
-VERSION_0_6 = "cb9d29f9"
-VERSION_0_7 = "d4211b4a"
-VERSION_0_8 = "757d3eaa"
-VERSION_0_9 = "5373633b"
-RELEASES = (
-    VERSION_0_1,
-    VERSION_0_2,
-    VERSION_0_3,
-    VERSION_0_4,
-    VERSION_0_5,
-    VERSION_0_6,
-    VERSION_0_7,
-    VERSION_0_8,
-    VERSION_0_9,
-)
+RELEASES = {
+    "0.1": VERSION_0_1,
+    "0.2": VERSION_0_2,
+    "0.3": VERSION_0_3,
+    "0.4": "134de107",
+    "0.5": "74891b2f",
+    "0.6": "cb9d29f9",
+    "0.7": "d4211b4a",
+    "0.8": "757d3eaa",
+    "0.9": "5373633b",
+    "1.0.0": "08419877",
+}
+LAST_RELEASE = [*RELEASES][-1]
 BEFORE_CHANGES = (
     "topics create orders --partitions 2 --config retention.ms=1d",
     "topics create notes --partitions 3 --config cleanup.policy=compact",
@@ -161,7 +157,8 @@ def journal_of_release(commit: str) -> Callable[[Bench], str]:
         (directory / "kafka.yaml").write_text(
             "topics: {orders: {partitions: 2, segment.ms: 1d}, returns: {partitions: 1}}"
         )
-        later_releases = RELEASES[RELEASES.index(commit) + 1 :]
+        commits = [*RELEASES.values()]
+        later_releases = commits[commits.index(commit) + 1 :]
         changes = [line for line, first_release in JOURNALED_SINCE.items() if first_release not in later_releases]
         with Broker(directory / "broker", SMALL_INTERNAL_TOPICS | OPEN_WITH_ACLS) as node:
             for line in BEFORE_CHANGES:

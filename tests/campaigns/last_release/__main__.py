@@ -17,13 +17,14 @@ from kcli.printing import print_result
 from tests.campaigns.last_release import differences, guides, plays, runs
 from tests.campaigns.last_release.differences import KINDS, Difference, Intended
 from tests.campaigns.last_release.lines import lines_of
-from tests.campaigns.last_release.versions import CHECKOUT, COMMITS, LAST_RELEASE, Version, parser_of
+from tests.campaigns.last_release.versions import CHECKOUT, Version, parser_of
 from tests.conformance.checks import Skipped
+from tests.conformance.updates import LAST_RELEASE, RELEASES
 from tests.support.running.new_machine import can_make_machines
 
 # `--sample` tries one in so many of the variants of the examples.
 SAMPLE = 10
-RUNNING_RELEASES = [*COMMITS][[*COMMITS].index("0.6") :]
+RUNNING_RELEASES = [*RELEASES][[*RELEASES].index("0.6") :]
 # Of the differences that are alike, so many are printed without --all.
 SHOWN = 2
 
@@ -118,8 +119,8 @@ def judge(all_differences: Sequence[Difference], entries: Sequence[Intended], ar
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m tests.campaigns.last_release", description=__doc__)
-    parser.add_argument("--old", choices=COMMITS, default=LAST_RELEASE)
-    parser.add_argument("--new", choices=[*COMMITS, CHECKOUT], default=CHECKOUT)
+    parser.add_argument("--old", choices=RELEASES, default=LAST_RELEASE)
+    parser.add_argument("--new", choices=[*RELEASES, CHECKOUT], default=CHECKOUT)
     parser.add_argument("--only", default="", metavar="REGEX", help="only the lines and pages that match")
     parser.add_argument("--sample", action="store_true", help="only the lines of make smoke")
     parser.add_argument("--all", action="store_true", help="print each difference, even if it is like another")

@@ -6,7 +6,8 @@ from tests.campaigns.last_release import differences, guides, outcomes
 from tests.campaigns.last_release.differences import Difference, Intended
 from tests.campaigns.last_release.guides import Transcript
 from tests.campaigns.last_release.outcomes import Outcome
-from tests.campaigns.last_release.versions import LAST_RELEASE, Caller, Line, Parse
+from tests.campaigns.last_release.versions import Caller, Line, Parse
+from tests.conformance.updates import LAST_RELEASE
 
 REJECTED = Parse(None, {}, "'true' is not a valid argument here", has_crashed=False)
 CRASHED = Parse(None, {}, "It crashes: KeyError('topic')", has_crashed=True)

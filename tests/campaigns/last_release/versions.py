@@ -17,8 +17,6 @@ from tests.conformance.updates import RELEASES, check_out
 from tests.support import ROOT
 
 CHECKOUT = "checkout"
-COMMITS = {f"0.{number}": commit for number, commit in enumerate(RELEASES, start=1)}
-LAST_RELEASE = [*COMMITS][-1]
 # The sources are kept, because compiling one takes longer than a small comparison.
 SOURCES = ROOT / "build" / "releases"
 OTHER_NAMES = ALIASES | {
@@ -35,11 +33,11 @@ class Version(NamedTuple):
         """Return the checkout, or a release such as 0.7. Raises Skipped if the clone lacks its commit."""
         if name == CHECKOUT:
             return cls(name, ROOT)
-        source = SOURCES / COMMITS[name]
+        source = SOURCES / RELEASES[name]
         if not source.exists():
             SOURCES.mkdir(parents=True, exist_ok=True)
             with tempfile.TemporaryDirectory(dir=SOURCES) as unfinished:
-                check_out(COMMITS[name], Path(unfinished, "source"))
+                check_out(RELEASES[name], Path(unfinished, "source"))
                 Path(unfinished, "source").rename(source)
         return cls(name, source)
 
