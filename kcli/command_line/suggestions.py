@@ -9,7 +9,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 
 from kcli.client.connection import Connection, routes, target
-from kcli.client.connection.properties import SECRET, hide_url_passwords
+from kcli.client.connection.properties import hide_url_passwords, is_secret
 from kcli.command_line import invocation
 from kcli.command_line.kafka_scripts import is_script_call  # noqa: TID251
 from kcli.errors import ConfigurationError, Failure
@@ -124,5 +124,5 @@ def _is_temporary(value: str) -> bool:
 
 
 def _without_secret(word: str) -> str:
-    name, equals, _ = word.partition("=")
-    return f"{name}=..." if equals and SECRET.search(name) else hide_url_passwords(word)
+    name, equals, value = word.partition("=")
+    return f"{name}=..." if equals and is_secret(name, value) else hide_url_passwords(word)

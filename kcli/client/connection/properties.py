@@ -17,19 +17,22 @@ from kcli.system import input_files
 
 if TYPE_CHECKING:
     from kcli_protocol.config_providers import ValueSources
+    from kcli_protocol.properties import Property
 
 BACKSLASHES = r"Write a backslash twice, as in C:\\keys, and four digits after \u."
 
-# Configs with secret values contain one of these in their names.
-SECRET = re.compile(r"password|passphrase|secret|jaas\.config|keystore\.key|auth\.(?:user\.info|token)", re.IGNORECASE)
 QUOTES = "\"'\u201c\u201e\u2018"
 HIDDEN = "(hidden)"
 MAX_SHOWN = 200  # characters of an invalid address
-_SHOWN = re.compile(
-    rf"""(.*?(?:{SECRET.pattern})[\w.-]*\s*=  # its name, or a SCRAM mechanism with what is no secret there
-    |.*?SCRAM-SHA-\d+\s*=\s*\[?(?:\s*(?:name|iterations|salt)=[^,\]]*,)*(?:password=)?).""",
-    re.IGNORECASE | re.VERBOSE | re.DOTALL,
-)
+
+# The ends of config names. These patterns are compiled on first use, since most calls need none.
+_PASSWORD = r"(?:password|passphrase|secret|jaas\.config|keystore\.key|auth\.(?:user\.info|token))[\w.-]*"
+_TOKEN = r"[\w.](?:token|license|credentials|assertion)|oauthbearer\.config"
+_KEY = r"(?<!parse)(?<!print)(?<!partition)(?<!message)(?<!record)[._]key|(?:api|access|private)-?key|key\.pem"
+_SECRET = f"(?:{_PASSWORD}|{_TOKEN}|{_KEY})"
+_PRIVATE_KEY = "PRIVATE KEY-----"
+_BEFORE_SECRET = rf"""(?isx)(.*?(?:{_SECRET}\s*=|{re.escape(_PRIVATE_KEY)})
+    |.*?SCRAM-SHA-\d+\s*=\s*\[?(?:\s*(?:name|iterations|salt)=[^,\]]*,)*(?:password=)?)."""
 
 
 def load(path: str) -> dict[str, str]:
@@ -96,7 +99,21 @@ def parse_pairs(texts: Iterable[str]) -> dict[str, str]:
     Raises ConfigurationError: there is no such file.
     """
     split = (text.partition("=") for text in texts)
-    return {key.strip(): read_secret(value) if SECRET.search(key.strip()) else value for key, _, value in split}
+    return {key.strip(): read_secret(value) if is_password(key) else value for key, _, value in split}
+
+
+def is_secret(name: str, value: str = "") -> bool:
+    """Whether a config is a password, token, key or license, so that its value must not be shown.
+
+    Only the end of a name marks a token or key: `ssl.key.location` is no secret. Neither is a record's key, as in
+    `parse.key`.
+    """
+    return is_password(name) or bool(re.search(rf"(?i){_SECRET}\s*$", name)) or _PRIVATE_KEY in value
+
+
+def is_password(name: str) -> bool:
+    """Whether a config is certainly a secret, whatever a broker reports. Only these can be given as @FILE."""
+    return bool(re.search(_PASSWORD, name, re.IGNORECASE))
 
 
 def is_secret_file(value: str) -> bool:
@@ -132,14 +149,26 @@ def advice_on_value(value: str) -> str | None:
 
 
 def hide_url_passwords(text: str) -> str:
-    """Hide the passwords in addresses such as https://ann:secret@registry."""
-    return re.sub(r"(?<=://)([^/:@]*):[^/]*@", r"\1:...@", text)
+    """Hide the passwords in addresses such as https://ann:secret@registry and ann:secret@broker:9092.
+
+    A password may contain slashes. But digits before a slash are a port, as in https://registry:8081/a@b.
+    """
+    if "@" not in text:
+        return text
+    text = re.sub(r"(?<=://)([^/:\[]*):(?:(?!\d+[/,])(?:(?!://)\S)*|[^/]*)@", r"\1:...@", text)
+    return re.sub(r"(?<![^=,\s])([\w.$-]+):(?!//|\d+,)\S*@(?=(?:[\w.-]+|\[[\w:.%]+\]):\d)", r"\1:...@", text)
+
+
+def shown_address(invalid_address: str) -> str:
+    """Shorten an invalid address for an error message, and hide whatever may be its credentials."""
+    text = re.sub(r"(?s)^(\w+://)?.*@", r"\1...@", invalid_address)
+    return text if len(text) <= MAX_SHOWN else f"{text[:MAX_SHOWN]}..."
 
 
 def hide_secrets(word: str) -> str:
     """Mask the secrets in a command line argument, along with everything that follows the first secret."""
     word = hide_url_passwords(word)
-    match = _SHOWN.match(word)
+    match = re.match(_BEFORE_SECRET, word)
     return f"{match[1]}***{']' * word.endswith(']')}" if match else word
 
 
@@ -147,16 +176,19 @@ def parse_addresses(text: str, config: str = "bootstrap.servers") -> tuple[Addre
     """Parse `host:port,host:port`; IPv6 addresses are in brackets. Raises ConfigurationError with Kafka's message."""
     addresses = []
     for entry in filter(None, (part.strip() for part in text.split(","))):
+        reported_text = text if "@" in text else entry  # a comma may have split a password
         match = re.fullmatch(r"(?:[A-Za-z_]\w*://)?(\[[0-9a-fA-F:.%]+\]|[^\s:/\[\]]+):([0-9]+)", entry)
         if not match:
             advice = ("Write it as HOST:PORT, e.g. localhost:9092.", advice_on_value(entry))
-            raise ConfigurationError(f"Invalid url in {config}: {_truncate(entry)}", " ".join(filter(None, advice)))
+            raise ConfigurationError(
+                f"Invalid url in {config}: {shown_address(reported_text)}", " ".join(filter(None, advice))
+            )
         host = match[1].strip("[]")
         digits = match[2].lstrip("0") or "0"
         port = int(digits[:6])  # more than six are too many in any case, and Python reads no more than 4,300
         if not 0 < port < 65536:
             raise ConfigurationError(
-                f"Invalid port in {config}: {_truncate(entry)}", "A port is a number from 1 to 65535."
+                f"Invalid port in {config}: {shown_address(reported_text)}", "A port is a number from 1 to 65535."
             )
         addresses.append((host, port))
     if not addresses:
@@ -164,11 +196,6 @@ def parse_addresses(text: str, config: str = "bootstrap.servers") -> tuple[Addre
             f"No resolvable bootstrap urls given in {config}", "Write it as HOST:PORT, e.g. localhost:9092."
         )
     return tuple(addresses)
-
-
-def _truncate(text: str) -> str:
-    """Truncate a string that is too long for an error message."""
-    return text if len(text) <= MAX_SHOWN else f"{text[:MAX_SHOWN]}..."
 
 
 @functools.lru_cache(maxsize=8)
@@ -182,6 +209,7 @@ def _loaded(path: str, version: tuple[int, ...]) -> dict[str, str]:
         raise ConfigurationError(
             f"{path}:{error.line}: {error}", BACKSLASHES if "\\" in str(error) else None
         ) from error
+    entries = _without_pem_lines(entries, path)
     note = properties.encoding_note(entries, path)
     if note:
         print_message(note)
@@ -190,6 +218,24 @@ def _loaded(path: str, version: tuple[int, ...]) -> dict[str, str]:
         if entry.name.endswith(".location") and drive and not input_files.has_directory(rest):
             print_message(f"Warning: {path}:{entry.line}: {entry.name} has lost its backslashes. {BACKSLASHES}")
     return {entry.name: entry.value for entry in entries}
+
+
+def _without_pem_lines(entries: list["Property"], path: str) -> list["Property"]:
+    """Drop the lines of a PEM value that was pasted without backslashes, with a warning.
+
+    They would be config names, which messages and results show, and they may be a private key.
+    """
+    lines = {entry: f"{entry.name} {entry.value}" for entry in entries}
+    if all(line.count("-----BEGIN") == line.count("-----END") for line in lines.values()):
+        return entries
+    pem_line = r"(?s)[A-Za-z0-9+/]{40}.*|[A-Za-z0-9+/]*[=\s]*(?:-----.*)?"
+    dropped_lines = {entry.line for entry, line in lines.items() if re.fullmatch(pem_line, line)}
+    if dropped_lines:
+        print_message(
+            f"Warning: {path}:{min(dropped_lines)}: ignoring the rest of a PEM value. "
+            "End each of its lines but the last with a backslash."
+        )
+    return [entry for entry in entries if entry.line not in dropped_lines]
 
 
 def _unreadable(path: str, error: OSError) -> ConfigurationError:

@@ -4,7 +4,7 @@ import re
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
-from kcli.client.connection import routes
+from kcli.client.connection import properties, routes
 from kcli.errors import ConfigurationError
 
 PREFIX = "schema.registry."
@@ -29,7 +29,10 @@ def parse_urls(text: str) -> tuple[str, ...]:
     for url in urls or [""]:
         if not re.fullmatch(_URL, url):
             advice = "Write it as http://HOST:PORT or https://HOST:PORT."
-            raise ConfigurationError(f"Invalid url in {URL}: {without_credentials(url)}", advice)
+            if re.search("://.*/.*@", url):
+                advice = "Write a / in the URL's password as %2F, or use basic.auth.user.info=NAME:PASSWORD."
+            shown_url = without_credentials(properties.shown_address(url))
+            raise ConfigurationError(f"Invalid url in {URL}: {shown_url}", advice)
     return tuple(re.sub(r"^\w+", lambda scheme: scheme[0].lower(), url) for url in urls)
 
 

@@ -68,8 +68,7 @@ def new_values(add_config: str | None, file: str | None) -> dict[str, str]:
         return properties.resolve_configs(properties.load(file))
     typed = plan.parse_configs(add_config) if add_config is not None else {}
     return {
-        name: properties.read_secret(value) if properties.SECRET.search(name) else value
-        for name, value in typed.items()
+        name: properties.read_secret(value) if properties.is_password(name) else value for name, value in typed.items()
     }
 
 

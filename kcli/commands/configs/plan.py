@@ -321,7 +321,7 @@ def _plain(text: str) -> float | frozenset[str]:
 
 def looks_secret(name: str, value: object) -> bool:
     """Whether the name of a config says that it is secret, or its value is a URL with a password."""
-    return bool(properties.SECRET.search(name)) or properties.hide_url_passwords(str(value)) != str(value)
+    return properties.is_password(name) or properties.hide_url_passwords(str(value)) != str(value)
 
 
 def secret(configs: Iterable[ConfigEntry], names: Iterable[str]) -> list[str]:

@@ -206,7 +206,7 @@ class Configs(EntityConfigs):
         shown_previous = {
             name: value
             for name, value in previous.items()
-            if not (properties.SECRET.search(name) or self._is_secret(name, value))
+            if not (properties.is_password(name) or self._is_secret(name, value))
         }
         shown_new = {name: properties.HIDDEN if self._is_secret(name, value) else value for name, value in new.items()}
         defaults = {name: value for name, value in self._defaults.items() if not self._is_secret(name, value)}
@@ -215,7 +215,8 @@ class Configs(EntityConfigs):
     def _is_secret(self, name: str, value: ConfigValue) -> bool:
         """Return whether a config value must be hidden.
 
-        Like brokers, treat unknown configs as secret: they may hold tokens.
+        Like brokers, treat unknown configs as secret: they may hold tokens. That covers all of `properties.is_secret`,
+        except for a config that only has such a name: a broker reports its value, and undo needs it.
         """
         if value is None or self.kind == LOGGERS:
             return False

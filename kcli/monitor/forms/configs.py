@@ -2,7 +2,7 @@
 
 import re
 
-from kcli.client.connection.properties import SECRET
+from kcli.client.connection.properties import is_password
 from kcli.errors import UsageError
 from kcli.monitor.forms.command import (
     MIN_BARE_NUMBER,
@@ -60,7 +60,7 @@ def alter_config(entity: Words, fields: Fields) -> FormCommand:
     words = ("configs", "--alter", *entity)
     if fields.get("reset"):
         return previewed((*words, "--delete-config", name), f"Reset {name}?", confirmed=("--yes",))
-    if SECRET.search(name):  # a typed @FILE would make kcli read a file of the monitor's machine
+    if is_password(name):  # a typed @FILE would make kcli read a file of the monitor's machine
         command = previewed((*words, "--add-config", f"{name}={SECRET_FILE}"), f"Change {name}?", can_undo=False)
         return command._replace(secret=fields.get("value", ""))
     value = config_value(name, text(fields, "value", "Enter a value"))

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Collection, Mapping
 
-from kcli.client.connection.properties import HIDDEN, SECRET
+from kcli.client.connection.properties import HIDDEN, is_password
 from kcli.commands.hosts.model import KAFKA, RESTART, START, Host, HostChange, HostsCluster, HostState
 from kcli.commands.hosts.plan import checks, host_files
 from kcli.commands.hosts.plan.data_directories import FORMATTED
@@ -47,7 +47,7 @@ def config_changes(old: Mapping[str, str], new: Mapping[str, str]) -> dict[str, 
     """The old and the new value of each config that changes, by its name. Passwords are hidden."""
 
     def shown(name: str, value: str | None) -> str | None:
-        return HIDDEN if value is not None and SECRET.search(name) else value
+        return HIDDEN if value is not None and is_password(name) else value
 
     return {
         name: (shown(name, old.get(name)), shown(name, new.get(name)))

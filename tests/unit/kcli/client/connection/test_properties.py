@@ -1,12 +1,16 @@
 """Java's .properties, addresses, and the default cluster."""
 
 import os
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 
-from kcli.client.connection import Connection, properties
+from kcli import server_files
+from kcli.client.connection import Connection, properties, registry_configs
+from kcli.command_line.suggestions import printable_options
 from kcli.errors import ConfigurationError
+from kcli.perf import json_results
 
 
 def test_last_value_of_a_repeated_property_wins(tmp_path: Path) -> None:
@@ -137,3 +141,105 @@ def test_a_file_with_a_secret_may_be_in_any_unicode_encoding(encoding: str, tmp_
 )
 def test_hide_secrets_masks_the_values_of_secret_properties(typed: str, shown: str) -> None:
     assert properties.hide_secrets(typed) == shown
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        "ssl.key.password",
+        "ssl.key.pem",
+        "sasl.oauthbearer.config",
+        "oauth.refresh.token",
+        "oauth.client.assertion",
+        "confluent.license",
+        "confluent.telemetry.api.key",
+        "plugin.apiKey",
+        "AWS_SESSION_TOKEN",
+    ],
+)
+def test_messages_advice_results_and_journals_agree_on_a_secret(name: str) -> None:
+    assert properties.hide_secrets(f"{name}=hunter2") == f"{name}=***"
+    assert "hunter2" not in " ".join(printable_options(("--command-property", f"{name}=hunter2")))
+    assert json_results.configs({name: "hunter2"}) == {name: "(hidden)"}
+    assert not server_files.is_plain_config(name)
+
+
+@pytest.mark.parametrize(
+    "word",
+    [
+        "parse.key=true",
+        "print.key=true",
+        "key.separator=:",
+        "--key=ann",
+        "key=value",
+        "partitioner.ignore.keys=true",
+        "ssl.key.location=key.pem",
+        "basic.auth.credentials.source=URL",
+        "sasl.oauthbearer.token.endpoint.url=https://login:8443/a@b/token",
+        "schema.registry.url=http://[::1]:8081/a@b",
+        "schema.registry.url=http://a:8081,http://b:8081/a@b",
+        "controller.quorum.voters=1@a:9093,2@b:9093",
+        "super.users=User:ann@EXAMPLE.COM;User:kafka/a@EXAMPLE.COM",
+    ],
+)
+def test_ordinary_configs_are_shown(word: str) -> None:
+    name, _, value = word.partition("=")
+    assert properties.hide_secrets(word) == word
+    assert json_results.configs({name: value}) == {name: value}
+
+
+def test_only_a_password_is_read_from_a_file() -> None:
+    assert properties.parse_pairs(["plugin.token=@a/b"]) == {"plugin.token": "@a/b"}
+
+
+@pytest.mark.parametrize("password", ["xyz", "xy/z", "/xyz", "xy@z/z", "xy:z/z=", "xy,z", "123"])
+@pytest.mark.parametrize("address", ["http://ann:{}@a", "http://a:1,http://ann:{}@b:1/c", "a:1,ann:{}@[::1]:9092"])
+def test_the_password_of_an_address_is_hidden(address: str, password: str) -> None:
+    assert properties.hide_url_passwords(address.format(password)) == address.format("...")
+
+
+@pytest.mark.parametrize("parse", [properties.parse_addresses, registry_configs.parse_urls])
+@pytest.mark.parametrize("address", ["ann:xyz@host:9092", "ann:xy,z@host", "http://ann:xy/z@host", "ann:12/xy@host"])
+def test_an_invalid_address_is_reported_without_credentials(parse: Callable[[str], object], address: str) -> None:
+    with pytest.raises(ConfigurationError, match=r"^Invalid url in [a-z.]+: (http://)?(\.\.\.@)?host(:9092)?$"):
+        parse(address)
+
+
+PEM_LINES = ["-----BEGIN PRIVATE KEY-----", "Ab+/" * 16, "Cd01" * 16, "Ef==", "-----END PRIVATE KEY-----"]
+
+
+@pytest.mark.parametrize(
+    "pasted",
+    [
+        "ssl.keystore.key=" + "\n".join(PEM_LINES),
+        "ssl.keystore.key=\n" + "\n".join(PEM_LINES),
+        "ssl.keystore.key=" + "\\n\n".join(PEM_LINES),
+        "ssl.keystore.key=" + "\n".join(PEM_LINES[:-1]),
+        "#ssl.keystore.key=" + " \\\n".join(PEM_LINES),
+    ],
+    ids=["plain", "on the next line", "with escaped line feeds", "truncated", "first line commented out"],
+)
+def test_the_lines_of_a_pasted_key_do_not_become_config_names(
+    pasted: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    path = tmp_path / "client.properties"
+    path.write_text(f"{pasted}\nacks=all\nlingre.ms=\n")
+    assert properties.load(str(path)).keys() - {"ssl.keystore.key"} == {"acks", "lingre.ms"}
+    assert capsys.readouterr().err == (
+        f"Warning: {path}:2: ignoring the rest of a PEM value. End each of its lines but the last with a backslash.\n"
+    )
+
+
+def test_a_key_with_backslashes_is_read_whole(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    path = tmp_path / "client.properties"
+    path.write_text("ssl.keystore.key=" + " \\\n".join(PEM_LINES))
+    assert properties.load(str(path)) == {"ssl.keystore.key": " ".join(PEM_LINES)}
+    assert capsys.readouterr().err == ""
+
+
+def test_a_private_key_is_secret_under_any_name() -> None:
+    """One PEM file often has both the certificate and its key."""
+    name = "ssl.keystore.certificate.chain"
+    key = "\n".join(PEM_LINES)
+    assert json_results.configs({name: key}) == {name: "(hidden)"}
+    assert properties.hide_secrets(f"{name}={key}") == f"{name}=-----BEGIN PRIVATE KEY-----***"
