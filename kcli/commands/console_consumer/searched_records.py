@@ -15,20 +15,24 @@ from kcli.text.units import count_of
 class Coverage(NamedTuple):
     """Which parts of a topic a record search covered or missed, for the summary printed at its end.
 
-    partitions   all partitions that were to be read; empty: only partitions with records are known
-    unfinished   the partitions that were not read to the end that --until has set
-    leaderless   the partitions that had no leader at the end
-    deleted      how many offsets of a partition were skipped, because its next record had been deleted
-    first        the partitions that were read before the others, because of --key
-    skips_older  whether --newest had its matches before all records were searched
+    partitions       all partitions that were to be read; empty: only partitions with records are known
+    unfinished       the partitions that were not read to the end that --until has set
+    leaderless       the partitions that had no leader at the end
+    skipped          how many offsets of a partition were skipped, because its next record had been deleted
+    first            the partitions that were read before the others, because of --key
+    skips_older      whether --newest had its matches before all records were searched
+    reset            auto.offset.reset; only earliest skips no records that still exist
+    has_exact_start  whether the search started at the user's offset, which may have been deleted long before
     """
 
     partitions: Collection[TopicPartition] = ()
     unfinished: Collection[TopicPartition] = ()
     leaderless: Collection[TopicPartition] = ()
-    deleted: Mapping[TopicPartition, int] = {}
+    skipped: Mapping[TopicPartition, int] = {}
     first: Collection[TopicPartition] = ()
     skips_older: bool = False
+    reset: str = "earliest"
+    has_exact_start: bool = False
 
 
 class SearchedRecords:
@@ -84,10 +88,14 @@ class SearchedRecords:
             sentences.append(f"The search ended early. Not searched to the end: {partition_names(unfinished)}.")
         if coverage.leaderless:
             sentences.append(f"Skipped offline partitions: {partition_names(sorted(coverage.leaderless))}.")
-        if coverage.deleted:
-            offsets = sum(coverage.deleted.values())
-            names = partition_names(sorted(coverage.deleted))
-            sentences.append(
-                f"Skipped because records were deleted during the search: {count_of(offsets, 'offset')} of {names}."
-            )
+        if coverage.skipped:
+            sentences.append(_describe_skipped(coverage))
         return " ".join(sentences)
+
+
+def _describe_skipped(coverage: Coverage) -> str:
+    offsets = f"{count_of(sum(coverage.skipped.values()), 'offset')} of {partition_names(sorted(coverage.skipped))}"
+    if coverage.reset != "earliest":
+        return f"Not searched: {offsets}. To search the records that remain, use -X auto.offset.reset=earliest."
+    when = "" if coverage.has_exact_start else " during the search"
+    return f"Skipped because records were deleted{when}: {offsets}."

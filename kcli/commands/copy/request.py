@@ -74,6 +74,9 @@ def copy_records(connection: Connection, selection: SelectionOptions, typed: Cop
         raise UsageError("Specify the topics to copy: kcli copy TOPIC...")
     source = NamedCluster(connection, suggestions.cluster_options(private=True))
     decoder = record_decoder(connection)
+    range_options.note_case_sensitive_filters(
+        selection.key, selection.key_regex, selection.header, ignore_case=selection.ignore_case
+    )
     request = CopyRequest(
         source=source,
         target=_target(typed) or source,

@@ -14,7 +14,7 @@ class BacklogStart(NamedTuple):
 
     offsets  a partition starts at its first record if it has no offset here, or if that offset has been deleted
     notes    lines about the partitions that start at their first record
-    errors   lines about the partitions whose backlog is unknown
+    errors   lines about the partitions whose offset is beyond the end, so that their backlog is unknown
     """
 
     offsets: Mapping[TopicPartition, int]

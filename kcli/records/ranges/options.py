@@ -1,11 +1,14 @@
 """The options that select offset ranges and records, and the confirmation prompt before a large read."""
 
+from collections.abc import Sequence
+
 import click
 
 from kcli.clock import wall_clock_ms
 from kcli.command_line import cluster_names, confirmation, options
 from kcli.command_line.callers import Caller
 from kcli.errors import ConfigurationError
+from kcli.printing import print_message
 from kcli.records.ranges.offset_range import Bounds, Estimate, describe_size
 from kcli.text import parse_timestamps as timestamps
 from kcli.text.quantities import parse_rate
@@ -76,6 +79,15 @@ def parse_bounds(
         advice = f"--until-offset is exclusive: for one record, use {start + 1}."
         raise ConfigurationError(f"--from-offset {start} is not before --until-offset {end}", advice)
     return Bounds(since_ms, until_ms, last, start, end)
+
+
+def note_case_sensitive_filters(
+    key: str | None, key_regex: str | None, headers: Sequence[str], *, ignore_case: bool
+) -> None:
+    """Print a note if --ignore-case is combined with a filter to which it does not apply."""
+    if ignore_case and (key or key_regex or headers):
+        advice = " To ignore the case of a key, use --key-regex '(?i)KEY'." if key or key_regex else ""
+        print_message(f"--ignore-case applies only to --grep.{advice}")
 
 
 def check_last(count: int | None) -> None:

@@ -63,6 +63,31 @@ def test_search_reports_records_deleted_meanwhile_and_continues(kcli):
     )
 
 
+def test_a_search_from_a_deleted_offset_calls_only_deleted_records_deleted(kcli):
+    fill(kcli.cluster, *numbers(10))
+    fill(kcli.cluster, (None, b"late 1"))
+    kcli.cluster.log_start[TopicPartition("t", 0)] = 10
+    search = "--partition 0 --offset 0 --until latest --grep 1"
+    advice = "-X auto.offset.reset=earliest"
+    out, err, code = kcli.consume(search)
+    assert (out, code) == (b"", 0)
+    assert err.endswith(f"match. Not searched: 11 offsets of t-0. To search the records that remain, use {advice}.\n")
+    out, err, code = kcli.consume(f"{search} {advice}")
+    assert (out, code) == (b"late 1\n", 0)
+    assert err.endswith("matches. Skipped because records were deleted: 10 offsets of t-0.\n")
+
+
+@pytest.mark.parametrize(
+    ("condition", "applies"),
+    [("--grep ANN", True), ("--key ANN", False), ("--key-regex ANN", False), ("--grep ANN --header a=B", False)],
+)
+def test_a_note_says_where_ignore_case_does_not_apply(kcli, condition, applies):
+    fill(kcli.cluster, (b"ann", b"a"))
+    out, err, code = kcli.consume(f"--until latest --ignore-case {condition}")
+    assert (out, code) == (b"a\n" if applies else b"", 0)
+    assert err.count("--ignore-case applies only to --grep.") == (0 if applies else 1)
+
+
 def test_a_search_that_ends_early_says_so(kcli):
     fill(kcli.cluster, *numbers(3))
     kcli.cluster.ends[TopicPartition("t", 0)] = 9

@@ -17,24 +17,47 @@ def script(tmp_path):
 
 
 def test_an_empty_partition_without_an_offset_needs_no_note(script):
-    assert look_up(script.world, "billing", ["orders"], ()) == (("orders",), ({("orders", 0): 5}, (), ()))
+    backlog = look_up(script.world, "billing", ["orders"], ())
+    assert (backlog.topics, backlog.start.offsets, backlog.opening_lines()) == (("orders",), {("orders", 0): 5}, [])
 
 
 def test_the_offsets_of_a_deleted_topic_are_ignored(script):
     script("commit billing deleted 0 5")
-    assert look_up(script.world, "billing", (), ())[0] == ("orders",)
+    assert look_up(script.world, "billing", (), ()).topics == ("orders",)
 
 
 def test_an_offline_partition_is_an_error_and_keeps_its_offset_for_when_it_returns(script):
     script("topic events -:1:\ncommit billing events 0 3")
-    _, start = look_up(script.world, "billing", (), ())
-    assert (start.offsets["events", 0], start.errors) == (3, ("Cannot find the backlog in events-0: no leader.",))
+    backlog = look_up(script.world, "billing", ["events"], ())
+    assert backlog.start.offsets["events", 0] == 3
+    assert backlog.opening_lines() == ["Cannot find the backlog in events-0: no leader."]
+    assert backlog.outcome({}) == ([], False)
+
+
+def test_the_backlog_is_complete_if_all_offline_partitions_have_returned(script):
+    script("topic events -:1: -:1:\ncommit billing events 0 3\ncommit billing events 1 3")
+    backlog = look_up(script.world, "billing", ["events"], ())
+    assert backlog.outcome({("events", 0): range(5)}) == (["events-0 became available in the meantime."], False)
+    assert backlog.outcome({("events", 0): range(5), ("events", 1): range(3)})[1]
+
+
+def test_a_partition_that_returns_without_the_committed_offset_is_still_an_error(script):
+    script("topic events -:1:\ncommit billing events 0 3")
+    lines, is_complete = look_up(script.world, "billing", (), ()).outcome({("events", 0): range(2)})
+    assert ("is beyond the end of events-0" in lines[-1], is_complete) == (True, False)
+
+
+def test_a_stopped_streams_group_has_the_existing_topics_that_its_topology_reads(script):
+    script("topic refunds 1:1:1\ntopic shop-changelog 1:1:1")
+    script("streams shop Empty\npart shop 0 orders,refunds,deleted - shop-changelog\ncommit shop orders 0 5")
+    assert look_up(script.world, "shop", (), ()).topics == ("orders", "refunds")
+    assert look_up(script.world, "shop", ["refunds"], ()).topics == ("refunds",)
 
 
 def test_a_hidden_topic_in_the_assignment_does_not_hide_the_other_topics(script):
     script(f"refuse {ErrorCode.TOPIC_AUTHORIZATION_FAILED:d} describe_groups")
-    topics, start = look_up(script.world, "billing", (), ())
-    assert (topics, start.notes[-1]) == (("orders",), HIDDEN_TOPICS)
+    backlog = look_up(script.world, "billing", (), ())
+    assert (backlog.topics, backlog.start.notes[-1]) == (("orders",), HIDDEN_TOPICS)
 
 
 def test_an_assignment_that_cannot_be_read_does_not_count_as_empty(script):
