@@ -8,6 +8,7 @@ from kcli_protocol.errors import ErrorCode
 from tests.campaigns.reassignments.cluster import Disk
 from tests.campaigns.reassignments.layouts import MB
 from tests.campaigns.reassignments.stories import options, plan
+from tests.support.call_counts import counted_calls
 
 
 def test_replica_move_to_a_full_disk_waits_until_another_replica_has_moved_away(story):
@@ -84,6 +85,18 @@ def test_a_new_replica_is_created_in_a_directory_with_room(story):
     story.ann.apply(plan(t=[(1,)]))
     story.play(1, story.ann)
     assert story.cluster.partition(TopicPartition("t", 0)).logs[1].disk.path == "/b"
+
+
+def test_pending_moves_are_placed_on_disks_only_when_one_of_them_can_start(story):
+    story.topic("t", (0,), (0,), megabytes=200)
+    story.ann.apply(plan(t=[(1,), (2,)]), options(10, batch_size=1))
+    with counted_calls() as calls:
+        story.play(5, story.ann)
+    assert calls["decide_starts"] > calls["choose_directories"] == 1
+    story.cluster.disks[2][0].used += 800 * MB
+    assert story.finish(story.ann, step_s=10).failures == (
+        "t-1: Not enough disk space: /data on broker 2 would be 50.0 MB above 95% of 1.0 GB.",
+    )
 
 
 def test_resumed_reassignment_keeps_the_disk_limit_of_its_first_attempt(story):

@@ -28,11 +28,12 @@ class RoundView:
         self.places = disk_order.replica_places(cluster.log_dirs)
         self.futures = disk_order.replica_places(cluster.log_dirs, future=True)
         self.in_flight = copies_in_flight(cluster, state.sizes)
+        self._copies: dict[TargetReplicas, Copy] = {}
 
     def misplaced(self, target: TargetReplicas) -> set[int]:
         """Return the brokers whose replica is not known to be in the plan's log directory, or is moving out of it."""
         partition = target.topic_partition
-        if partition in self.state.placed:
+        if not target.log_dirs or partition in self.state.placed:
             return set()
         brokers = set()
         for broker, path in target.directories.items():
@@ -52,6 +53,13 @@ class RoundView:
         return {replica.broker: self.futures[replica][0] for replica in replicas if replica in self.futures}
 
     def copy(self, target: TargetReplicas) -> Copy:
+        """Return what a move copies. Several decisions need this for every pending move, so it is computed once."""
+        copy = self._copies.get(target)
+        if copy is None:
+            copy = self._copies[target] = self._new_copy(target)
+        return copy
+
+    def _new_copy(self, target: TargetReplicas) -> Copy:
         partition = target.topic_partition
         described = self.cluster.partitions[partition]
         destinations = frozenset(target.replicas).difference(self.cluster.replicas(partition))

@@ -57,7 +57,8 @@ def decide_starts(
         for target in pending
         if (wait := _broker_wait(target, copies[target.topic_partition], view))
     }
-    uses = _disk_uses(pending, copies, view)
+    # While the batch is full no move starts, whether it fits or not.
+    uses = _disk_uses(pending, copies, view) if len(moving) < goal.pace.batch_size else []
     fitting = disk_order.startable_moves(uses, view.in_flight.spaces_for_new_moves, goal.max_disk)
     startable = [target for target in fitting if target.topic_partition not in blocked]
     is_idle = is_settled and not (moving or startable)
