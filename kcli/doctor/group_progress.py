@@ -87,9 +87,8 @@ def _unread_partitions(
     old_positions = {}
     for partition, recent in first_recent.items():
         end_of_old = ends[partition] if recent < 0 else recent  # -1: there is no recent record
-        old_positions[partition] = sorted(
-            {max(offset, starts[partition]) for offset in positions[partition] if offset < end_of_old}
-        )
+        first_unread = {max(offset, starts[partition]) for offset in positions[partition]}
+        old_positions[partition] = sorted(offset for offset in first_unread if offset < end_of_old)
     furthest_behind = sorted(
         (partition for partition, offsets in old_positions.items() if offsets),
         key=lambda partition: old_positions[partition][0] - ends[partition],
