@@ -24,6 +24,7 @@ FIELD_NAMES = {"latency_ms": "latency", "corrected_latency_ms": "corrected laten
 PARTS = 6  # fewer parts estimate the noise poorly, and shorter ones take batches for noise
 MIN_PARTS = 3
 MAX_NOISE = 0.25  # a larger spread of the parts, or a larger drop at the end, is a change of the rate
+MAX_NOISE_RATIO = 2  # rates that are further apart differ, however unsteady the runs are
 MIN_LATENCY_RATIO = 1.5  # below it, latencies count as equal
 MAX_SPEED_DIFFERENCE = 0.15  # the largest relative difference of the machines' CRC-32C speeds that causes no warning
 
@@ -142,7 +143,8 @@ def _rate(name: str, first: float | None, second: float | None, noise: float | N
     if ratio is None or noise is None:
         verdict = "" if ratio is None else UNCERTAIN
     else:
-        verdict = "within the noise" if abs(ratio - 1) <= noise else "faster" if ratio > 1 else "slower"
+        is_noise = abs(ratio - 1) <= noise and 1 / MAX_NOISE_RATIO <= ratio <= MAX_NOISE_RATIO
+        verdict = "within the noise" if is_noise else "faster" if ratio > 1 else "slower"
     return ComparedMeasure(name, first, second, ratio, noise, verdict, label=name)
 
 

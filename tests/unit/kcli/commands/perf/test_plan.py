@@ -64,6 +64,8 @@ def test_perf_compare_treats_a_difference_within_two_standard_errors_as_noise() 
         pytest.param((100,) * 30 + (2,) * 30, id="a collapse"),
         pytest.param((100,) * 30 + (0,) * 30, id="an outage until the end"),
         pytest.param((100,) * 20 + (0,) * 20 + (100,) * 20, id="an outage in the middle"),
+        pytest.param((1, 1, 1, 1, 100), id="a recovery at the end"),
+        pytest.param((1, 1, 1, 1, 230), id="just under half the rate"),
     ],
 )
 def test_a_large_drop_within_a_run_is_no_noise(rates) -> None:
