@@ -40,7 +40,7 @@ kcli configs --describe --topic orders --output json | grep '"orders"'
 # Produce and consume, groups, a diagnosis, JSON and YAML output, and a cluster with authentication.
 MAIN_JOBS = """
 seq 1000 | kcli console-producer --topic orders --compression-codec zstd
-test "$(kcli console-consumer --topic orders --from-beginning --until latest | wc -l)" = 1000
+test "$(kcli console-consumer --topic orders --from-beginning --until latest | wc -l)" -eq 1000
 kcli console-consumer --topic orders --from-beginning --max-messages 10 --group readers --output json
 kcli consumer-groups --describe --group readers --output yaml
 kcli producer-perf-test --topic orders --num-records 10000 --output json

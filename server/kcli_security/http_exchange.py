@@ -15,6 +15,8 @@ from typing import Any, NamedTuple
 from urllib.error import HTTPError, URLError
 from urllib.request import HTTPHandler, HTTPSHandler, ProxyHandler, Request, build_opener
 
+from kcli_security import host_addresses
+
 MAX_BODY_BYTES = 1 << 20
 Connect = Callable[[tuple[str, int], float], socket.socket]  # gets an address, and a timeout in seconds
 
@@ -117,7 +119,7 @@ def _connect(address: tuple[str, int], timeout_s: float) -> socket.socket:
     """Try each address of a host, all within the timeout."""
     deadline = time.monotonic() + timeout_s
     failure: OSError = OSError("the host name does not resolve")
-    for family, kind, protocol, _name, socket_address in socket.getaddrinfo(*address, type=socket.SOCK_STREAM):
+    for family, kind, protocol, _name, socket_address in host_addresses.resolve(*address):
         connection = socket.socket(family, kind, protocol)
         try:
             connection.settimeout(_remaining_s(deadline))

@@ -15,7 +15,14 @@ from kcli_security.security_error import SecurityError
 MODULES = {"PLAIN": "PlainLoginModule", "OAUTHBEARER": "OAuthBearerLoginModule", "GSSAPI": "Krb5LoginModule"}
 SCRAM_MODULE = "ScramLoginModule"
 MAX_FILE_CHARACTERS = 1 << 20
-FILE = re.compile(r"-Djava\.security\.auth\.login\.config==?(?:\"([^\"]+)\"|'([^']+)'|(\S+))")
+_FILE_OPTION = r"-Djava\.security\.auth\.login\.config==?+"
+FILE = re.compile(
+    # cmd keeps the quotes of: set KAFKA_OPTS="-D...". The path then ends at the quote, or before the next option.
+    rf"\"{_FILE_OPTION}([^\s\"'][^\"]*?)(?=\s*\"|\s+-\S)"
+    rf"|{_FILE_OPTION}(?:\"([^\"]+)\"|'([^']+)'|(\S[^\s\"]*))"
+)
+# The part of a local URL before its path, including the slash before a drive letter.
+_FILE_URL = re.compile(r"file:(?://(?:localhost)?(?=/)|(?!//))(?:/(?=[a-z]:))?", re.IGNORECASE)
 # Possessive quantifiers (`++`, `*+`) prevent backtracking, so that the time is linear in the length of a text.
 _QUOTED = r"\"(?:[^\"\\\n]|\\.)*+\"?|'(?:[^'\\\n]|\\.)*+'?"
 _WORD = r"(?<![\w.$-])([\w.$-]++)"
@@ -46,7 +53,7 @@ def entry_in_file(environment: Mapping[str, str], mechanism: str, *sections: str
     match = FILE.search(environment.get("KAFKA_OPTS", ""))
     if match is None:
         return None
-    path = next(filter(None, match.groups()))
+    path = _local_path(next(filter(None, match.groups())))
     try:
         with open(os.path.expanduser(path), encoding="utf-8-sig", errors="replace") as file:
             text = file.read(MAX_FILE_CHARACTERS + 1)
@@ -55,6 +62,16 @@ def entry_in_file(environment: Mapping[str, str], mechanism: str, *sections: str
     if len(text) > MAX_FILE_CHARACTERS:
         raise SecurityError(f"{path} in KAFKA_OPTS is not a JAAS file: it has more than 1,048,576 characters")
     return entry(text, mechanism, *sections)
+
+
+def _local_path(location: str) -> str:
+    """Return the path of a local file: URL, and any other location unchanged."""
+    prefix = _FILE_URL.match(location)
+    if prefix is None or "%00" in location:  # no path has a null character
+        return location
+    from urllib.parse import unquote  # slow to import
+
+    return unquote(location[prefix.end() :])
 
 
 def entry(text: str, mechanism: str, *sections: str) -> str | None:

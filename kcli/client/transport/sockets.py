@@ -36,6 +36,7 @@ from kcli_protocol import api, frames
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.primitives import MAX_STRING_BYTES, Malformed
+from kcli_security import host_addresses
 
 if TYPE_CHECKING:
     import ssl
@@ -275,7 +276,7 @@ def connect(
 
         return prepare(socks.connect(route.proxy, (host, port), deadline.left_s()))
     # As bytes: with text, getaddrinfo imports the IDNA codec, which takes longer than connecting.
-    addresses = socket.getaddrinfo(host.encode("ascii" if host.isascii() else "idna"), port, type=socket.SOCK_STREAM)
+    addresses = host_addresses.resolve(host.encode("ascii" if host.isascii() else "idna"), port)
     # A name may have several addresses. Each gets a short attempt; then they share the remaining time.
     attempts = [*addresses[:-1], *reversed(addresses)]
     last_error = OSError("the host has no address")

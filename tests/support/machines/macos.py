@@ -271,8 +271,8 @@ def _bind(self, address):
 
 
 def _listen(self, backlog=SOMAXCONN):
-    """The backlog is limited. Source: listen(2)."""
-    socket.SocketType.listen(self, min(backlog, SOMAXCONN))
+    """The backlog is limited, and 0 means the limit. Source: listen(2); solisten in XNU."""
+    socket.SocketType.listen(self, backlog if 0 < backlog <= SOMAXCONN else SOMAXCONN)
 
 
 def _setsockopt(self, level, option, *value):

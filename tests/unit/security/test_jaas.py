@@ -33,6 +33,34 @@ def test_jaas_file_entry_is_selected_by_section_and_sasl_mechanism(opts: dict[st
     assert jaas.options(jaas.entry_in_file(opts, "GSSAPI", "KafkaClient") or "")["principal"] == "a@B"
 
 
+@pytest.mark.parametrize(
+    ("kafka_opts", "path"),
+    [
+        ("OPTION=/none/a%20b -Dx=y", "/none/a%20b"),
+        ("OPTION=='/none/a b'", "/none/a b"),
+        ("OPTION=file:/none/a%20b", "/none/a b"),
+        ("OPTION=file:///none", "/none"),
+        ("OPTION=file://localhost/none", "/none"),
+        ("OPTION=file:none", "none"),
+        ("OPTION=file:///C:/none", "C:/none"),
+        ('OPTION="file:/none/a b"', "/none/a b"),
+        ("OPTION=file://host/none", "file://host/none"),
+        ("OPTION=file:/%00", "file:/%00"),
+        (r'"OPTION=C:\none"', r"C:\none"),
+        (r'"OPTION=C:\a - b\none" -Dx=y', r"C:\a - b\none"),
+        ('"OPTION=none -Dx=y"', "none"),
+        ('"OPTION=none "', "none"),
+        ('"-Dx=y OPTION=none"', "none"),
+        ('"OPTION=="/none/a b""', "/none/a b"),
+    ],
+)
+def test_jaas_file_may_be_a_url_or_stand_in_the_quotes_of_cmd(kafka_opts: str, path: str) -> None:
+    environment = {"KAFKA_OPTS": kafka_opts.replace("OPTION", "-Djava.security.auth.login.config")}
+    with pytest.raises(SecurityError) as error:
+        jaas.entry_in_file(environment, "PLAIN", "KafkaClient")
+    assert f"KAFKA_OPTS: {path}: No such file" in str(error.value)
+
+
 def test_jaas_file_is_optional_but_must_exist_if_kafka_opts_specifies_it() -> None:
     assert jaas.entry_in_file({}, "PLAIN", "KafkaClient") is None
     with pytest.raises(SecurityError, match="/none: No such file"):

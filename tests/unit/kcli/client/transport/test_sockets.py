@@ -185,6 +185,7 @@ def test_jaas_config_values_accept_any_quoting_style() -> None:
         assert got[2].endswith(b'\0user\0pen"cil')
 
 
+@linux_only("on macOS, a backlog of 0 is the largest one")
 def test_unresponsive_address_of_a_host_is_skipped_after_a_short_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
     with socket.create_server(("127.0.0.1", 0), backlog=0) as full, socket.create_server(("127.0.0.1", 0)) as free:
         waiting = [socket.socket() for _ in range(3)]  # a full accept queue drops new connections
