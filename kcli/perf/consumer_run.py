@@ -37,6 +37,8 @@ def run_consumer(
         consumer = _Consumer(network, config, task)
         try:
             result = measure(consumer, task, connection, worker, listener)
+            if not result.run.stopped:
+                network.check_file_limit()
         finally:
             failure = consumer.close()
     run = result.run._replace(

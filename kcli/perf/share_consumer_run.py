@@ -147,6 +147,7 @@ class ShareConsumerRun:
                     self._end_s = max(self._end_s, time.monotonic())
                     self._was_throttled |= network.throttled
                     reader.close()
+                network.check_file_limit()
                 if network.meter:
                     network.meter.set(CLIENT, "connections", network.connection_count)
                     network.meter.close()

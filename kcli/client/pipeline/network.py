@@ -31,7 +31,8 @@ from kcli.client.pipeline.topology import Topology
 from kcli.client.transport import cluster_check, parallel, request_kinds, sockets
 from kcli.client.transport.sockets import wrong_advertised_address
 from kcli.errors import Failure, HungUp, TunnelFailed, Unreachable
-from kcli.system.networking import new_selector
+from kcli.system.limits import allow_open_files, can_open_files
+from kcli.system.networking import TOO_MANY_SOCKETS, new_selector, socket_limit
 from kcli.system.standard_streams import selector_for_input
 from kcli.system.support import NO_BROKER
 from kcli.waits import Wait
@@ -48,6 +49,18 @@ IDLE_MS = 60_000.0  # after this time without data a connection counts as idle, 
 QUIET_MS = 1_000.0  # after this time without a poll, check for closed connections first
 AUTHENTICATION_MS = 3_000.0  # how long authentication may take on a busy machine
 RETURN_MS = 10_000.0  # how long to retry if brokers close the first connection: a broker takes this long to start
+OPEN_FILES = 4_096  # each leader needs a connection, and macOS allows only 256 files by default
+SPARE_FILES = 2  # connections leave these to imports, without which not even an error can be printed
+
+
+class TooManyConnections(Failure):
+    """The process cannot open another socket."""
+
+    def __init__(self) -> None:
+        super().__init__(
+            f"Cannot connect to all brokers: too many open files (the limit is {socket_limit()})",
+            "Each leader needs a connection. Raise the limit (ulimit -n), or select fewer partitions.",
+        )
 
 
 def _node_id(node: int) -> int:
@@ -91,6 +104,7 @@ class Network:
         self.meter = Meter(self.now_ms) if metered else None
         self.topology = Topology()
         self.fetch_bytes = 0  # the size of a Fetch response that the link is known to carry quickly: see fetcher.py
+        allow_open_files(OPEN_FILES)
         self._selector = new_selector()
         self._connections: dict[int, BrokerConnection] = {}
         # Connections whose SASL session expires, and when to open their replacement sockets
@@ -98,6 +112,7 @@ class Network:
         self._idle_connections = IdleConnections(self.configs.idle_ms, self.now_ms())
         self.changes = 0  # of connections and of the metadata
         self._opening: dict[int, Address] = {}
+        self._awaiting_files: set[int] = set()  # nodes for whose connections there was no file descriptor
         self._retry_at: dict[Place, float] = {}
         self._failures: dict[Place, int] = {}
         self._reached_nodes: set[int] = set()  # nodes that have been connected at any time
@@ -111,6 +126,7 @@ class Network:
         self._throttle_time = ThrottleTime(self.now_ms())
         self._last_candidate = -1  # index of the address that was tried last without any connection
         self.polled_ms = self.now_ms()
+        self._closed_check_ms = self.polled_ms  # when `_drop_closed` last read the connections
         self._watched_files: set[int] = set()
         self._writing: set[BrokerConnection] = set()  # connections that wait until their sockets accept more data
         self._metadata_topics: set[str] | None = set()  # None: all topics
@@ -204,6 +220,14 @@ class Network:
     def coordinator_connection(self, node: int) -> BrokerConnection | None:
         """Return a separate connection to a coordinator, since a pending JoinGroup would delay all later requests."""
         return self.connection_to(COORDINATOR - node)
+
+    def check_file_limit(self) -> None:
+        """Raise TooManyConnections if a requested connection cannot be opened. A short run may not have found out."""
+        while self._awaiting_files:
+            node = self._awaiting_files.pop()
+            self.connection_to(node)
+            if node in self._awaiting_files or node in self._opening:
+                self.poll(FOREVER_MS)
 
     @property
     def connection_count(self) -> int:
@@ -449,9 +473,17 @@ class Network:
         """
         if node in self._opening or self.now_ms() < self._retry_at.get((node, address), 0):
             return False
-        self._opening[node] = address
-        threading.Thread(target=self._open_in_thread, args=(node, address), daemon=True).start()
-        return True
+        if can_open_files(len(self._opening) + 1 + SPARE_FILES):
+            self._awaiting_files.discard(node)
+            self._opening[node] = address
+            threading.Thread(target=self._open_in_thread, args=(node, address), daemon=True).start()
+            return True
+        self._awaiting_files.add(node)
+        if not self._opening:  # otherwise there may be room: those attempts may have their sockets already, or fail
+            self._opening[node] = address
+            self._opened_connections.append((node, address, TooManyConnections()))
+            self.wake()
+        return False
 
     def _open_connection(self, address: Address, timeout_ms: int, node: int = SEED) -> BrokerConnection:
         """Open a connection to a broker, blocking. Raises Unreachable, Failure."""
@@ -471,6 +503,9 @@ class Network:
             result = self._open_connection(address, timeout_ms, node)
         except Failure as failure:
             result = failure
+        except OSError as error:
+            message = f"Cannot connect to {self._route.peer(address)}: {error.strerror or error}"
+            result = TooManyConnections() if error.errno in TOO_MANY_SOCKETS else Unreachable(message)
         self._opened_connections.append((node, address, result))
         try:
             with self._wake_lock:
@@ -576,7 +611,13 @@ class Network:
                 self._receive(connection)
 
     def _drop_closed(self) -> None:
-        """Remove connections that the brokers have closed, if no request is pending on them."""
+        """Remove connections that the brokers have closed, if no request is pending on them.
+
+        A long pass over many partitions asks for a connection for each, so this check is not repeated at once.
+        """
+        if self.now_ms() - self._closed_check_ms < QUIET_MS:
+            return
+        self._closed_check_ms = self.now_ms()
         for connection in list(self._connections.values()):
             if not connection.in_flight:
                 self._receive(connection)

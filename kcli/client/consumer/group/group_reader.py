@@ -8,6 +8,7 @@ output is blocked, which keeps the member in the group for up to `max.poll.inter
 import os
 from base64 import urlsafe_b64encode
 from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import suppress
 
 from kcli.client.consumer.fetched_chunks import FetchedChunk
 from kcli.client.consumer.fetcher import Fetcher
@@ -30,7 +31,7 @@ from kcli.client.consumer.group.member_metadata import COOPERATIVE
 from kcli.client.consumer.group.read_positions import ReadPositions
 from kcli.client.consumer.topic_subscription import NEVER, REFRESH_MS, TopicSelection
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.network import Network
+from kcli.client.pipeline.network import Network, TooManyConnections
 from kcli.errors import Failure
 from kcli_protocol.records.batch import Record
 
@@ -236,7 +237,8 @@ class GroupReader:
                     f"Could not leave the group {self._configs.group}: its coordinator does not respond",
                     "The last records may be read again.",
                 )
-            network.poll(min(deadline_ms - network.now_ms(), self.wait_ms))
+            with suppress(TooManyConnections):  # the last commit needs only the coordinator
+                network.poll(min(deadline_ms - network.now_ms(), self.wait_ms))
             self.discover()
 
     # --- topics
