@@ -1,12 +1,13 @@
-"""Rewrites suggested command lines into the short forms that the tutorial uses.
+"""Formats suggested command lines: in the short forms that the tutorial uses, and with the options to repeat.
 
 Code builds a line in Kafka's syntax, in which every name is safe, and JSON output keeps that syntax.
 """
 
-from collections.abc import Iterable, Sequence
-from itertools import pairwise
+from collections.abc import Sequence
+from itertools import pairwise, zip_longest
 
 from kcli.command_line.catalog import find_command
+from kcli.command_line.conventions import NESTED_COMMANDS, UNKNOWN_CLUSTER, Hint
 from kcli.command_line.declaration import DeclaredCommand
 from kcli.text import shell_commands
 
@@ -22,11 +23,70 @@ BEGINNINGS = {
     "leader-election --election-type": "leader-election",
 }
 SHORT_SPELLINGS = {"--topic": "-t", "--partition": "-p", "--offset": "-o", "--max-messages": "--max"}
+# With one of these words, a hint has its own place for the value of the option.
+SCOPE_WORDS = {"--topic": {"TOPIC", "[TOPIC]", "NAME", "--all-topics"}, "--partition": {"-p", "--partitions"}}
 
 
-def advice_line(words: Sequence[str], cluster_options: Iterable[str] = ()) -> str:
-    """Format a kcli command for the user to paste, with the options that select the cluster."""
-    return shell_commands.line(shortened(words), cluster_options)
+def advice_line(words: Sequence[str], cluster_options: Sequence[str] = (), *, is_dry_run: bool = False) -> str:
+    """Format a kcli command for the user to paste, with the options that select the cluster.
+
+    is_dry_run  whether it takes the place of a dry run
+    """
+    return shell_commands.line(shortened(words), _repeated_options(words, cluster_options, is_dry_run=is_dry_run))
+
+
+def filled_hint(
+    hint: Hint, value: str, cluster_options: Sequence[str], scope: Sequence[tuple[str, str]], *, is_dry_run: bool
+) -> str:
+    """Return a hint's sentence with its commands. `scope` has the options that selected topics and partitions."""
+    argument = shell_commands.quoted(value) if value else hint.default
+    lines = []
+    has_options = False
+    for command in hint.commands:
+        words = command.split()
+        options = _limiting_options(words, scope)
+        if options != ["--help"]:
+            options += _repeated_options(words, cluster_options, is_dry_run=is_dry_run)
+        has_options = has_options or bool(options)
+        lines.append(" ".join(["kcli", command.replace("{}", argument).rstrip(), *map(shell_commands.quoted, options)]))
+    texts = hint.sentence.split("{}")
+    if not has_options or all(text[:2] in ("", " |") or text[0] == "\n" for text in texts[1:]):
+        return hint.sentence.format(*lines)
+    # Within a sentence, punctuation would stick to the last option, and wrapping could cut the options off.
+    pairs = zip_longest((text.lstrip("',. ").rstrip("' ") for text in texts), (f"  {line}" for line in lines))
+    return "\n".join(part for pair in pairs for part in pair if part)
+
+
+def _repeated_options(words: Sequence[str], cluster_options: Sequence[str], *, is_dry_run: bool) -> list[str]:
+    options = [*cluster_options]
+    if options[:1] == ["--bootstrap-controller"] and not _takes_option(words, options[0]):
+        options[:2] = UNKNOWN_CLUSTER
+    if is_dry_run and {"--dry-run", "--execute"}.isdisjoint(words) and _takes_option(words, "--dry-run"):
+        options.insert(0, "--dry-run")
+    return options
+
+
+def _limiting_options(words: Sequence[str], scope: Sequence[tuple[str, str]]) -> list[str]:
+    """Return the options that keep a command within `scope`; --help if it would change more than that."""
+    open_scope = [(name, value) for name, value in scope if SCOPE_WORDS.get(name, set()).isdisjoint(words)]
+    accepted = [(name, value) for name, value in open_scope if _takes_option(words, name)]
+    if accepted != open_scope and "--dry-run" not in words and _takes_option(words, "--dry-run"):
+        return ["--help"]
+    return [word for option in accepted for word in option]
+
+
+def _takes_option(words: Sequence[str], option: str) -> bool:
+    """Whether the command, subcommand or action that a line begins with has an option."""
+    name = words[0]
+    verb = "".join(words[1:2])
+    command = find_command(NESTED_COMMANDS.get(name, {}).get(verb, name))
+    assert isinstance(command, DeclaredCommand)
+    if isinstance(subcommand := command.subcommand(verb), DeclaredCommand):
+        command = subcommand
+    action = verb.removeprefix("--")
+    if action in command.actions and not command.takes_option(action, option.removeprefix("--")):
+        return False
+    return command.option(option) is not None
 
 
 def shortened(words: Sequence[str]) -> list[str]:

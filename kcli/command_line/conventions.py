@@ -68,6 +68,8 @@ NOTHING_CHANGED = "Nothing was changed."
 
 
 PAIR_ADVICE = "Pass client configs with --command-property."
+# A suggested command has this in place of a cluster that it cannot name. It fails until the user fills it in.
+UNKNOWN_CLUSTER = ("--bootstrap-server", "HOST:PORT")
 
 # The common options that were added after a release, with their ranks for abbreviations: see `Spellings`.
 LATER_OPTIONS = {
@@ -78,3 +80,17 @@ LATER_OPTIONS = {
     "--from-proxy": 3,
     "--from-connect-to": 3,
 }
+
+
+class Hint:
+    """Advice with commands that connect to a cluster. `suggestions.hint_text` adds the user's options to them.
+
+    sentence  has {} in the place of each command
+    commands  the words after `kcli`, as they are shown. {} is the value that was typed after the rejected word
+    default   stands for that value if there is none
+    """
+
+    def __init__(self, sentence: str, *commands: str, default: str = "") -> None:
+        self.sentence = sentence
+        self.commands = commands
+        self.default = default

@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 import click
 
 from kcli import KAFKA_VERSION
+from kcli.command_line.conventions import Hint
 from kcli.command_line.given_options import GivenOptions
 from kcli.command_line.option_types import long_name
 from kcli.errors import Failure, UsageError
@@ -94,7 +95,7 @@ class Spellings(NamedTuple):
 
     old               the options of earlier Kafka releases, each with today's option; None if it has no effect
     guessed           the options of other programs, each with the words that take its place: see `guesses`
-    hints             advice for options and words that are rejected. Prefer a hint to a guess
+    hints             advice for options and words that are rejected; a Hint if it has a command. Prefer it to a guess
     missing_values    advice for options that are given without their value
     later             options that were added after a release, each with a rank from 1: an abbreviation that fits
                       several options means the one with the lowest rank, so that it keeps its meaning
@@ -105,8 +106,8 @@ class Spellings(NamedTuple):
 
     old: Mapping[str, str | None] = {}
     guessed: Mapping[str, str] = {}
-    hints: Mapping[str, str] = {}
-    missing_values: Mapping[str, str] = {}
+    hints: Mapping[str, str | Hint] = {}
+    missing_values: Mapping[str, str | Hint] = {}
     later: Mapping[str, int] = {}
     aliases: Mapping[str, str] = {}
     lists_by_default: bool = False

@@ -12,6 +12,8 @@ _KEY = "kcli.invocation"
 
 class Invocation:
     def __init__(self) -> None:
+        # The words after `kcli`, for the advice on a line that is rejected.
+        self.words: tuple[str, ...] = ()
         # The options of the command that was parsed last.
         self.given = GivenOptions()
         # The values of --context, --proxy, --connect-to and --wait.

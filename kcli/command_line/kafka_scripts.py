@@ -11,6 +11,7 @@ from contextlib import contextmanager, suppress
 from itertools import dropwhile
 
 from kcli.command_line import confluent_scripts
+from kcli.command_line.conventions import Hint
 from kcli.errors import UsageError
 from kcli.printing import message_wrapping
 from kcli.system.scripts import script_name
@@ -44,14 +45,14 @@ _CONNECT = "Use Apache Kafka's script." + local_cluster_advice(
 _NO_ZOOKEEPER = "Kafka 4.0 removed ZooKeeper"
 _KRAFT = "KRaft clusters do not need it."
 # Scripts without a command of the same name: the reason, and what to use instead.
-UNSUPPORTED = {
+UNSUPPORTED: dict[str, tuple[str, str | Hint]] = {
     "connect-distributed": ("connect-distributed.sh runs Java connectors and needs a JVM", _CONNECT),
     "connect-mirror-maker": ("connect-mirror-maker.sh runs Java connectors and needs a JVM", _CONNECT),
     "connect-plugin-path": ("connect-plugin-path.sh inspects Java plugins and needs a JVM", _CONNECT),
     "connect-standalone": ("connect-standalone.sh runs Java connectors and needs a JVM", _CONNECT),
     "consumer-offset-checker": (
         "kafka-consumer-offset-checker.sh was removed in Kafka 1.0",
-        "Run: kcli groups describe GROUP",
+        Hint("Run: {}", "groups describe GROUP"),
     ),
     "mirror-maker": (
         "kafka-mirror-maker.sh was removed in Kafka 4.0",
@@ -59,15 +60,15 @@ UNSUPPORTED = {
     ),
     "preferred-replica-election": (
         "kafka-preferred-replica-election.sh was removed in Kafka 3.0",
-        "Run: kcli leader-election preferred",
+        Hint("Run: {}", "leader-election preferred"),
     ),
     "replay-log-producer": (
         "kafka-replay-log-producer.sh was removed in Kafka 2.0",
-        "Run: kcli consume FROM --from-beginning | kcli produce TO",
+        Hint("Run: {} | {}", "consume FROM --from-beginning", "produce TO"),
     ),
     "simple-consumer-shell": (
         "kafka-simple-consumer-shell.sh was removed in Kafka 2.0",
-        "Run: kcli consume TOPIC -p N -o earliest",
+        Hint("Run: {}", "consume TOPIC -p N -o earliest"),
     ),
     "trogdor": (
         "trogdor.sh runs Java agents and workloads and needs a JVM",
@@ -208,8 +209,8 @@ def command_of_class(words: Sequence[str]) -> list[str]:
     return [command, *daemon, *rest]
 
 
-def reject_unsupported_script(typed: str, name: str) -> None:
-    """Reject `typed` if it is a script of Kafka for which kcli has no command. Raises UsageError.
+def explain_unsupported_script(typed: str, name: str) -> tuple[str, str | Hint] | None:
+    """Return a message and advice if `typed` is a script of Kafka for which kcli has no command.
 
     name  the script's name without `kafka-` and `.sh`
     """
@@ -217,6 +218,7 @@ def reject_unsupported_script(typed: str, name: str) -> None:
     if windows:
         name = windows[1].removeprefix("kafka-")
     if name in UNSUPPORTED:
-        raise UsageError(*UNSUPPORTED[name])
-    if windows:
-        raise UsageError(f"{windows[0]} is a script for Windows", f"Run: kcli {name}")
+        return UNSUPPORTED[name]
+    if not windows:
+        return None
+    return f"{windows[0]} is a script for Windows", Hint("Run: {}", name) if name in TOOLS else "See kcli --help."

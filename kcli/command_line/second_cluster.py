@@ -12,7 +12,7 @@ import click
 from kcli.client.connection import Connection, contexts, properties, target
 from kcli.client.connection.routes import Route
 from kcli.client.transport import request_trace
-from kcli.command_line import cluster_names, connecting, suggestions
+from kcli.command_line import cluster_names, connecting, invocation, suggestions
 from kcli.command_line.advice_lines import advice_line
 from kcli.errors import ConfigurationError, Failure
 from kcli.system.support import NO_BROKER
@@ -47,7 +47,7 @@ class NamedCluster(NamedTuple):
                 failure.advice = "Check its address, and whether it is running."
             if failure.command:
                 options = suggestions.without_implied(suggestions.printable_options(self.options))
-                command = advice_line(failure.command, options)
+                command = advice_line(failure.command, options, is_dry_run=invocation.current().given.has("dry-run"))
                 failure.advice = " ".join(filter(None, (failure.advice, command)))
                 failure.command = ()
             raise

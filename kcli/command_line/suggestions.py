@@ -5,14 +5,14 @@ specify the cluster, because they may run in a shell with other variables or ano
 """
 
 import os
-from collections.abc import Callable, Sequence
-from contextlib import suppress
+from collections.abc import Sequence
 
-from kcli.client.connection import Connection, routes, target
-from kcli.client.connection.properties import hide_url_passwords, is_secret
+from kcli.client.connection import Connection
+from kcli.client.connection.properties import has_secret, hide_url_passwords, is_secret
 from kcli.command_line import invocation
+from kcli.command_line.conventions import Hint
 from kcli.command_line.kafka_scripts import is_script_call  # noqa: TID251
-from kcli.errors import ConfigurationError, Failure
+from kcli.errors import Failure
 from kcli.system.support import NotOnWindows
 
 # A program that runs kcli with private files sets this variable to the options by which its user knows the cluster.
@@ -25,8 +25,10 @@ def cluster_options(*, private: bool = False) -> tuple[str, ...]:
     private  for a command that this process runs itself: with passwords, and with files that only it can read
     """
     options = invocation.current().cluster_options or ()
-    if private:
-        return options
+    return options if private else _shown_options(options)
+
+
+def _shown_options(options: Sequence[str]) -> tuple[str, ...]:
     if any(map(_is_temporary, options)) and os.environ.get(SHOWN_OPTIONS):
         import shlex
 
@@ -35,8 +37,13 @@ def cluster_options(*, private: bool = False) -> tuple[str, ...]:
 
 
 def printable_options(options: Sequence[str]) -> tuple[str, ...]:
-    """Return cluster options without passwords, and without files that only this process can read."""
-    pairs = zip(options[::2], options[1::2], strict=True)
+    """Return cluster options without passwords, and without files that only this process can read.
+
+    The first option selects the cluster. If it is such a file, it gets a placeholder.
+    """
+    pairs = [*zip(options[::2], options[1::2], strict=True)]
+    if pairs and _is_temporary(options[1]):
+        pairs[0] = (options[0], "FILE")
     return tuple(word for name, value in pairs if not _is_temporary(value) for word in (name, _without_secret(value)))
 
 
@@ -52,18 +59,49 @@ def without_implied(options: Sequence[str]) -> tuple[str, ...]:
     return tuple(options[2:] if is_implied else options)
 
 
-def suggest_command(*words: str) -> str:
+def suggest_command(*words: str, is_dry_run: bool = False) -> str:
     """Format a kcli command for the user to paste, targeting the same cluster as the running command."""
     # Most calls suggest nothing.
     from kcli.command_line.advice_lines import advice_line
 
-    return advice_line(words, without_implied(cluster_options()))
+    return advice_line(words, _typed_cluster(), is_dry_run=is_dry_run)
+
+
+def hint_text(hint: str | Hint | None, value: str = "") -> str:
+    """Return a hint as advice; empty for None. `value` is what was typed after the rejected word.
+
+    Its commands target the user's cluster. For a rejected line, they also keep --dry-run, topics and partitions.
+    """
+    if not isinstance(hint, Hint):
+        return hint or ""
+    from kcli.command_line import advice_lines, rejected_lines
+
+    call = invocation.current()
+    rejected_words = call.words if call.cluster_options is None else ()
+    return advice_lines.filled_hint(
+        hint,
+        "" if (value.startswith("-") and value != "-") or has_secret(value) else value,
+        _typed_cluster(),
+        rejected_lines.scope_options(rejected_words),
+        is_dry_run=rejected_lines.is_dry_run(rejected_words),
+    )
+
+
+def _typed_cluster() -> tuple[str, ...]:
+    """Return the cluster options that advice repeats, even if the command has not chosen its cluster yet."""
+    call = invocation.current()
+    if call.cluster_options is not None:
+        return without_implied(cluster_options())
+    from kcli.command_line import rejected_lines
+
+    return _shown_options(rejected_lines.cluster_options(call.words))
 
 
 def complete_advice(failure: Failure) -> None:
-    """Append the command line that a failure suggests to its advice."""
+    """Append the command line that a failure suggests to its advice. After a dry run, it is a dry run too."""
     if failure.command:
-        failure.advice = " ".join(filter(None, (failure.advice, suggest_command(*failure.command))))
+        command = suggest_command(*failure.command, is_dry_run=invocation.current().given.has("dry-run"))
+        failure.advice = " ".join(filter(None, (failure.advice, command)))
         failure.command = ()
 
 
@@ -88,22 +126,6 @@ def failure_streams(failure: Failure) -> tuple[str, str]:
     return (failure.message, "") if failure.stdout else ("", failure.message)
 
 
-def remember_cluster(values: Callable[[str], Sequence[str]]) -> None:
-    """Store the cluster options of a command line that was rejected before connecting, for use in suggested commands.
-
-    values  returns the values given for an option, by its long name
-    """
-    address, config, context, proxy = (
-        next(reversed(values(name)), None) for name in ("bootstrap-server", "command-config", "context", "proxy")
-    )
-    # ConfigurationError means that the line selects no cluster.
-    with suppress(ConfigurationError):
-        if invocation.current().cluster_options is None:
-            route = routes.from_options(proxy, values("connect-to"))
-            options = target.options(address, config, values("command-property"), context, route)
-            store_cluster_options(options, is_typed=address is not None or context is not None)
-
-
 def store_cluster_options(options: tuple[str, ...], *, is_typed: bool) -> None:
     """Store the options that select this invocation's cluster. `is_typed`: the line has an address or a context."""
     is_implied = not is_typed and options[:1] in (("--bootstrap-server",), ("--context",))
@@ -119,8 +141,8 @@ def use_cluster(address: str, config: str | None) -> None:
 
 
 def _is_temporary(value: str) -> bool:
-    """Return whether a path is a shell's process substitution, <(...), which exists for only one command."""
-    return value.startswith(("/dev/fd/", "/proc/self/"))
+    """Return whether a path is standard input or a process substitution, <(...), which only one command can read."""
+    return value.startswith(("/dev/fd/", "/proc/self/", "/dev/stdin"))
 
 
 def _without_secret(word: str) -> str:

@@ -98,8 +98,6 @@ class Tool(DeclaredCommand):
         from kcli.command_line import hints
 
         _begin(ctx, given)
-        if failure.command:
-            suggestions.remember_cluster(given.values)
         if isinstance(failure, UnknownWord):
             failure.advice = failure.advice or hints.first_example(ctx, given)
             has_kafkas_syntax = self.kafka.purpose and given.arguments[0][:2] == "--" and ctx.info_name == self.name
@@ -136,7 +134,7 @@ class ToolGroup(Tool, click.Group):
     ) -> tuple[str | None, click.Command | None, list[str]]:
         if self.get_command(ctx, args[0]) is None:
             known = self.list_commands(ctx)
-            advice = self.spellings.hints.get(args[0]) or spelling.did_you_mean(args[0], known)
+            advice = suggestions.hint_text(self.spellings.hints.get(args[0])) or spelling.did_you_mean(args[0], known)
             raise UsageError(
                 f"{ctx.command_path} has no command '{args[0]}'", advice or f"Choose from {', '.join(known)}."
             )

@@ -6,7 +6,8 @@ from textwrap import wrap
 from kcli.system.shell import SHELL
 
 SHELL_WORD = re.compile(SHELL.word_pattern)
-FINAL_COMMAND = re.compile(rf"(?<=[:.]) ((?:{SHELL.command_pattern}).*[^.?])$")
+FINAL_COMMAND = re.compile(rf"(?<=[:.]) ((?:{SHELL.command_pattern}).*(?:[^.?]|=\.\.\.))$")  # NAME=... masks a secret
+QUOTED_COMMAND = re.compile(r"'kcli .*'\?$")
 CONTINUED = SHELL.continuation
 
 
@@ -22,15 +23,15 @@ def wrap_notice(text: str, columns: int) -> str:
 
     A kcli command that ends a long line moves to separate lines, so that the command can be pasted.
 
-    Rows of tables stay as they are.
+    Rows of tables stay as they are. So does "Did you mean 'kcli ...'?", whose first half would be another command.
     """
     lines = []
     for line in text.split("\n"):
         content = line.lstrip(" ")
         indent = line.removesuffix(content)
-        if len(line) <= columns or "  " in content or "\t" in content:
+        if len(line) <= columns or "  " in content or "\t" in content or QUOTED_COMMAND.search(line):
             lines.append(line)
-        elif content.startswith("kcli ") and not content.endswith((".", "?")):
+        elif content.startswith("kcli ") and not content.removesuffix("=...").endswith((".", "?")):
             lines += wrap_command(content, columns, indent)
         elif command := FINAL_COMMAND.search(line):
             lines += wrap_sentence(line[: command.start()], columns, indent)

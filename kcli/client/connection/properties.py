@@ -172,6 +172,11 @@ def hide_secrets(word: str) -> str:
     return f"{match[1]}***{']' * word.endswith(']')}" if match else word
 
 
+def has_secret(word: str) -> bool:
+    """Whether advice must not repeat an argument. Masked and then pasted, it would set the secret to the mask."""
+    return hide_secrets(word) != word
+
+
 def parse_addresses(text: str, config: str = "bootstrap.servers") -> tuple[Address, ...]:
     """Parse `host:port,host:port`; IPv6 addresses are in brackets. Raises ConfigurationError with Kafka's message."""
     addresses = []

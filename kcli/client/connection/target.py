@@ -85,8 +85,7 @@ def options(
 
     The arguments are those of `connection`. With `controllers`, `bootstrap` is the address of controllers.
     """
-    prefixes = (BOOTSTRAP, *routes.OPTIONS, *CREDENTIAL_PREFIXES, *registry_configs.CREDENTIAL_PREFIXES)
-    relevant = [pair for pair in overrides if pair.partition("=")[0].strip().startswith(prefixes)]
+    relevant = [*filter(affects_connection, overrides)]
     result: list[str] = []
     if bootstrap is not None:
         result = ["--bootstrap-controller" if controllers else "--bootstrap-server", bootstrap]
@@ -103,6 +102,12 @@ def options(
     if config is not None:
         result += ["--command-config", config]
     return (*result, *route.options, *(word for pair in relevant for word in ("--command-property", pair)))
+
+
+def affects_connection(pair: str) -> bool:
+    """Whether a key=value string is an address, a route or a credential."""
+    prefixes = (BOOTSTRAP, *routes.OPTIONS, *CREDENTIAL_PREFIXES, *registry_configs.CREDENTIAL_PREFIXES)
+    return pair.strip().startswith(prefixes)
 
 
 def _of_context(path: str) -> dict[str, str]:

@@ -13,6 +13,7 @@ from kcli import server_files
 from kcli.client.admin import Admin
 from kcli.client.connection import properties
 from kcli.command_line import options
+from kcli.command_line.conventions import Hint
 from kcli.command_line.options import GivenOptions
 from kcli.commands.configs import plan
 from kcli.commands.configs.entities import AlterRequest, ConfigEntities, DescribeRequest
@@ -67,7 +68,11 @@ SPELLINGS = options.Spellings(
         **dict.fromkeys(("-a", "--defaults", "--include-defaults"), "--all"),
         "--retention": "--add-config=retention.ms={:retention}",
     },
-    hints={"unset": "Run: kcli configs alter TOPIC --delete-config NAME"},
+    hints={
+        "unset": Hint("Run: {}", "configs alter TOPIC --delete-config NAME"),
+        # `topics alter --config` leads here.
+        "--partitions": Hint("Add partitions in a separate command: {}", "topics alter TOPIC --partitions N"),
+    },
 )
 
 

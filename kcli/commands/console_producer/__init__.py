@@ -14,7 +14,9 @@ from collections.abc import Sequence
 import click
 
 from kcli.command_line import options
+from kcli.command_line.conventions import Hint
 from kcli.command_line.options import INT, LONG, GivenOptions
+from kcli.command_line.suggestions import hint_text
 from kcli.commands.console_producer import produce
 from kcli.commands.console_producer.request import KAFKA_RETRIES, LINE_READERS, RETRIES, ProducerRequest, TuningOptions
 from kcli.commands.console_producer.spellings import SPELLINGS
@@ -79,7 +81,8 @@ def _explain_values(words: Sequence[str]) -> str:
     unit = "JSON document" if is_json else "line"
     reader = f"jq -c . {' '.join(map(SHELL.quote, values))}" if is_json else SHELL.print_files(values)
     whole_file = "" if values[1:] else f"\nFor the whole file as one record: --file {SHELL.quote(values[0])}"
-    return f"For one record per {unit}: {reader} | kcli produce {SHELL.quote(topic)}{whole_file}"
+    produce = hint_text(Hint("{}", "produce {}", default="TOPIC"), topic)
+    return f"For one record per {unit}: {reader} | {produce}{whole_file}"
 
 
 @click.command(

@@ -84,7 +84,9 @@ NO_EXECUTE = (
     "scripting this command and want to keep the current default behavior without prompting."
 )
 SPELLINGS = options.Spellings(
-    lists_by_default=True, old={"--new-consumer": None}, hints={"--to": "Run: kcli groups reset GROUP --to earliest"}
+    lists_by_default=True,
+    old={"--new-consumer": None},
+    hints={"--to": "For the new position: --to-earliest, --to-latest, --to-offset N or --to-datetime TIME"},
 )
 
 

@@ -12,8 +12,10 @@ import click
 from kcli.client.admin import Admin
 from kcli.command_line import options
 from kcli.command_line.catalog import LazySubcommands
+from kcli.command_line.conventions import Hint
 from kcli.command_line.declaration import Spellings
 from kcli.command_line.options import GivenOptions
+from kcli.command_line.suggestions import hint_text
 from kcli.commands.reassign_partitions.request import (
     CancelRequest,
     ExecuteRequest,
@@ -39,11 +41,12 @@ EXAMPLES = """
 """
 # The actions that require a plan, with the advice for a line that has none.
 MISSING_PLAN = {
-    "execute": "Add the plan file. To make one: kcli reassign generate TOPIC --plan-file PLAN",
-    "verify": "Add the plan file. For all reassignments in progress: kcli reassign list",
-    "cancel": "Add the plan file. To cancel all reassignments: kcli reassign stop",
+    "execute": Hint("Add the plan file. To make one: {}", "reassign generate TOPIC --plan-file PLAN"),
+    "verify": Hint("Add the plan file. For all reassignments in progress: {}", "reassign list"),
+    "cancel": Hint("Add the plan file. To cancel all reassignments: {}", "reassign stop"),
 }
-WAITING_ADVICE = "Wait with kcli reassign verify PLAN --wait, or do both with kcli reassign apply PLAN."
+MISSING_TOPIC = Hint("Add the topic: {}", "reassign generate TOPIC -p 0 --replicas 2,1,0")
+WAITING_ADVICE = Hint("Wait with {}, or do both with {}.", "reassign verify PLAN --wait", "reassign apply PLAN")
 BROKERS = "bootstrap-server"
 CONTROLLERS = "bootstrap-controller"
 
@@ -123,30 +126,37 @@ SPELLINGS = Spellings(
     hints={
         **dict.fromkeys(
             ("-f", "--file", "--plan", "--json-file"),
-            "Write the plan after the action: kcli reassign execute plan.json",
+            Hint("Write the plan after the action: {}", "reassign execute {}", default="plan.json"),
         ),
         **dict.fromkeys(("-o", "--out", "--output-file", "--save"), "To save a generated plan: --plan-file FILE"),
-        **dict.fromkeys(("--to", "--to-brokers", "--target"), "Run: kcli reassign generate TOPIC --brokers 0,1,2"),
+        **dict.fromkeys(
+            ("--to", "--to-brokers", "--target"), Hint("Run: {}", "reassign generate TOPIC --brokers 0,1,2")
+        ),
         **dict.fromkeys(("--rate", "--limit", "--bandwidth"), "To limit the replication traffic: --throttle 50MB"),
-        "--replication-factor": "To change the replication factor: kcli reassign set-rf --topic TOPIC N",
-        "--topics": "Write the topics after the action: kcli reassign generate orders payments",
-        "--all": "For all topics, omit the topic. To cancel all reassignments: kcli reassign stop",
-        "--all-topics": "For all topics, omit the topic: kcli reassign generate --brokers 0,1,2",
+        "--replication-factor": Hint("To change the replication factor: {}", "reassign set-rf --topic TOPIC N"),
+        "--topics": Hint("Write the topics after the action: {}", "reassign generate orders payments"),
+        "--all": Hint("For all topics, omit the topic. To cancel all reassignments: {}", "reassign stop"),
+        "--all-topics": Hint("For all topics, omit the topic: {}", "reassign generate --brokers 0,1,2"),
         **dict.fromkeys(
             ("plan", "create", "propose", "move"),
-            "Run: kcli reassign generate TOPIC --brokers 0,1,2 --plan-file plan.json",
+            Hint("Run: {}", "reassign generate TOPIC --brokers 0,1,2 --plan-file plan.json"),
         ),
-        **dict.fromkeys(("run", "start"), "Run: kcli reassign execute plan.json"),
+        **dict.fromkeys(("run", "start"), Hint("Run: {}", "reassign execute {}", default="plan.json")),
         **dict.fromkeys(
             ("progress", "show", "describe", "watch", "wait", "check"),
-            "Run: kcli reassign status, or kcli reassign verify plan.json --wait",
+            Hint("Run: {}, or {}", "reassign status", "reassign verify plan.json --wait"),
         ),
-        **dict.fromkeys(("abort", "kill"), "Run: kcli reassign cancel plan.json, or kcli reassign stop for all"),
         **dict.fromkeys(
-            ("decommission", "remove-broker"), "To move all replicas off a broker: kcli reassign drain BROKER"
+            ("abort", "kill"),
+            Hint("Run: {}, or {} for all", "reassign cancel {}", "reassign stop", default="plan.json"),
         ),
-        "pause": "To slow the reassignments down: kcli reassign throttle 1MB. To cancel them: kcli reassign stop",
-        "revert": "Run: kcli reassign rollback",
+        **dict.fromkeys(
+            ("decommission", "remove-broker"), Hint("To move all replicas off a broker: {}", "reassign drain BROKER")
+        ),
+        "pause": Hint(
+            "To slow the reassignments down: {}. To cancel them: {}", "reassign throttle 1MB", "reassign stop"
+        ),
+        "revert": Hint("Run: {}", "reassign rollback {}"),
     },
 )
 
@@ -162,19 +172,23 @@ def check_options(given: GivenOptions) -> None:
     if action in MISSING_PLAN:
         if given.has("plan-file"):
             raise UsageError(
-                "--plan-file is only for 'generate'", f"Write the plan after the action: kcli reassign {action} PLAN"
+                "--plan-file is only for 'generate'",
+                "Write the plan after the action:",
+                command=("reassign", action, "PLAN"),
             )
-        given.need("reassignment-json-file", advice=MISSING_PLAN[action])
+        if not given.has("reassignment-json-file"):
+            given.need("reassignment-json-file", advice=hint_text(MISSING_PLAN[action]))
     if action == "execute" and (name := next(iter(given.foreign), None)) in ("wait", "watch"):
-        raise UsageError(given.foreign[name], WAITING_ADVICE)
+        raise UsageError(given.foreign[name], hint_text(WAITING_ADVICE))
     given.reject_foreign()
     for flag, _, value in (word.partition("=") for word in given.arguments):
         if action == "verify" and flag in ("--wait", "--watch") and (advice := _explain_duration([value])):
             print_message(f"The value of {flag} is ignored. {advice}")
     given.forbid("topic", "topics-to-move-json-file")
     given.forbid("replicas", "broker-list")
-    if (given.has("partition") or given.has("replicas")) and not given.has("topics-to-move-json-file"):
-        given.need("topic", advice="Add the topic: kcli reassign generate TOPIC -p 0 --replicas 2,1,0")
+    has_topics = given.has("topic") or given.has("topics-to-move-json-file")
+    if (given.has("partition") or given.has("replicas")) and not has_topics:
+        given.need("topic", advice=hint_text(MISSING_TOPIC))
     if action == "verify" and given.has("timeout") and not (given.has("wait") or given.has("watch")):
         raise UsageError(
             'Option "[timeout]" can\'t be used with action "[verify]"', "--timeout requires --verify --wait."

@@ -28,6 +28,9 @@ EXAMPLES = """
     kcli reassign status --watch --ignore-cordons
     kcli reassign status --json
 """
+SPELLINGS = options.Spellings(
+    missing_values={"--wait": "To wait for the reassignments: --watch. To limit the time, add --timeout 10m."}
+)
 UNKNOWN_THROTTLE = "Throttle: unknown, because the configs of some brokers cannot be read."
 VERDICTS = {
     State.IDLE: "Nothing is moving, and all replicas are in sync.",
@@ -39,7 +42,7 @@ VERDICTS = {
 }
 
 
-@click.command(cls=options.Tool, examples=EXAMPLES)
+@click.command(cls=options.Tool, examples=EXAMPLES, spellings=SPELLINGS)
 @click.option("--watch", is_flag=True, help="Wait until the cluster is at rest, or until waiting cannot help.")
 @click.option(
     "--timeout",

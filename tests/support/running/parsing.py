@@ -36,6 +36,13 @@ def parse_request(line: str) -> Any:
         return gather(lambda request, **_: request)(**context.params)
 
 
+def parse_given(line: str) -> options.GivenOptions:
+    """Return the options of a line that must be accepted."""
+    context, err = _context(line)
+    assert context, f"{line}\n{err}"
+    return invocation.of(context).given
+
+
 def is_own_syntax(line: str) -> bool | None:
     """Return whether the line is in kcli's own syntax; None if it is rejected."""
     context, _ = _context(line)
