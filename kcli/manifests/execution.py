@@ -182,7 +182,7 @@ class Execution:
         return [f"topic {name} was empty but may now contain records" for name in empty if counts[name] != 0]
 
     def _move(self, changes: Sequence[Change]) -> None:
-        report = replicas.move(self._admin, changes, self._options)
+        report = replicas.move(self._admin, changes, self._options, self._stop_requests.check)
         if report.exit_code > FAILED:
             raise Stopped(report.exit_code)
         if report.failed or report.failures:

@@ -1,6 +1,6 @@
 """Change the number of replicas of topics, with the placement and the batches of `kcli reassign`."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 
 from kcli.client.admin import Admin
 from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
@@ -9,9 +9,11 @@ from kcli.errors import Failure
 from kcli.manifests.kinds.topics import moves_in_progress
 from kcli.manifests.model import REPLICAS, Change, Step
 from kcli.printing import print_message
+from kcli.reassignments.fencing import FencingGuard
 from kcli.reassignments.layout import query_layout
 from kcli.reassignments.model import ClusterLayout, Moves, Placement
 from kcli.reassignments.planner.replica_placement import place_replicas
+from kcli.reassignments.rules.isr_shrinks import survivors_of_plan
 from kcli.reassignments.runs import journal, throttles
 from kcli.reassignments.runs.apply_options import ApplyOptions, Task
 from kcli.reassignments.runs.applying import apply_plan
@@ -54,14 +56,20 @@ def plan_moves(admin: Admin, changes: Sequence[Change]) -> tuple[ClusterLayout, 
     return current._replace(layout=current.layout.after(before)), moves | begun
 
 
-def move(admin: Admin, changes: Sequence[Change], options: ApplyOptions) -> Report:
+def move(
+    admin: Admin, changes: Sequence[Change], options: ApplyOptions, check_signals: Callable[[], None] = lambda: None
+) -> Report:
     """Move replicas until all are in place, or the run is stopped. Raises Failure: the moves cannot be made."""
+    fencing_guard = FencingGuard(admin, check_signals)
     current, moves = plan_moves(admin, changes)
+    while fencing_guard.wait_for(survivors_of_plan(current.layout, moves) & current.layout.unmeasured_brokers):
+        current, moves = plan_moves(admin, changes)
+        check_signals()
     if not moves:
         return Report("", None)
     targets = tuple(TargetReplicas(*key, moves[key], (ANY,) * len(moves[key])) for key in sorted(moves))
     plan = ReassignmentPlan(targets, current.cluster_id).for_topics(current.topic_ids)
-    return apply_plan(admin, plan, options, Task(of_manifest=True))
+    return apply_plan(admin, plan, options, Task(of_manifest=True), fencing_guard)
 
 
 def clear_throttles(admin: Admin, topics: Collection[str]) -> None:

@@ -1,7 +1,7 @@
 """Cordon what a plan drains, so that no new partition is placed there, and remove that cordon when the drain ends."""
 
 import contextlib
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator
 from typing import NamedTuple
 
 from kcli.brokers.cordons import cordoned_log_dirs
@@ -14,7 +14,7 @@ from kcli.command_line.unknown import without_java_object
 from kcli.errors import BrokerError, Failure, Unreachable, few_of
 from kcli.polling import Polling
 from kcli.printing import print_message
-from kcli.reassignments import queries
+from kcli.reassignments import fencing, queries
 
 # This is metadata.version 4.3-IV0.
 FIRST_LEVEL_WITH_CORDONS = 30
@@ -62,12 +62,15 @@ def _live_brokers(admin: Admin, brokers: Collection[int]) -> list[int]:
     return sorted(broker.id for broker in admin.describe_cluster().brokers if broker.id in brokers)
 
 
+def brokers_to_configure(admin: Admin, brokers: Collection[int]) -> list[int]:
+    """Return those of these brokers that have to respond for their cordons to change."""
+    return _live_brokers(admin, brokers) if brokers and _has_cordons(admin) else []
+
+
 def additions(admin: Admin, requested: Cordons) -> list[CordonChange]:
     """The changes that add these cordons to those of the live brokers; none if the cluster is too old for cordons."""
-    if not requested or not _has_cordons(admin):
-        return []
-    brokers = _live_brokers(admin, requested)
-    current = cordoned_log_dirs(admin, brokers)
+    brokers = brokers_to_configure(admin, requested)
+    current = cordoned_log_dirs(admin, brokers) if brokers else {}
     changes = []
     for broker in brokers:
         before = current.get(broker, ())
@@ -175,21 +178,17 @@ def _is_still_cordoned(admin: Admin, change: CordonChange) -> bool:
 
 
 def reassign_after_lift(
-    admin: Admin, targets: Mapping[TopicPartition, Sequence[int]]
+    admin: Admin, targets: fencing.CheckedTargets, partitions: Iterable[TopicPartition] | None = None
 ) -> dict[TopicPartition, BrokerError | None]:
     """Submit reassignments just after log directories were uncordoned, retrying while the controller sees a cordon."""
-    responses = dict(admin.alter_partition_reassignments(targets))
+    responses = dict(fencing.reassign(admin, targets, partitions))
     polling = Polling(LIFT_TIMEOUT_S, LIFT_POLL_S)
     while not polling.has_timed_out():
-        early = {
-            partition: targets[partition]
-            for partition, rejection in responses.items()
-            if rejection and "cordoned" in rejection.message
-        }
+        early = [partition for partition, error in responses.items() if error and "cordoned" in error.message]
         if not early:
             break
         polling.pause()
-        responses |= admin.alter_partition_reassignments(early)
+        responses |= fencing.reassign(admin, targets, early)
     return responses
 
 

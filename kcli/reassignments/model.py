@@ -119,6 +119,11 @@ class ReplicaLayout(NamedTuple):
         return self.eligible_brokers.difference(self.unhealthy)
 
     @property
+    def unmeasured_brokers(self) -> set[int]:
+        """The live brokers that have not described their log directories, perhaps because they do not respond."""
+        return {broker for broker, directories in self.log_dirs.items() if directories is None}
+
+    @property
     def dead_brokers(self) -> frozenset[int]:
         """The brokers that have replicas, and are not alive."""
         return frozenset[int]().union(*self.partitions.values()).difference(self.brokers)

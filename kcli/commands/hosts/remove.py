@@ -20,7 +20,8 @@ from kcli.commands.hosts.plan.membership import remove_host
 from kcli.commands.hosts.sessions import Sessions, connect
 from kcli.errors import BrokerError, Failure, few_of
 from kcli.polling import Polling
-from kcli.reassignments import cordons
+from kcli.reassignments import cordons, fencing
+from kcli.reassignments.rules.partition_status import partitions_of
 from kcli.reassignments.runs.policy import forget_brokers
 from kcli.report import Report
 from kcli.waits import Wait
@@ -133,8 +134,12 @@ def _recreate_partitions(cluster: HostsCluster, topics: Sequence[Topic]) -> None
     polling = Polling(LEADER_S, POLL_S)
     names = [topic.name for topic in topics]
     with admin_client.connect(connection(cluster)) as admin:
-        replicas = lost_partitions.new_replicas(topics, [broker.id for broker in admin.describe_cluster().brokers])
-        admin.alter_partition_reassignments(replicas)
+        fencing_guard = fencing.FencingGuard(admin)
+        replicas = None
+        while replicas is None:
+            targets = lost_partitions.new_replicas(topics, [broker.id for broker in admin.describe_cluster().brokers])
+            replicas = fencing_guard.check(targets, partitions_of(admin.describe_topics(names)), moves={})
+        fencing.reassign(admin, replicas)
         with Wait("the partitions to get leaders"):
             while leaderless := lost_partitions.leaderless(admin.describe_topics(names), replicas):
                 if polling.has_timed_out():

@@ -1,11 +1,12 @@
 """cancel: cancel a plan's reassignments and moves between log directories, and clear the throttles."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from kcli import guard
+from kcli.changes.optional_reads import Unknown, if_allowed
 from kcli.client.admin import Admin
-from kcli.client.model import Reassignment, TopicPartition
+from kcli.client.model import Partition, Reassignment, TopicPartition
 from kcli.client.model.moves import ReassignmentPlan, ReplicaKey
 from kcli.command_line import dry_runs
 from kcli.commands.reassign_partitions import plan_throttles
@@ -14,8 +15,8 @@ from kcli.commands.reassign_partitions.plan_throttles import Clearing
 from kcli.commands.reassign_partitions.request import CancelRequest, parse_timeout_ms
 from kcli.errors import BrokerError, Failure
 from kcli.presentation import Presentation
-from kcli.reassignments import queries, render
-from kcli.reassignments.rules.partition_status import log_dir_statuses
+from kcli.reassignments import fencing, queries, render
+from kcli.reassignments.rules.partition_status import log_dir_statuses, partitions_of
 from kcli.reassignments.runs import render_runs
 from kcli.reassignments.runs.journal import record_cancellation
 from kcli.reassignments.runs.log_dir_moves import LogDirMoves, cancel_log_dir_moves
@@ -43,7 +44,7 @@ def cancel(admin: Admin, request: CancelRequest, presentation: Presentation) -> 
         changes = render.planned_cancellations(_read_moves(admin, plan), _read_log_dir_moves(admin, plan))
         return dry_runs.report(changes if request.preserve_throttles else [*changes, "clear the throttles of the plan"])
     guard.approve_change()  # it may wait for the user, so the cluster is read afterwards
-    outcome = _cancel(admin, plan, _read_moves(admin, plan), request, timeout_ms)
+    outcome = _cancel(admin, plan, request, timeout_ms)
     return _report(outcome, request, presentation)
 
 
@@ -59,11 +60,10 @@ def _read_log_dir_moves(admin: Admin, plan: ReassignmentPlan) -> dict[ReplicaKey
     return {status.replica: status.current for status in statuses if status.moving and status.current is not None}
 
 
-def _cancel(
-    admin: Admin, plan: ReassignmentPlan, moves: Sequence[Reassignment], request: CancelRequest, timeout_ms: float
-) -> Outcome:
+def _cancel(admin: Admin, plan: ReassignmentPlan, request: CancelRequest, timeout_ms: float) -> Outcome:
     """Take the steps of Kafka's tool until one fails. The reassignments come first, so that no broker delays them."""
-    outcome = _cancel_reassignments(admin, moves)
+    moves, checked = _checked_cancellations(admin, plan, request)
+    outcome = _cancel_reassignments(admin, checked)
     if outcome.rejected:
         return outcome
     try:
@@ -83,11 +83,32 @@ def _cancel(
     return outcome._replace(clearing=clearing, failure=clearing.failure)
 
 
-def _cancel_reassignments(admin: Admin, moves: Sequence[Reassignment]) -> Outcome:
-    active = sorted(move.topic_partition for move in moves if move.adding or move.removing)
-    responses = admin.alter_partition_reassignments(dict.fromkeys(active)) if active else {}
+def _checked_cancellations(
+    admin: Admin, plan: ReassignmentPlan, request: CancelRequest
+) -> tuple[list[Reassignment], fencing.CheckedTargets]:
+    """Return the plan's moves and their cancellations. Controllers describe no topics, so their ISRs stay unknown."""
+    fencing_guard = fencing.FencingGuard(admin)
+    while True:
+        moves = _read_moves(admin, plan)
+        active = {move.topic_partition: move for move in sorted(moves) if move.adding or move.removing}
+        topics = {move.topic for move in moves if move.adding}
+        partitions = _visible_partitions(admin, topics) if topics and not request.controllers else {}
+        if (checked := fencing_guard.check(dict.fromkeys(active), partitions, active)) is not None:
+            return moves, checked
+
+
+def _visible_partitions(admin: Admin, topics: Collection[str]) -> Mapping[TopicPartition, Partition]:
+    """A cancellation needs no permission for its topics. A list of all topics omits those that the user may not see."""
+    described = if_allowed(lambda: admin.describe_topics(sorted(topics)))
+    if isinstance(described, Unknown):
+        described = if_allowed(admin.describe_topics)
+    return {} if isinstance(described, Unknown) else partitions_of(described)
+
+
+def _cancel_reassignments(admin: Admin, checked: fencing.CheckedTargets) -> Outcome:
+    responses = fencing.reassign(admin, checked)
     rejected = {partition: error for partition, error in responses.items() if error is not None}
-    return Outcome([partition for partition in active if partition not in rejected], rejected)
+    return Outcome([partition for partition in checked if partition not in rejected], rejected)
 
 
 def _clear_throttles(

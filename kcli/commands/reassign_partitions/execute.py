@@ -20,7 +20,7 @@ from kcli.commands.reassign_partitions.request import ExecuteRequest, parse_time
 from kcli.errors import BrokerError, Failure, few_of
 from kcli.presentation import Presentation
 from kcli.printing import print_result
-from kcli.reassignments import queries, render
+from kcli.reassignments import fencing, queries, render
 from kcli.reassignments.layout import query_release
 from kcli.reassignments.rules import checks
 from kcli.reassignments.runs import journal, render_runs, throttles
@@ -72,12 +72,17 @@ def execute(admin: Admin, request: ExecuteRequest, presentation: Presentation) -
     _warn_of_other_moves(admin, execution)
     if request.dry_run:
         return _dry_run_report(execution, presentation)
-    if _confirm(preview, request):
+    if was_prompted := _confirm(preview, request):
         execution = _unchanged(execution, _prepare(admin, plan, limits, request, presentation))
+    fencing_guard = fencing.FencingGuard(admin)
+    targets = {target.topic_partition: target.replicas for target in plan.targets}
+    while (checked := fencing_guard.check(targets, execution.observed.partitions, execution.observed.moves)) is None:
+        fresh = _prepare(admin, plan, limits, request, presentation)
+        execution = _unchanged(execution, fresh) if was_prompted else fresh
     if presentation.is_text and not presentation.is_terminal_view:
         # Scripts save this for a rollback, so it must be out before anything changes.
         print_result(render.before(execution.current), nl=False)
-    outcome = _start(admin, execution, request, timeout_ms) if plan.targets else Outcome()
+    outcome = _start(admin, execution, checked, request, timeout_ms) if plan.targets else Outcome()
     return _report(execution, preview, outcome, request, presentation)
 
 
@@ -142,7 +147,9 @@ def _unchanged(confirmed: Execution, fresh: Execution) -> Execution:
     return fresh
 
 
-def _start(admin: Admin, execution: Execution, request: ExecuteRequest, timeout_ms: float) -> Outcome:
+def _start(
+    admin: Admin, execution: Execution, checked: fencing.CheckedTargets, request: ExecuteRequest, timeout_ms: float
+) -> Outcome:
     """Journal the plan and send it. If nothing of a first attempt has started, withdraw its throttles and entry."""
     plan = execution.plan
     observed = execution.observed
@@ -155,19 +162,18 @@ def _start(admin: Admin, execution: Execution, request: ExecuteRequest, timeout_
     entry = entry._replace(throttle=execution.limits.rate, claims=claims)
     earlier = planning.earlier_attempt(plan, entry, history, observed.moves)
     entry_id = journal.save(entry if earlier is None else planning.continued(earlier, entry))
-    outcome = _send(admin, execution, request, timeout_ms)._replace(entry=entry_id)
+    outcome = _send(admin, execution, checked, request, timeout_ms)._replace(entry=entry_id)
     return outcome if earlier or outcome.may_have_started else _withdraw(admin, plan, claims, outcome)
 
 
-def _send(admin: Admin, execution: Execution, request: ExecuteRequest, timeout_ms: float) -> Outcome:
+def _send(
+    admin: Admin, execution: Execution, checked: fencing.CheckedTargets, request: ExecuteRequest, timeout_ms: float
+) -> Outcome:
     outcome = Outcome()
     try:
         throttles.set_throttles(admin, execution.throttles, execution.observed.controller.alive)
         outcome = Outcome(is_sent=True)
-        responses = admin.alter_partition_reassignments(
-            {target.topic_partition: target.replicas for target in execution.plan.targets},
-            allow_factor_change=not request.disallow_replication_factor_change,
-        )
+        responses = fencing.reassign(admin, checked, allow_factor_change=not request.disallow_replication_factor_change)
         rejected = {partition: error for partition, error in responses.items() if error is not None}
         outcome = outcome._replace(started=sorted(responses.keys() - rejected.keys()), rejected=rejected)
         moves = move_log_dirs(admin, {} if rejected else execution.plan.directories, timeout_ms)

@@ -26,6 +26,7 @@ from kcli.errors import Failure, UsageError
 from kcli.presentation import Presentation
 from kcli.printing import print_result
 from kcli.reassignments import cordons, render
+from kcli.reassignments.fencing import FencingGuard
 from kcli.reassignments.model import Moves, ReplicaLayout
 from kcli.reassignments.planner import adoption, obstacles, render_effects, replica_placement
 from kcli.reassignments.planner.comparison import Comparison, compare
@@ -33,6 +34,7 @@ from kcli.reassignments.planner.effects import copy_warnings, disk_limit_warning
 from kcli.reassignments.rates import current_write_rates
 from kcli.reassignments.rules.directories import layout_after, order_moves
 from kcli.reassignments.rules.end_state import EndState, with_wrong_leader
+from kcli.reassignments.rules.isr_shrinks import survivors_of_plan
 from kcli.reassignments.rules.partition_status import leaders_by_partition, partitions_of
 from kcli.reassignments.runs import journal, live_entry, policy, render_runs, throttles
 from kcli.reassignments.runs.apply_options import ApplyOptions, Task
@@ -114,6 +116,7 @@ class PlanOptions(NamedTuple):
     presentation: Presentation
     rules_file: RulesFile | None = None
     inherits_throttle_from: RecordedReassignment | None = None
+    fencing_guard: FencingGuard | None = None
 
     def show(self, text: str) -> None:
         """Print a part of the preview, which comes before the prompt."""
@@ -197,7 +200,9 @@ def planner_options(body: Callable[..., Report]) -> options.Body:
         )
         if plan_options.snapshot is None:
             with options.open_admin(connection) as admin:
-                return body(admin=admin, plan_options=plan_options, **values)
+                return body(
+                    admin=admin, plan_options=plan_options._replace(fencing_guard=FencingGuard(admin)), **values
+                )
         try:
             return body(admin=None, plan_options=plan_options, **values)
         except Failure as failure:
@@ -240,6 +245,8 @@ def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOp
         layout = replica_placement.with_rules(layout, rules_file.rules)
     adopted = _adopt(admin, planner, layout, source.moves) if admin and source.moves else {}
     moves, failures = _possible_moves(planner, layout, adopted, current.leaderless)
+    if _waited_for_fencing(admin, planner, plan_options, layout, moves):
+        return show_and_execute(admin, planner, plan_options)
     with Wait("a safe order of the moves"):
         order = order_moves(layout, moves)
     order.check(layout.policy.max_disk)
@@ -269,6 +276,21 @@ def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOp
     )
     plan = plan.for_topics(current.topic_ids)
     return write_and_execute(admin, plan, data, plan_options, task, failures=failures, on_success=planner.on_success)
+
+
+def _waited_for_fencing(
+    admin: Admin | None, planner: Planner, plan_options: PlanOptions, layout: ReplicaLayout, moves: Moves
+) -> bool:
+    """Wait if the plan needs a broker that may have just failed. A preview needs only the brokers that it cordons."""
+    suspects = layout.unmeasured_brokers
+    if admin is None or plan_options.fencing_guard is None or not suspects:
+        return False
+    needed = {*cordons.brokers_to_configure(admin, suspects & planner.cordons.keys())}
+    if plan_options.is_carried_out:
+        needed |= survivors_of_plan(layout, moves)
+        if planner.demoted:
+            needed |= {replicas[0] for tp, replicas in moves.items() if replicas[0] != layout.partitions[tp][0]}
+    return plan_options.fencing_guard.wait_for(needed & suspects)
 
 
 def _possible_moves(
@@ -400,7 +422,9 @@ def write_and_execute(
         return Report(_next_step(plan_options) if has_changes else "", data, failures, failed=is_declined)
     # Even if nothing has to move, the goal is checked, and the throttles of an earlier attempt are cleared.
     resume = () if plan_file is None else ("apply", plan_file)
-    report = apply_plan(admin, plan, plan_options.apply_options, task._replace(resume=resume))
+    report = apply_plan(
+        admin, plan, plan_options.apply_options, task._replace(resume=resume), plan_options.fencing_guard
+    )
     failures = (*report.failures, *failures)
     if not (failures or report.failed or report.exit_code):
         on_success()

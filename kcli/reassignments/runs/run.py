@@ -5,7 +5,7 @@ the claims of throttles are in that entry before the throttles change, so a run 
 """
 
 from collections import defaultdict
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
@@ -15,10 +15,13 @@ from kcli.clock import monotonic_ms
 from kcli.command_line import suggestions
 from kcli.errors import BrokerError, ClusterChanged, Failure
 from kcli.printing import print_message
-from kcli.reassignments import cordons, queries
+from kcli.reassignments import cordons, fencing, queries
+from kcli.reassignments.fencing import CheckedTargets, FencingGuard
+from kcli.reassignments.rules.partition_status import partitions_of
 from kcli.reassignments.runs import render_runs, throttles
 from kcli.reassignments.runs.copy_watch import CopyWatch
 from kcli.reassignments.runs.decisions import reconcile
+from kcli.reassignments.runs.decisions.cancellations import below_min_isr_if_cancelled
 from kcli.reassignments.runs.decisions.next_batch import NEVER, Pace
 from kcli.reassignments.runs.decisions.observation import Observation
 from kcli.reassignments.runs.decisions.run_state import Decision, Goal, RunState, Start, Submission
@@ -41,11 +44,13 @@ FAILING_MS = 60_000
 class Run:
     """Executes a reassignment plan in a loop that observes the cluster and sends the next requests needed.
 
-    entry         the run's journal entry, if any
-    check         the final verification, which runs when the plan is done
-    watch         measures and reports the copy progress; without it the run prints no moves
-    lifts_cordon  whether the controller may still reject a move because of a cordon that was just lifted
-    partitions    further partitions to remove from the claimed throttled-replica lists when the run ends
+    entry          the run's journal entry, if any
+    check          the final verification, which runs when the plan is done
+    watch          measures and reports the copy progress; without it the run prints no moves
+    lifts_cordon   whether the controller may still reject a move because of a cordon that was just lifted
+    partitions     further partitions to remove from the claimed throttled-replica lists when the run ends
+    fencing_guard  the guard of the command, which may have waited for some brokers already
+    is_demotion    whether an election waits, too, if its new leader does not respond
     """
 
     def __init__(
@@ -60,6 +65,8 @@ class Run:
         watch: CopyWatch | None = None,
         lifts_cordon: bool = False,
         partitions: Collection[TopicPartition] = (),
+        fencing_guard: FencingGuard | None = None,
+        is_demotion: bool = False,
     ) -> None:
         self._admin = admin
         self._observer = observer
@@ -68,6 +75,8 @@ class Run:
         self._check = check
         self._watch = watch
         self._lifts_cordon = lifts_cordon
+        self._fencing_guard = fencing_guard or FencingGuard(admin)
+        self._is_demotion = is_demotion
         self._partitions = {*partitions, *(target.topic_partition for target in first.state.targets)}
         self._failing_since_ms: int | None = None
         self._reported_waits = set[Wait]()
@@ -85,16 +94,16 @@ class Run:
     def complete(self, stop_requests: StopRequests, interval_ms: int) -> None:
         """Run reconciliation rounds until the run is finished. Raises Stopped, Failure."""
         stop_requests.check()
-        while not self.step(monotonic_ms()):
+        while not self.step(monotonic_ms(), stop_requests.check):
             stop_requests.sleep(interval_ms / 1000)
 
-    def step(self, time_ms: int) -> bool:
+    def step(self, time_ms: int, check_signals: Callable[[], None] = lambda: None) -> bool:
         """Run one reconciliation round, and return whether the run is finished.
 
         Raises Stopped, Failure. A transient Failure is raised only once failures have lasted for FAILING_MS.
         """
         try:
-            self._round(time_ms)
+            self._round(time_ms, check_signals)
             is_finished = self.decision.is_finished and self._is_goal_checked(time_ms)
         except Failure as failure:
             if not queries.is_transient(failure):
@@ -135,7 +144,7 @@ class Run:
             print_message(f"The current state of the reassignments is unknown: {failure.message}")
         return sorted(moving)
 
-    def _round(self, time_ms: int) -> None:
+    def _round(self, time_ms: int, check_signals: Callable[[], None]) -> None:
         health = self.state.health
         cluster = self._observer.observe(
             self.state.targets,
@@ -143,19 +152,28 @@ class Run:
             is_suspicious=self._goal.pace.abort_on != NEVER and bool(health.suspected - health.confirmed),
             is_contradicted=bool(self.state.contradictions),
         )
+        has_waited = self._fencing_guard.is_waiting
+        self._fencing_guard.begin_round(cluster.controller.alive, time_ms)
+        if has_waited:
+            check_signals()  # a signal in the last round of a wait must prevent the request, too
         # Commands change the entry before the cluster. So an entry that is read last explains what the cluster shows.
         self._follow_entry()
         previous = self.state
         cluster = cluster._replace(configs=throttle_claims.with_hidden_rates(cluster.configs, previous.throttle.claims))
-        self.decision = reconcile.decide(self._goal, previous, cluster, time_ms)
+        decision = reconcile.decide(self._goal, previous, cluster, time_ms)
+        requested = decision.actions.targets
+        checked = self._fencing_guard.without_awaited(requested, cluster.partitions, cluster.moves)
+        self.decision = decision.postponing(requested.keys() - checked.keys(), previous)
         self.state = self.decision.state
         self._report(previous, cluster)
         actions = self.decision.actions
         self._record_claims()
-        self._cancel(actions.cancel, actions.cancel_relocations)
+        if has_waited:
+            self._warn_of_min_isr(actions.cancel, cluster)
+        self._cancel(actions.cancel, actions.cancel_relocations, checked)
         for changes in actions.config_changes:
             self._change_throttles(changes, previous.throttle)
-        self._start(actions.start, cluster)
+        self._start(actions.start, cluster, checked)
         self._elect(actions.elect, time_ms)
         if self._watch:
             self.state = self._watch.look(self.state, self.decision, cluster, self._observer.surveyed_topics, time_ms)
@@ -223,11 +241,20 @@ class Run:
         for line in lines:
             print_message(line)
 
-    def _cancel(self, partitions: Sequence[TopicPartition], relocations: Mapping[ReplicaKey, str]) -> None:
+    def _warn_of_min_isr(self, cancelled: Collection[TopicPartition], cluster: Observation) -> None:
+        """The command's own warning has counted on the brokers that were fenced since."""
+        min_isr = queries.min_in_sync_replicas(self._admin, {topic for topic, _ in cancelled})
+        moves = [cluster.moves[partition] for partition in cancelled]
+        if endangered := below_min_isr_if_cancelled(moves, cluster.partitions, min_isr):
+            print_message(f"Warning: {render_runs.below_min_isr(endangered)}")
+
+    def _cancel(
+        self, partitions: Sequence[TopicPartition], relocations: Mapping[ReplicaKey, str], checked: CheckedTargets
+    ) -> None:
         if not (partitions or relocations):
             return
         self.has_changed_replicas = True
-        responses = self._admin.alter_partition_reassignments(dict.fromkeys(partitions)) if partitions else {}
+        responses = fencing.reassign(self._admin, checked, partitions)
         if relocations and (failure := cancel_log_dir_moves(self._admin, relocations).failure):
             raise failure
         cancelled = sorted(
@@ -260,7 +287,7 @@ class Run:
         for rejection in rejections.values():
             raise rejection
 
-    def _start(self, starts: Sequence[Start], cluster: Observation) -> None:
+    def _start(self, starts: Sequence[Start], cluster: Observation, checked: CheckedTargets) -> None:
         if not starts:
             return
         throttles.require_known(
@@ -279,16 +306,13 @@ class Run:
         self.state = self.state.after_sending(sent)
         responses = self._request_directories(starts)
         is_relocating = any(start.copy.relocating and not responses[start.copy.topic_partition] for start in starts)
-        targets = {
-            start.copy.topic_partition: start.replicas
-            for start in starts
-            if start.replicas and not responses[start.copy.topic_partition]
-        }
+        reassigned = [partition for partition in sent if partition in checked and not responses[partition]]
+        reassign = cordons.reassign_after_lift if self._lifts_cordon else fencing.reassign
         rejection = None
         try:
-            responses |= self._reassign(targets)
+            responses |= reassign(self._admin, checked, reassigned)
         except BrokerError as error:
-            responses |= dict.fromkeys(targets, error)
+            responses |= dict.fromkeys(reassigned, error)
             rejection = error
         accepted = {
             partition: sent[partition]._replace(is_confirmed=True) for partition in sent if responses[partition] is None
@@ -317,13 +341,16 @@ class Run:
                     responses[partition] = BrokerError(result.code, message)
         return responses
 
-    def _reassign(self, targets: Mapping[TopicPartition, Sequence[int]]) -> Mapping[TopicPartition, BrokerError | None]:
-        if self._lifts_cordon and targets:
-            return cordons.reassign_after_lift(self._admin, targets)
-        return self._admin.alter_partition_reassignments(targets) if targets else {}
+    def _without_awaited_leaders(self, partitions: Sequence[TopicPartition]) -> list[TopicPartition]:
+        described = partitions_of(self._observer.describe_topics(sorted({topic for topic, _ in partitions})))
+        leaders = {partition: described[partition].replicas[0] for partition in partitions if partition in described}
+        awaited = self._fencing_guard.awaited({*leaders.values()})
+        return [partition for partition in partitions if leaders.get(partition) not in awaited]
 
     def _elect(self, partitions: Sequence[TopicPartition], time_ms: int) -> None:
         """Elect the preferred leaders. A rejection is only recorded: `GoalCheck` decides whether it fails the run."""
+        if partitions and self._is_demotion:
+            partitions = self._without_awaited_leaders(partitions)
         if not partitions:
             return
         try:

@@ -69,6 +69,13 @@ class ModelAdmin:
         ]
         return features._replace(features=tuple(older))
 
+    def describe_node_features(self, nodes):
+        return result_of_each(nodes, self._features_of)
+
+    def _features_of(self, broker):
+        self._check_alive(broker)
+        return self.describe_features()
+
     @request
     def describe_cluster(self, *, fenced=False, controllers=False):
         alive = self.cluster.alive
@@ -81,7 +88,7 @@ class ModelAdmin:
 
     def describe_topics(self, names=None):
         """Describe topics at the lowest live broker, as a client keeps querying the broker that it is connected to."""
-        return self.describe_topics_at(min(self.cluster.alive), names)
+        return self.describe_topics_at(min(self.cluster.responding), names)
 
     @request
     def describe_topics_at(self, broker, names):
@@ -117,7 +124,7 @@ class ModelAdmin:
         )
 
     @request
-    def alter_partition_reassignments(self, targets):
+    def alter_partition_reassignments(self, targets, *, allow_factor_change=True):
         return {tp: self._reassign(self.cluster.partition(tp), target) for tp, target in targets.items()}
 
     def _reassign(self, partition, target):
@@ -196,7 +203,7 @@ class ModelAdmin:
         return {tp: LogPosition({EARLIEST: 0, LATEST: end}.get(times[tp], -1)) for tp, end in ends.items()}
 
     def _check_alive(self, broker):
-        if broker not in self.cluster.alive:
+        if broker not in self.cluster.responding:
             raise Unreachable(f"Broker {broker} is not in the cluster, or not alive")
 
     def _config_entry(self, resource, name, value):
@@ -206,10 +213,12 @@ class ModelAdmin:
     def _rejection(self, resource):
         if resource.kind == "topic":
             return None if resource.name in self.cluster.topics else BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-        return None if int(resource.name) in self.cluster.alive else BrokerError(ErrorCode.NETWORK_EXCEPTION)
+        return None if int(resource.name) in self.cluster.responding else BrokerError(ErrorCode.NETWORK_EXCEPTION)
 
     @request
     def describe_configs(self, resources, names, *, synonyms=False):
+        if resources and all(resource.kind == "broker" and self._rejection(resource) for resource in resources):
+            raise Unreachable("No broker responds")
         return {
             resource: self._rejection(resource)
             or tuple(

@@ -101,14 +101,14 @@ class Actor(Operator):
 class Campaign:
     """One seeded campaign of reassignments under faults. `counts` tallies the events; `play` raises AssertionError."""
 
-    def __init__(self, seed, size, home):
+    def __init__(self, seed, size, home, *, fences_at_once=False):
         self.rng = rng = Random(seed)
         self.counts = Counter()
         self.max_disk = rng.choice([0.8, 0.95])
         self.has_writes = rng.random() < 0.5
         self.cluster = build_cluster(rng, size, self.max_disk, has_writes=self.has_writes)
         self.rules = Rules(self.cluster, self.max_disk)
-        self.disturbances = Disturbances(rng, self.cluster, self.rules, self.counts)
+        self.disturbances = Disturbances(rng, self.cluster, self.rules, self.counts, fences_at_once=fences_at_once)
         self.standing = self._configs()
         partitions = [*self.cluster.partitions()]
         rng.shuffle(partitions)

@@ -14,6 +14,7 @@ MIN_ISR = "min.insync.replicas"
 NETWORK_RATE = 200_000_000  # bytes per second of a broker without a throttle
 REFILL_RATE = 5_000_000  # bytes per second of a replica that its broker has lost
 DELETE_DELAY_S = 60  # file.delete.delay.ms
+SESSION_S = 9  # broker.session.timeout.ms
 
 
 @dataclass(eq=False)
@@ -67,7 +68,9 @@ class ModelCluster:
         self.now_s = 0
         self.has_cordons = True
         self.disks = defaultdict(list)
-        self.alive = set()
+        self.alive = set()  # as the controller sees it
+        self.crashed = {}  # the brokers that only look alive, with the time at which each is fenced
+        self.unreachable = set()  # the healthy brokers to which clients have no route
         self.topics = {}
         self.hosted = defaultdict(dict)  # the partitions that have had a replica on each broker
         self.topic_ids = {}
@@ -80,6 +83,14 @@ class ModelCluster:
         self._preferred = {}
         self._deletions = []
         self._topics_created = 0
+
+    @property
+    def running(self):
+        return self.alive - self.crashed.keys()
+
+    @property
+    def responding(self):
+        return self.running - self.unreachable
 
     def partition(self, tp):
         partitions = self.topics.get(tp[0], ())
@@ -195,7 +206,13 @@ class ModelCluster:
             candidates = (broker for broker in partition.replicas if broker in partition.isr and broker in self.alive)
             partition.leader = next(candidates, None)
 
+    def crash_broker(self, broker, fenced_after_s=SESSION_S):
+        """End a broker's process. Until it is fenced, it stays in its ISRs and keeps its leaderships."""
+        self.crashed[broker] = self.now_s + fenced_after_s
+
     def kill_broker(self, broker):
+        """End a broker's process, and fence it at once."""
+        self.crashed.pop(broker, None)
         self.alive.remove(broker)
         self._preferred = {replica: disk for replica, disk in self._preferred.items() if replica[2] != broker}
         for partition in self.partitions():
@@ -205,6 +222,8 @@ class ModelCluster:
 
     def start_broker(self, broker, *, has_lost_logs=False):
         """Restart a broker. Its replicas catch up at once, unless it lost its logs; reassignment copies continue."""
+        if broker in self.crashed:  # it can register again only when its old session has ended
+            self.kill_broker(broker)
         self.alive.add(broker)
         for partition in self.partitions():
             if broker in partition.replicas:
@@ -252,6 +271,8 @@ class ModelCluster:
     def tick(self, seconds):
         """Let time pass. Returns the logs that have grown by copying."""
         self.now_s += seconds
+        for broker in [broker for broker, fencing_s in self.crashed.items() if fencing_s <= self.now_s]:
+            self.kill_broker(broker)
         while self._deletions and self._deletions[0][0] <= self.now_s:
             self._resize(self._deletions.pop(0)[1], 0)
         for partition in self.growing:
@@ -275,7 +296,7 @@ class ModelCluster:
             partition = self.partition(tp)
             if partition is None or broker not in partition.replicas or broker in partition.isr:
                 self.refilling.remove((tp, broker))
-            elif broker in self.alive and partition.leader is not None:
+            elif {broker, partition.leader} <= self.running:
                 log = partition.logs[broker]
                 self._resize(log, min(partition.size, log.size + seconds * REFILL_RATE))
                 partition.isr += (broker,) * (log.size == partition.size)
@@ -285,7 +306,7 @@ class ModelCluster:
             (partition, broker)
             for partition in self.moving.values()
             for broker in partition.adding
-            if broker in self.alive and broker not in partition.isr and partition.leader is not None
+            if broker not in partition.isr and {broker, partition.leader} <= self.running
         ]
         senders = Counter(partition.leader for partition, _ in copies)
         receivers = Counter(broker for _, broker in copies)
@@ -307,7 +328,7 @@ class ModelCluster:
             (partition, broker)
             for partition in self.relocating.values()
             for broker in partition.futures
-            if broker in self.alive
+            if broker in self.running
         ]
         shares = Counter(broker for _, broker in copies)
         grown = []

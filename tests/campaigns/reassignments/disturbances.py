@@ -1,10 +1,12 @@
 """What happens during a reassignment: brokers fail, logs shrink and grow, and other operators use Kafka's tool."""
 
-from tests.campaigns.reassignments.cluster import FOLLOWER_RATE, FOLLOWERS, LEADER_RATE, LEADERS
+from tests.campaigns.reassignments.cluster import FOLLOWER_RATE, FOLLOWERS, LEADER_RATE, LEADERS, SESSION_S
 from tests.campaigns.reassignments.layouts import MB
 
 # The chance of each disturbance in a round.
 CHANCES = {"broker": 0.04, "lag": 0.03, "hidden": 0.02, "retention": 0.05, "burst": 0.05, "tool": 0.04}
+CRASH_SHARE = 0.7  # the other brokers shut down cleanly, and are fenced at once
+CONTROLLER_ELECTION_S = 4
 MAX_LAG_S = 25
 MAX_HIDDEN_S = 60
 TOOL_RATES = (3 * MB, 90 * MB)
@@ -13,11 +15,12 @@ TOOL_RATES = (3 * MB, 90 * MB)
 class Disturbances:
     """Random disturbances. Each seed enables a subset, so that one kind does not hide the bugs that another exposes."""
 
-    def __init__(self, rng, cluster, rules, counts):
+    def __init__(self, rng, cluster, rules, counts, *, fences_at_once=False):
         self._rng = rng
         self._cluster = cluster
         self._rules = rules
         self._counts = counts
+        self._fences_at_once = fences_at_once
         self._kinds = [kind for kind in CHANCES if rng.random() < 0.6]
         self._recoveries = []  # (time, function) pairs
         self._tool_topic = None
@@ -41,11 +44,15 @@ class Disturbances:
     def _broker(self):
         """Take a broker down, for a restart, a longer outage, or a new disk that has to be refilled."""
         cluster = self._cluster
-        if len(cluster.alive) < len(cluster.disks):
+        if len(cluster.running) < len(cluster.disks):
             return
         broker = self._rng.choice(sorted(cluster.alive))
         has_lost_logs = self._rng.random() < 0.3
-        cluster.kill_broker(broker)
+        if not self._fences_at_once and self._rng.random() < CRASH_SHARE:
+            cluster.crash_broker(broker, SESSION_S + self._rng.choice([0, CONTROLLER_ELECTION_S]))
+            self._counts["crashed brokers"] += 1
+        else:
+            cluster.kill_broker(broker)
         self._after(
             self._rng.choice([5, 20, 120, 400]), lambda: cluster.start_broker(broker, has_lost_logs=has_lost_logs)
         )
@@ -55,7 +62,7 @@ class Disturbances:
         """The broker that clients are connected to falls behind the controller."""
         cluster = self._cluster
         if not cluster.stale_metadata:
-            cluster.freeze_metadata(min(cluster.alive))
+            cluster.freeze_metadata(min(cluster.running))
             self._after(self._rng.randint(1, MAX_LAG_S), cluster.stale_metadata.clear)
             self._counts["lagging brokers"] += 1
 

@@ -28,13 +28,13 @@ CHANCES = {"stop": 0.04, "demote": 0.04, "topic": 0.03}
 class Maintenance:
     """One seeded sequence of maintenance commands. `counts` tallies the events; `play` raises AssertionError."""
 
-    def __init__(self, seed, home):
+    def __init__(self, seed, home, *, fences_at_once=False):
         self.rng = rng = Random(seed)
         self.counts = Counter()
         self.cluster = build_cluster(rng, "small", MAX_DISK / 2, has_writes=False)
         self.cluster.has_cordons = rng.random() < 0.5
         self.rules = Rules(self.cluster, MAX_DISK)
-        self.disturbances = Disturbances(rng, self.cluster, self.rules, self.counts)
+        self.disturbances = Disturbances(rng, self.cluster, self.rules, self.counts, fences_at_once=fences_at_once)
         self.drained = set()
         self.demoted = set()
         self._ever_demoted = set()  # a demotion that fails for some partitions is in effect for the others
@@ -143,7 +143,7 @@ class Maintenance:
         cluster = self.cluster
         hiding = {disk.broker for disks in cluster.disks.values() for disk in disks if disk.is_hidden and disk.used}
         refilling = {broker for tp, broker in cluster.refilling if broker not in cluster.partition(tp).isr}
-        return (cluster.disks.keys() - cluster.alive) | hiding | refilling
+        return (cluster.disks.keys() - cluster.running) | hiding | refilling
 
     def _check_request(self, name, arguments, is_done):
         command = self._running[-1]
@@ -155,6 +155,9 @@ class Maintenance:
         elif not is_done and name == "alter_partition_reassignments":
             for tp, target in arguments[0].items():
                 self._check_reassignment(command, self.cluster.partition(tp), target)
+        elif not is_done and name == "elect_leaders" and command[0] == "demote" and not self.cluster.stale_metadata:
+            leaders = {self.cluster.partition(tp).replicas[0] for tp in arguments[1]}
+            assert leaders.isdisjoint(self.cluster.crashed), "demote elects a broker that has crashed"
         elif not is_done and name == "elect_leaders" and command[0] == "balance":
             for partition in map(self.cluster.partition, arguments[1]):
                 is_needless = (
@@ -165,6 +168,7 @@ class Maintenance:
                 )
 
     def _check_reassignment(self, command, partition, target):
+        self.rules.check_remaining_isr(partition, target)
         if target is None:
             if command[0] not in ("stop", "rollback") and partition.is_moving:
                 self.rules.check_cancellation(partition)

@@ -26,7 +26,7 @@ class Rules:
         """Note that a throttled run has rechecked its moves of `partitions`, and all its requests got responses."""
         # The throttle of a dead broker cannot be set again before the broker is back.
         moves = filter(None, map(self._cluster.moving.get, partitions))
-        self._lifted -= {move.topic_partition for move in moves if self._cluster.alive.issuperset(move.replicas)}
+        self._lifted -= {move.topic_partition for move in moves if self._cluster.running.issuperset(move.replicas)}
 
     def before_request(self, actor, name, arguments):
         self._actors.add(actor)
@@ -36,6 +36,7 @@ class Rules:
             self._note_restored_rates(arguments[0])
         if name == "alter_partition_reassignments":
             for tp, target in arguments[0].items():
+                self.check_remaining_isr(self._cluster.partition(tp), target)
                 if target is not None:
                     self._check_move(actor, tp, target)
                 elif actor.cancels_by_itself and tp in self._cluster.moving:
@@ -75,6 +76,15 @@ class Rules:
         self._lifted.discard(tp)
         if actor.options.throttle:
             self._throttled[tp] = (actor.options.throttle, {*self._cluster.alive})
+
+    def check_remaining_isr(self, partition, target):
+        """Check that no request deletes in-sync replicas while the controller counts on a broker that has crashed."""
+        if partition is None or self._cluster.stale_metadata:  # the run cannot know the ISR
+            return
+        staying = {*partition.replicas} - {*partition.adding} if target is None else {*target}
+        if staying <= {*partition.replicas} and not staying.issuperset(partition.isr):
+            crashed = staying.intersection(partition.isr, self._cluster.crashed)
+            assert not crashed, f"the ISR of {partition.topic_partition} shrinks onto the crashed broker {min(crashed)}"
 
     def check_cancellation(self, partition, *, is_aborting=False):
         """Check that a run has a reason to cancel a move, and that it leaves min.insync.replicas in sync."""

@@ -28,19 +28,19 @@ def test_broker_maintenance_stays_safe_while_a_scheduled_partition_balancing_run
 
 @pytest.mark.parametrize("seed", [583, 652, 960])
 def test_a_permanent_throttle_survives_two_operators_whose_batches_alternate(seed, tmp_path):
-    campaign = Campaign(seed, "small", tmp_path)
+    campaign = Campaign(seed, "small", tmp_path, fences_at_once=True)
     campaign.play()
     assert campaign.counts["rates that two journals could not restore"] == 0
 
 
 def test_a_broker_stays_demoted_when_another_demotion_has_to_hand_it_leaders(tmp_path):
     """Broker 1 is down when broker 0 is demoted, so the demoted broker 2 takes over about its fair share."""
-    maintenance = Maintenance(357, tmp_path)
+    maintenance = Maintenance(357, tmp_path, fences_at_once=True)
     maintenance.play()
     assert maintenance.demoted == {0, 2}
 
 
 def test_a_demotion_elects_again_after_a_failover_has_undone_its_election(tmp_path):
-    maintenance = Maintenance(913, tmp_path)
+    maintenance = Maintenance(913, tmp_path, fences_at_once=True)
     maintenance.play()
     assert maintenance.counts["demote with exit code 0"]

@@ -1,6 +1,6 @@
 """The goal of a run, what the run remembers between two rounds, and what a round decides."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Set
 from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
@@ -152,6 +152,12 @@ class Actions(NamedTuple):
     start: tuple[Start, ...] = ()
     elect: tuple[TopicPartition, ...] = ()
 
+    @property
+    def targets(self) -> dict[TopicPartition, Replicas | None]:
+        """The reassignments to request, with None for each cancellation."""
+        started = {start.copy.topic_partition: start.replicas for start in self.start if start.replicas}
+        return {**dict.fromkeys(self.cancel), **started}
+
 
 class Decision(NamedTuple):
     """The result of one iteration of the reassignment loop: the new state, the requests to send, and the progress.
@@ -174,3 +180,20 @@ class Decision(NamedTuple):
     waits: Mapping[Wait, list[TopicPartition]] = {}
     overflows: Mapping[TopicPartition, FullDisk] = {}
     is_finished: bool = False
+
+    def postponing(self, partitions: Set[TopicPartition], previous: RunState) -> "Decision":
+        """Return the decision without starting or cancelling these moves, so that the next round decides them again."""
+        actions = self.actions._replace(
+            cancel=tuple(partition for partition in self.actions.cancel if partition not in partitions),
+            cancel_relocations={
+                replica: path
+                for replica, path in self.actions.cancel_relocations.items()
+                if replica.topic_partition not in partitions
+            },
+            start=tuple(start for start in self.actions.start if start.copy.topic_partition not in partitions),
+        )
+        state = self.state._replace(
+            cancelling={tp: cancellation for tp, cancellation in self.state.cancelling.items() if tp not in partitions},
+            overflowed=previous.overflowed | (self.state.overflowed - partitions),
+        )
+        return self._replace(state=state, actions=actions)

@@ -274,7 +274,7 @@ def test_outdated_rules_stop_every_plan_but_a_demotion(planner, code, world, tmp
 def test_a_rejected_cancellation_keeps_the_throttle(columns, world, script, tmp_path):
     script("kcli reassign execute plan.json --throttle 5000")
     error = BrokerError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, "It needs an unclean election.")
-    world.alter_partition_reassignments = lambda targets: dict.fromkeys(targets, error)
+    world.alter_partition_reassignments = lambda targets, **options: dict.fromkeys(targets, error)
     out, _, code = run(["reassign", "cancel", "plan.json"], world, tmp_path, columns=columns)
     assert (out.endswith(f"orders-0: {error.message}\n"), code) == (True, 1)
     assert world.configs["3"]["follower.replication.throttled.rate"] == "5000"

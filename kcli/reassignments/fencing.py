@@ -1,0 +1,164 @@
+"""Give the controller time to fence a broker that does not respond, before a change relies on that broker.
+
+A broker that has crashed looks alive and in sync until its session ends. Meanwhile, the controller accepts a request
+that keeps only this broker's replica, and deletes the others. So all reassignments and cancellations are sent by
+`reassign`, which takes only what a `FencingGuard` has checked. The guard rejects nothing: after the wait, its caller
+decides again.
+"""
+
+from collections.abc import Callable, Collection, Iterable, Mapping, Set
+from typing import NewType
+
+from kcli.changes.optional_reads import Unknown, if_available
+from kcli.client.admin import Admin
+from kcli.client.model import ConfigResource, Partition, Reassignment, TopicPartition
+from kcli.client.model.results import successes
+from kcli.client.transport.deadlines import SILENCE_LIMIT_MS
+from kcli.clock import monotonic_ms
+from kcli.errors import BrokerError, Unreachable
+from kcli.printing import print_message
+from kcli.reassignments.rules import fencing_time
+from kcli.reassignments.rules.broker_health import brokers_text
+from kcli.reassignments.rules.isr_shrinks import Targets, survivors_of_request
+from kcli.text.units import format_duration
+
+CheckedTargets = NewType("CheckedTargets", Targets)
+
+POLL_MS = 500
+# A broker that has been silent for the whole SILENCE_LIMIT_MS gets only this long in each further round of a run.
+RECHECK_MS = 2_000
+
+
+def reassign(
+    admin: Admin,
+    targets: CheckedTargets,
+    partitions: Iterable[TopicPartition] | None = None,
+    *,
+    allow_factor_change: bool = True,
+) -> Mapping[TopicPartition, BrokerError | None]:
+    """Send AlterPartitionReassignments for the targets of these partitions, or for all of them."""
+    selected = targets if partitions is None else {partition: targets[partition] for partition in partitions}
+    return admin.alter_partition_reassignments(selected, allow_factor_change=allow_factor_change) if selected else {}
+
+
+class FencingGuard:
+    """The waits of one command. It waits only once for a broker, unless that broker responds again in between.
+
+    `wait_for` and `check` block. A run has to keep watching its other moves, so it calls `begin_round`, and then
+    `awaited` or `without_awaited`.
+
+    check_signals  is called during a blocking wait, for a command that defers its signals
+    """
+
+    def __init__(self, admin: Admin, check_signals: Callable[[], None] = lambda: None) -> None:
+        self._admin = admin
+        self._check_signals = check_signals
+        self._limit_ms = 0
+        self._deadlines_ms = dict[int, int | None]()  # None until the next round, which is the first after the failure
+        self._waited_for = set[int]()
+
+    @property
+    def is_waiting(self) -> bool:
+        return bool(self._deadlines_ms)
+
+    def wait_for(self, brokers: Iterable[int]) -> bool:
+        """Wait until those of these brokers that do not respond are fenced, or should have been.
+
+        Return whether there was a wait, after which the caller has to read the cluster again.
+        """
+        silent = self._silent({*brokers} - self._waited_for, SILENCE_LIMIT_MS)
+        if not silent:
+            return False
+        start_ms = monotonic_ms()
+        unfenced = self._announce(silent)
+        waited_ms = 0
+        while unfenced and waited_ms < self._limit_ms:
+            self._admin.pause(POLL_MS / 1000)
+            self._check_signals()
+            waited_ms = max(waited_ms + POLL_MS, monotonic_ms() - start_ms)
+            unfenced &= self._alive()
+        if fenced := silent - unfenced:
+            print_message(f"The controller has fenced {brokers_text(fenced)}.")
+        self._waited_for |= silent
+        self._warn(self._silent(unfenced, RECHECK_MS))
+        return True
+
+    def check(
+        self,
+        targets: Targets,
+        partitions: Mapping[TopicPartition, Partition],
+        moves: Mapping[TopicPartition, Reassignment],
+    ) -> CheckedTargets | None:
+        """Return the targets for `reassign`, or None after a wait."""
+        survivors = survivors_of_request(targets, partitions, moves)
+        return None if self.wait_for(set[int]().union(*survivors.values())) else CheckedTargets(targets)
+
+    def begin_round(self, alive: Collection[int], now_ms: int) -> None:
+        """End the waits for brokers that are fenced, respond, or have had their time. Read `alive` after `now_ms`."""
+        silent = self._silent({*self._deadlines_ms, *self._waited_for}.intersection(alive), RECHECK_MS)
+        deadlines_ms = {
+            broker: now_ms + self._limit_ms if deadline_ms is None else deadline_ms
+            for broker, deadline_ms in self._deadlines_ms.items()
+            if broker in silent
+        }
+        expired = {broker for broker, deadline_ms in deadlines_ms.items() if now_ms >= deadline_ms}
+        self._deadlines_ms = {broker: deadlines_ms[broker] for broker in deadlines_ms.keys() - expired}
+        self._waited_for = (self._waited_for & silent) | expired
+        self._warn(expired)
+
+    def awaited(self, brokers: Set[int]) -> set[int]:
+        """Return those of these brokers that the round must not rely on yet."""
+        if silent := self._silent(brokers - self._waited_for - self._deadlines_ms.keys(), SILENCE_LIMIT_MS):
+            self._announce(silent)
+            self._deadlines_ms |= dict.fromkeys(silent)
+        return self._deadlines_ms.keys() & brokers
+
+    def without_awaited(
+        self,
+        targets: Targets,
+        partitions: Mapping[TopicPartition, Partition],
+        moves: Mapping[TopicPartition, Reassignment],
+    ) -> CheckedTargets:
+        """Return those targets for `reassign` that need not wait."""
+        survivors = survivors_of_request(targets, partitions, moves)
+        # The controller knows that an offline replica is gone, even if a lagging broker still lists it in the ISR.
+        online = {tp: brokers.difference(partitions[tp].offline) for tp, brokers in survivors.items()}
+        awaited = self.awaited(set[int]().union(*online.values()))
+        return CheckedTargets({tp: target for tp, target in targets.items() if awaited.isdisjoint(online.get(tp, ()))})
+
+    def _silent(self, brokers: Collection[int], timeout_ms: int) -> set[int]:
+        """Send ApiVersions, which needs no permission. An error from a broker is a response, too."""
+        if not brokers:
+            return set()
+        with self._admin.within(timeout_ms):
+            responses = self._admin.describe_node_features(brokers)
+        return {broker for broker, response in responses.items() if isinstance(response, Unreachable)}
+
+    def _alive(self) -> set[int]:
+        return {broker.id for broker in self._admin.describe_cluster().brokers}
+
+    def _announce(self, silent: set[int]) -> set[int]:
+        """Say which of the silent brokers are not fenced yet, and return them."""
+        alive = self._alive()
+        self._limit_ms = self._limit_ms or self._read_limit_ms(alive - silent)
+        if unfenced := silent & alive:
+            print_message(
+                f"No response from {brokers_text(unfenced)}, which may have just failed. Waiting for up to "
+                f"{format_duration(self._limit_ms / 1000)} for the controller to fence "
+                f"{'them' if len(unfenced) > 1 else 'it'}."
+            )
+        return unfenced
+
+    def _read_limit_ms(self, brokers: Collection[int]) -> int:
+        resources = [ConfigResource("broker", str(broker)) for broker in sorted(brokers)]
+        results = if_available(
+            self._admin, lambda: self._admin.describe_configs(resources, fencing_time.CONFIGS), is_preview=False
+        )
+        return fencing_time.longest_ms(() if isinstance(results, Unknown) else successes(results).values())
+
+    def _warn(self, unreachable: Collection[int]) -> None:
+        if unreachable:
+            print_message(
+                f"Warning: kcli cannot reach {brokers_text(unreachable)}, which the controller still considers alive. "
+                "Continuing."
+            )

@@ -1,0 +1,43 @@
+"""Which brokers a request relies on when it makes an ISR smaller. The other replicas of that ISR are deleted."""
+
+from collections.abc import Collection, Mapping, Sequence
+
+from kcli.client.model import Partition, Reassignment, TopicPartition
+from kcli.reassignments.model import Moves, ReplicaLayout
+from kcli.reassignments.rules.partition_status import replicas_if_cancelled
+
+# The new replicas of each partition. None cancels its reassignment.
+Targets = Mapping[TopicPartition, Sequence[int] | None]
+
+
+def survivors(replicas: Collection[int], isr: Collection[int], target: Collection[int]) -> set[int]:
+    """Return the brokers that stay in an ISR which `target` makes smaller; none if copies replace those that leave."""
+    remaining = {*isr} & {*target}
+    is_replaced = len(target) >= len(isr) and not {*target} <= {*replicas}
+    return set() if is_replaced or len(remaining) == len(isr) else remaining
+
+
+def survivors_of_plan(layout: ReplicaLayout, moves: Moves) -> set[int]:
+    return {
+        broker
+        for partition, target in moves.items()
+        for broker in survivors(layout.partitions[partition], layout.isr.get(partition, ()), target)
+    }
+
+
+def survivors_of_request(
+    targets: Targets, partitions: Mapping[TopicPartition, Partition], moves: Mapping[TopicPartition, Reassignment]
+) -> dict[TopicPartition, set[int]]:
+    """Return the `survivors` of each partition that has any. Repeating a reassignment in progress deletes nothing."""
+    brokers = {}
+    for partition in targets.keys() & partitions.keys():
+        described = partitions[partition]
+        target = targets[partition]
+        move = moves.get(partition)
+        if target is None:
+            target = replicas_if_cancelled(move) if move else described.replicas
+        elif move and {*move.target} == {*target}:
+            continue
+        if remaining := survivors(described.replicas, described.isr, target):
+            brokers[partition] = remaining
+    return brokers

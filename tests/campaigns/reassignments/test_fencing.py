@@ -1,0 +1,223 @@
+"""Commands between the crash of a broker and its fencing, when the controller still counts on that broker."""
+
+import json
+import signal
+from unittest import mock
+
+import pytest
+
+from kcli.errors import BrokerError
+from kcli_protocol.errors import ErrorCode
+from tests.campaigns.reassignments.cluster import FOLLOWER_RATE, FOLLOWERS, MIN_ISR, SESSION_S
+from tests.campaigns.reassignments.stories import MAX_SECONDS, options, plan
+from tests.support import ROOT
+from tests.support.fake_admin.world import run
+
+WAITING = "No response from broker 2, which may have just failed."
+WARNING = "Warning: kcli cannot reach broker 2, which the controller still considers alive."
+SHRINKS = ["execute plan.json --yes", "apply plan.json --yes", "set-rf --topic t 1 --yes"]
+CANCELLATIONS = ["cancel plan.json --preserve-throttles", "stop --yes", "rollback --yes"]
+
+
+@pytest.fixture
+def reassign(story, tmp_path):
+    """Run `kcli reassign` in the model's time, and return its exit code and standard error."""
+
+    def run_command(line, on_sleep=lambda: None):
+        def sleep(seconds):
+            on_sleep()
+            story.cluster.tick(seconds)
+            assert story.cluster.now_s < MAX_SECONDS
+
+        with mock.patch("time.sleep", sleep), mock.patch("time.monotonic", side_effect=lambda: story.cluster.now_s):
+            _, errors, code = run(["reassign", *line.split()], story.ann.admin, tmp_path)
+        return code, errors
+
+    return run_command
+
+
+@pytest.fixture
+def save_plan(tmp_path):
+    def save(*assignments):
+        partitions = [{"topic": "t", "partition": index, "replicas": ids} for index, ids in enumerate(assignments)]
+        (tmp_path / "plan.json").write_text(json.dumps({"version": 1, "partitions": partitions}))
+
+    return save
+
+
+@pytest.fixture
+def half_moved(story, reassign, save_plan):
+    """Move a partition to brokers 0 and 1, until only broker 0 has caught up."""
+
+    def move_from(*replicas):
+        story.topic("t", replicas)
+        story.cluster.configs["topic", "t"][FOLLOWERS] = "0:1"
+        story.cluster.configs["broker", "1"][FOLLOWER_RATE] = "1"
+        save_plan([0, 1])
+        assert reassign("execute plan.json --yes")[0] == 0
+        story.play(2)
+        assert story.cluster.topics["t"][0].isr == (*replicas, 0)
+
+    return move_from
+
+
+def test_only_the_guarded_module_sends_reassignments():
+    sources = (ROOT / "kcli").rglob("*.py")
+    calls = (".alter_partition_reassignments(", "CheckedTargets(")
+    assert [path.name for path in sources if any(call in path.read_text() for call in calls)] == ["fencing.py"]
+
+
+@pytest.mark.parametrize(("line", "result"), [*zip(SHRINKS, [(1, (2, 0)), (1, (2, 0)), (0, (0,))], strict=True)])
+def test_a_shrink_keeps_the_live_replica(story, reassign, save_plan, line, result):
+    story.topic("t", (2, 0))
+    save_plan([2])
+    story.cluster.crash_broker(2)
+    code, errors = reassign(line)
+    assert (code, *story.replicas("t")) == result
+    assert (errors.count(WAITING), WARNING in errors) == (1, False)
+    assert story.cluster.now_s < 2 * SESSION_S
+
+
+@pytest.mark.parametrize("line", SHRINKS)
+def test_the_wait_covers_the_session_timeout_that_the_cluster_reports(story, reassign, save_plan, line):
+    story.topic("t", (2, 0))
+    save_plan([2])
+    story.cluster.configs["broker", "0"]["broker.session.timeout.ms"] = "60000"
+    story.cluster.crash_broker(2, fenced_after_s=64)
+    reassign(line)
+    assert 0 in story.replicas("t")[0]
+
+
+@pytest.mark.parametrize("line", CANCELLATIONS)
+def test_a_cancellation_keeps_the_only_live_replica(story, reassign, half_moved, line):
+    half_moved(2)
+    story.cluster.crash_broker(2)
+    code, errors = reassign(line)
+    assert (code, story.replicas("t"), errors.count(WAITING)) == (1, [(0, 1, 2)], 1)
+
+
+def test_stop_warns_of_min_insync_replicas_after_the_fencing(story, reassign, half_moved):
+    half_moved(3, 2)
+    story.cluster.configs["topic", "t"][MIN_ISR] = "2"
+    story.cluster.crash_broker(2)
+    _, errors = reassign("stop --yes")
+    assert story.replicas("t") == [(3, 2)]
+    assert "min.insync.replicas" in errors
+
+
+@pytest.mark.parametrize("line", [SHRINKS[0], *(f"{line} --batch-size 1" for line in SHRINKS[1:])])
+def test_an_unreachable_broker_delays_a_shrink_only_once(story, reassign, save_plan, line):
+    story.topic("t", *[(2, 0)] * 3)
+    save_plan(*[[2]] * 3)
+    story.cluster.unreachable.add(2)
+    code, errors = reassign(line)
+    assert (code, story.replicas("t")) == (0, [(2,)] * 3)
+    assert (errors.count(WAITING), errors.count(WARNING)) == (1, 1)
+
+
+@pytest.mark.parametrize("line", [*CANCELLATIONS, "rollback --yes --broker-timeout 1000"])
+def test_an_unreachable_broker_only_delays_a_cancellation(story, reassign, half_moved, line):
+    half_moved(2)
+    story.cluster.unreachable.add(2)
+    _, errors = reassign(line)
+    assert (story.replicas("t"), errors.count(WAITING), errors.count(WARNING)) == ([(2,)], 1, 1)
+
+
+@pytest.mark.parametrize("line", [*SHRINKS, *CANCELLATIONS])
+def test_ctrl_c_ends_the_wait_without_a_request(story, reassign, save_plan, half_moved, line):
+    if line in SHRINKS:
+        story.topic("t", (2, 0))
+        save_plan([2])
+    else:
+        half_moved(2)
+    story.cluster.unreachable.add(2)
+    story.requests.clear()
+    previous_handler = signal.signal(signal.SIGINT, signal.default_int_handler)  # a background job ignores SIGINT
+    try:
+        code, _ = reassign(line, on_sleep=lambda: signal.raise_signal(signal.SIGINT))
+    finally:
+        signal.signal(signal.SIGINT, previous_handler)
+    assert (code, story.sent("alter_partition_reassignments")) == (130, [])
+
+
+@pytest.mark.parametrize(
+    ("line", "target"),
+    [
+        ("execute plan.json --yes", [1, 2]),
+        ("execute plan.json --yes", [0]),
+        ("apply plan.json --yes", [1, 2]),
+        ("execute plan.json --dry-run", [2]),
+        ("apply plan.json --dry-run", [2]),
+        ("demote 0", [2]),
+    ],
+)
+def test_ordinary_moves_and_previews_do_not_wait(story, reassign, save_plan, line, target):
+    story.topic("t", (0, 2))
+    save_plan(target)
+    story.cluster.unreachable.add(2)
+    code, errors = reassign(line)
+    assert (code, WAITING in errors) == (0, False)
+
+
+def test_a_user_who_may_not_describe_topics_cancels_without_a_wait(story, reassign, half_moved):
+    def deny_topics(name, arguments, is_done):
+        if name == "describe_topics_at":
+            raise BrokerError(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+
+    half_moved(2)
+    story.ann.admin.interfere = deny_topics
+    assert (reassign(CANCELLATIONS[0]), story.replicas("t")) == ((0, ""), [(2,)])
+
+
+def test_a_crash_between_two_batches_deletes_no_further_replica(story):
+    story.topic("t", *[(2, 0)] * 3)
+    story.ann.apply(plan(t=[(2,)] * 3), options(batch_size=1, broker_timeout_ms=5000))
+    story.play(1, story.ann)
+    story.cluster.crash_broker(2)
+    assert story.finish(story.ann).data["outcome"] == "stopped"
+    assert story.replicas("t") == [(2,), (2, 0), (2, 0)]
+
+
+def test_the_other_moves_of_a_run_start_during_its_wait(story):
+    story.topic("t", (2, 0), (0, 1))
+    story.ann.apply(plan(t=[(2,), (0, 3)]))
+    story.cluster.crash_broker(2)
+    story.play(2, story.ann)
+    assert story.replicas("t") == [(2, 0), (0, 3)]
+
+
+def test_a_broker_that_has_responded_again_gets_a_new_wait(story):
+    story.topic("t", *[(2, 0)] * 3)
+    story.cluster.unreachable.add(2)
+    story.ann.apply(plan(t=[(2,)] * 3), options(batch_size=1, broker_timeout_ms=5000))
+    while not story.sent("alter_partition_reassignments"):
+        story.play(1, story.ann)
+    story.cluster.unreachable.clear()
+    story.play(1, story.ann)
+    story.cluster.crash_broker(2)
+    story.finish(story.ann)
+    assert story.replicas("t") == [(2,), (2,), (2, 0)]
+
+
+@pytest.mark.parametrize("line", ["drain 2 --yes", "apply drain.json --yes"])
+def test_a_broker_that_has_just_crashed_is_drained(story, reassign, line):
+    story.topic("t", (0, 2))
+    reassign("drain 2 --plan-file drain.json")
+    story.cluster.crash_broker(2)
+    assert (reassign(line)[0], 2 in story.replicas("t")[0]) == (0, False)
+
+
+@pytest.mark.parametrize(("replicas", "result"), [((0, 2), (1, 0)), ((0, 2, 1), (0, 1))])
+def test_a_demotion_chooses_a_live_leader_or_fails(story, reassign, replicas, result):
+    story.topic("t", replicas)
+    story.cluster.crash_broker(2)
+    code, _ = reassign("demote 0 --yes")
+    assert (code, story.cluster.topics["t"][0].leader) == result
+    assert story.replicas("t")[0][0] != 2
+
+
+def test_a_running_demotion_elects_no_broker_that_has_crashed(story):
+    story.topic("t", (0, 2))
+    story.ann.apply(plan(t=[(2, 0)])._replace(demoted=(0,)), options(broker_timeout_ms=5000))
+    story.cluster.crash_broker(2)
+    assert (story.finish(story.ann).data["outcome"], story.sent("elect_leaders")) == ("failed", [])
