@@ -85,6 +85,7 @@ class BrokerConnections:
         self.clock = ports.clock
         self._connections: dict[int, BlockingConnection] = {}  # by broker id, or ANY
         self._broker_addresses: dict[int, Address] = {}  # the listeners of the brokers
+        self._listed_broker_count = 0  # in the last response that has identified the cluster
         self._metadata_source: Address = ("", 0)  # the address of the broker whose metadata this is
         self._unreachable_brokers: set[int] = set()  # brokers that did not respond at their addresses
         self._failed_at: dict[Address, float] = {}  # when a connection there last failed
@@ -159,6 +160,11 @@ class BrokerConnections:
         self._broker_addresses[broker] = address
         self._metadata_source = self._connections[ANY].address
         self._unreachable_brokers.discard(broker)
+
+    @property
+    def _has_one_broker(self) -> bool:
+        """The addresses alone do not tell: a call to a coordinator may have looked up no other broker."""
+        return len(self._broker_addresses) == 1 and self._listed_broker_count <= 1
 
     # -- queries and changes
 
@@ -254,6 +260,7 @@ class BrokerConnections:
             connection.is_identified = False
             self.pin.check(connection.named, responses[0].cluster_id)
             connection.is_identified = True
+            self._listed_broker_count = len(responses[0].brokers)
         return responses
 
     def _identify(self, connection: BlockingConnection, deadline: float) -> None:

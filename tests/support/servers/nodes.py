@@ -24,6 +24,12 @@ START_S, STOP_S = 180, 60  # on a busy machine, a JVM takes its time
 
 # Each of the usual 50 partitions is a log that every replica creates, loads and closes.
 SMALL_INTERNAL_TOPICS = {"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3"}
+# As on Apache Kafka, a killed broker stays a leader and in sync until its session ends. Kafka's session lasts 9 s.
+SLOW_FENCING = {
+    "broker.gone.grace.ms": "3600000",
+    "broker.session.timeout.ms": "3000",
+    "broker.heartbeat.interval.ms": "500",
+}
 
 # A node that stores ACLs, and lets unauthenticated clients do everything.
 OPEN_WITH_ACLS = {

@@ -10,12 +10,13 @@ from kcli.client.model.moves import LogDirectory
 from kcli.client.model.results import successes
 from kcli.errors import Unreachable
 from kcli_protocol.errors import ErrorCode
-from kcli_protocol.messages import list_offsets, metadata
+from kcli_protocol.messages import delete_groups, find_coordinator, list_offsets, metadata
 from kcli_protocol.messages.api_versions import ApiVersion, ApiVersionsResponse
 from kcli_protocol.messages.describe_log_dirs import DescribeLogDirsResponse, DescribeLogDirsResult
 from kcli_protocol.special_timestamps import LATEST
+from tests.support.fake_brokers.hasty import Hasty
 from tests.support.fake_brokers.log_broker import LogCluster
-from tests.support.fake_brokers.scripted import HANG_UP, ScriptedBroker
+from tests.support.fake_brokers.scripted import HANG_UP, SILENCE, ScriptedBroker
 from tests.support.fake_brokers.scripted_admin import admin
 
 PARTITION = TopicPartition("t", 0)
@@ -67,6 +68,53 @@ def test_a_request_that_fails_at_the_remembered_leader_goes_to_the_new_one(failu
         assert kafka.list_offsets({PARTITION: LATEST})[PARTITION].offset == 5
         leader = 1
         assert kafka.list_offsets({PARTITION: LATEST})[PARTITION].offset == 7
+
+
+def test_a_leader_that_hangs_for_all_the_retry_time_is_followed_by_the_new_one():
+    leaders = iter([0])
+    with (
+        ScriptedBroker({"ListOffsets": SILENCE}) as old,
+        ScriptedBroker({"ListOffsets": end_at(7)}) as new,
+        ScriptedBroker({"Metadata": lambda _: cluster_of(old, new, leader=next(leaders, 1))}) as bootstrap,
+        admin(bootstrap) as kafka,
+        kafka.within(1000),
+    ):
+        assert kafka.list_offsets({PARTITION: LATEST})[PARTITION].offset == 7
+
+
+@pytest.mark.parametrize(("next_leader", "limits_calls"), [(0, False), (1, True)], ids=["not replaced", "time limit"])
+def test_a_leader_that_hangs_fails_the_call_without_another_attempt(next_leader, limits_calls):
+    leaders = iter([0])
+    with (
+        ScriptedBroker({"ListOffsets": SILENCE}) as old,
+        ScriptedBroker({"ListOffsets": end_at(7)}) as new,
+        ScriptedBroker({"Metadata": lambda _: cluster_of(old, new, leader=next(leaders, next_leader))}) as bootstrap,
+        admin(bootstrap) as kafka,
+        kafka.within(1000, limits_calls=limits_calls),
+        pytest.raises(Unreachable, match="did not answer ListOffsets"),
+    ):
+        kafka.list_offsets({PARTITION: LATEST})
+    assert (names(old).count("ListOffsets"), names(new)) == (1, [])
+
+
+def test_the_first_call_waits_until_a_killed_coordinator_is_replaced():
+    time = Hasty()
+    deleted = delete_groups.DeleteGroupsResponse(results=[delete_groups.DeletableGroupResult("g")])
+
+    def coordinator(_):
+        node, broker = (0, old) if sum(time.slept) < 2 * routing.ELECTION_S else (1, new)
+        return find_coordinator.FindCoordinatorResponse(
+            coordinators=[find_coordinator.Coordinator("g", node, *broker.address)]
+        )
+
+    with (
+        ScriptedBroker({}) as old,
+        ScriptedBroker({"DeleteGroups": deleted}) as new,
+        ScriptedBroker({"Metadata": cluster_of(old, new), "FindCoordinator": coordinator}) as bootstrap,
+        admin(bootstrap, time=time) as kafka,
+    ):
+        old.stop()
+        assert kafka.delete_groups(["g"]) == {"g": None}
 
 
 def test_failing_brokers_are_awaited_together_and_cost_only_their_results():
