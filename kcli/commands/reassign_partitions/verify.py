@@ -1,7 +1,8 @@
 """verify: the status of a plan. Once no reassignment of the cluster is in progress, the throttles are cleared."""
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from typing import NamedTuple
 
 from kcli import guard
@@ -15,7 +16,7 @@ from kcli.commands.reassign_partitions.plan_files import read_plan
 from kcli.commands.reassign_partitions.plan_throttles import Clearing, PlanThrottles
 from kcli.commands.reassign_partitions.progress import POLL_S, MovesProgress
 from kcli.commands.reassign_partitions.request import VerifyRequest, parse_timeout_ms
-from kcli.errors import FAILED, SUCCESS, few_of
+from kcli.errors import FAILED, SUCCESS, BrokerError, Unreachable, few_of
 from kcli.polling import Polling
 from kcli.presentation import Presentation
 from kcli.printing import print_message, print_result
@@ -37,6 +38,8 @@ from kcli.text.units import count_of, format_size
 EXIT_CODES = {"done": SUCCESS, "failed": FAILED, "in progress": 2}
 # Brokers learn of the end of a move after the controller, so a wait believes in a failure only after this many reads.
 CONFIRMING_READS = 6
+LAGGING_READS = 60  # the limit instead, while the broker's metadata seems to lag
+COMPARISON_TIMEOUT_MS = 2000  # for the metadata of another broker
 MAX_TOPICS = 10  # in a suggested election; for more, it covers the whole cluster
 
 
@@ -105,15 +108,43 @@ def _read_status(admin: Admin, plan: ReassignmentPlan) -> PlanStatus:
 def _wait(admin: Admin, plan: ReassignmentPlan, timeout_ms: float) -> PlanStatus:
     polling = Polling(timeout_ms / 1000, POLL_S)
     progress = MovesProgress(admin, {target.topic_partition for target in plan.targets})
+    seen_moves: dict[TopicPartition, Reassignment] = {}
     failed_reads = 0
     with ProgressBar() as bar:
         while (status := _read_status(admin, plan)).state != "done":
             progress.update(bar, status.own_moves)
+            seen_moves |= {move.topic_partition: move for move in status.own_moves}
             failed_reads = failed_reads + 1 if status.state == "failed" else 0
-            if failed_reads == CONFIRMING_READS or polling.has_timed_out():
+            if failed_reads == LAGGING_READS or polling.has_timed_out():
+                break
+            if failed_reads >= CONFIRMING_READS and not _may_lag(admin, status, seen_moves):
                 break
             admin.pause(POLL_S)
     return status
+
+
+def _may_lag(admin: Admin, status: PlanStatus, ended_moves: Mapping[TopicPartition, Reassignment]) -> bool:
+    """Return whether a partition that is not in place may only seem so, because the broker's metadata is old.
+
+    The broker then lists both the old and the new replicas of an ended move, or another broker has the planned ones.
+    That other broker may be the one that lags, so it cannot prove that the plan is complete.
+    """
+    misplaced = {partition.topic_partition: partition for partition in status.partitions if not partition.done}
+    if not misplaced:
+        return False
+    if any(
+        move.adding and move.replicas == misplaced[tp].replicas for tp, move in ended_moves.items() if tp in misplaced
+    ):
+        return True
+    topics = sorted({topic for topic, _ in misplaced})
+    # Of two brokers, at least one has not provided the status.
+    for broker in admin.describe_cluster().brokers[:2]:
+        # A broker that does not respond gives no reason to wait.
+        with suppress(BrokerError, Unreachable), admin.within(COMPARISON_TIMEOUT_MS):
+            replicas = replicas_by_partition(admin.describe_topics_at(broker.id, topics))
+            if any(replicas.get(tp) == partition.target for tp, partition in misplaced.items()):
+                return True
+    return False
 
 
 def _read_progress(admin: Admin, status: PlanStatus) -> CopyProgress:

@@ -1,5 +1,6 @@
 """kcli reassign-partitions: its JSON output, its requests and its exit codes."""
 
+import copy
 import io
 import json
 from pathlib import Path
@@ -120,6 +121,35 @@ def test_verify_waits_until_the_plan_is_done(script: Script, tmp_path: Path) -> 
     script("lasts 2")
     out, err, code = run(["reassign", "--verify", *PLAN_OPTION.split(), "--wait", "--strict"], script.world, tmp_path)
     assert ("still in progress" in out, err, code) == (False, "", 0)
+
+
+@pytest.mark.parametrize(("lagging_polls", "code"), [(20, 0), (1000, 1)])
+def test_verify_waits_a_while_for_brokers_that_still_show_an_ended_move(lagging_polls, code, script, tmp_path):
+    world = script.world
+    run(["reassign", "execute", "plan.json"], world, tmp_path)
+    world.describe_topics = copy.deepcopy(world).describe_topics
+    world.later(lagging_polls, lambda: delattr(world, "describe_topics"))
+    script("lasts 2")
+    assert run(["reassign", "verify", "plan.json", "--wait"], world, tmp_path)[2] == code
+
+
+def test_verify_waits_for_a_broker_that_has_missed_the_whole_move(script, tmp_path):
+    world = script.world
+    before = copy.deepcopy(world)
+    run(["reassign", "execute", "plan.json"], world, tmp_path)
+    script("finish orders 0")
+    after = copy.deepcopy(world)
+    world.describe_topics = before.describe_topics
+    world.describe_topics_at = lambda broker, names: (before if broker == 1 else after).describe_topics(names)
+    world.later(20, lambda: delattr(world, "describe_topics"))
+    assert run(["reassign", "verify", "plan.json", "--wait"], world, tmp_path)[2] == 0
+
+
+def test_verify_does_not_wait_long_for_a_cancelled_plan(world, tmp_path):
+    run(["reassign", "execute", "plan.json"], world, tmp_path)
+    world.later(2, lambda: world.alter_partition_reassignments(dict.fromkeys(world.moves)))
+    world.later(20, lambda: pytest.fail("verify is still waiting"))
+    assert run(["reassign", "verify", "plan.json", "--wait"], world, tmp_path)[2] == 1
 
 
 def test_verify_waits_only_until_the_timeout(script: Script, tmp_path: Path) -> None:
