@@ -32,6 +32,7 @@ from kcli.manifests.model import (
 )
 from kcli.manifests.notation import rules, values
 from kcli.manifests.notation.node_reader import NodeReader
+from kcli.topics.changes import delete_existing_topics
 from kcli.topics.plan import internal_topics
 from kcli.topics.plan.selection import MIN_ISR, NEW_NAME, NEW_NAME_RULE
 from kcli_protocol.errors import ErrorCode
@@ -178,7 +179,7 @@ class Topics(ConfigsKind):
             responses = admin.create_partitions(counts, validate_only=validate_only)
             return rejections_of(changes, [responses[name] for name in counts])
         if batch.step == Step.DELETE_TOPICS:
-            deletions = admin.delete_topics([change.resource.name for change in changes])
+            deletions = delete_existing_topics(admin, {change.resource.name: str(change.old[ID]) for change in changes})
             return rejections_of(changes, [deletions[change.resource.name] for change in changes])
         assert batch.step == Step.TOPIC_CONFIGS, batch.step
         return super().send(admin, batch)

@@ -92,6 +92,30 @@ def test_a_group_without_offsets_that_the_repetition_does_not_find_may_have_been
     assert (code, outcomes(kcli)) == (1, previous_outcomes)
 
 
+def repeated_deletion(cluster):
+    """Imitate Apache Kafka's broker, which forwards a request again after a controller failover."""
+    return cluster.fault("DeleteTopics", error="UNKNOWN_TOPIC_OR_PARTITION", after_work=True, times=1)
+
+
+def test_a_deletion_that_the_broker_has_repeated_is_done_and_can_be_undone(cluster, kcli):
+    create_topic(cluster.bootstrap, "trips")
+    with repeated_deletion(cluster):
+        assert kcli("topics --delete --topic trips") == ("", 0)
+    assert outcomes(kcli)[0] == "done"
+    assert kcli("topics --delete --topic trips")[1] == 1
+    assert "Created topic trips" in kcli("topics undo --yes")[0]
+
+
+@pytest.mark.parametrize("creation", ["topics create drafts", "manifest apply {manifest} --yes"])
+def test_an_undo_whose_deletion_the_broker_has_repeated_is_done(cluster, kcli, tmp_path, creation):
+    manifest = tmp_path / "kafka.yaml"
+    manifest.write_text("topics:\n  drafts: {partitions: 1}\n")
+    assert kcli(creation.format(manifest=manifest))[1] == 0
+    with repeated_deletion(cluster):
+        output, code = kcli("undo --yes")
+    assert (code, outcomes(kcli)[0]) == (0, "done"), output
+
+
 def test_an_existing_topic_is_not_reported_as_created_by_brokers_without_topic_ids(calls, tmp_path):
     with Cluster(tmp_path / "old", api_versions="2.4") as cluster:
         line = ["topics", "--create", "--topic", "orders", "--bootstrap-server", cluster.bootstrap]

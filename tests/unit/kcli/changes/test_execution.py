@@ -105,6 +105,17 @@ def test_topic_deletion_skips_a_topic_that_was_recreated_meanwhile(session):
     assert ("was deleted and recreated" in out, code, "t" in session.world.topics) == (True, 1, True)
 
 
+def test_second_deletion_fails_although_a_lagging_broker_still_reports_the_topic(session):
+    session.lag("describe_topics")
+    assert [session.kcli("topics delete t")[2], session.kcli("topics delete t")[2]] == [0, 1]
+    assert session.history() == [("delete", "done", False)]
+
+
+def test_deletion_fails_if_the_topic_is_gone_before_the_request(session):
+    session.after_next("describe_configs", lambda: session.world.delete_topics(["t"]))
+    assert (session.kcli("topics delete t")[2], session.history()) == (1, [])
+
+
 def test_timed_out_change_succeeds_if_a_read_confirms_it(session):
     session.time_out_after_work("incremental_alter_configs")
     assert session.kcli(SET_RETENTION) == ("Completed updating config for topic t.\n", "", 0)
