@@ -42,7 +42,11 @@ def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "slow: computes for about a second or more, so `make quick` leaves it out")
     config.addinivalue_line("markers", "long: takes several seconds, so `make smoke` runs it instead of `make test`")
     # Restore the default signal handling: a shell makes background commands ignore these signals.
-    for name, usual in ((signal.SIGINT, signal.default_int_handler), (signal.SIGHUP, signal.SIG_DFL)):
+    for name, usual in (
+        (signal.SIGINT, signal.default_int_handler),
+        (signal.SIGHUP, signal.SIG_DFL),
+        (signal.SIGTSTP, signal.SIG_DFL),
+    ):
         if signal.getsignal(name) is signal.SIG_IGN:
             signal.signal(name, usual)
     # A shell on macOS allows 256 open files, and some tests play hundreds of brokers.

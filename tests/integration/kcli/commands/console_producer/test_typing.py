@@ -1,9 +1,16 @@
 """Typing records at a terminal: the line editor, and restoring the terminal on exit."""
 
 import os
+import shlex
 import signal
 import stat
+import subprocess
+import sys
+import termios
+import tty
 from collections.abc import Callable, Iterator
+from contextlib import closing
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -11,7 +18,7 @@ import pytest
 from tests.support.fake_brokers.log_broker import STALL
 from tests.support.machines.systems import linux_only
 from tests.support.running.consoles import SECONDS, Kcli
-from tests.support.running.terminal import Terminal
+from tests.support.running.terminal import IN_TERMINAL_SESSION, Terminal
 from tests.support.waiting import until
 
 UP, LEFT = b"\x1b[A", b"\x1b[D"
@@ -63,6 +70,42 @@ def test_lines_can_be_edited_before_they_are_sent(
     with kcli.running("console-producer --topic t --timeout 0", **ends) as process:
         terminal.shows(b">")
         arrives(UP + b"?\r", b"first!?")
+
+
+def test_a_long_line_is_complete_after_ctrl_z_and_fg(kcli, terminal, arrives):
+    """The shell resets the terminal to line mode, which would truncate the line."""
+    produce = f"{shlex.quote(sys.executable)} -m kcli produce t --timeout 0 -b {kcli.cluster.bootstrap}"
+    script = produce + "; stty icanon; echo RESUMING; fg" * 3
+    ends = {"stdin": terminal.theirs, "stdout": terminal.theirs, "stderr": terminal.theirs}
+
+    def is_editing(resumptions):
+        has_resumed = terminal.look().count(b"RESUMING") == resumptions
+        return has_resumed and not terminal.attributes()[tty.LFLAG] & termios.ICANON
+
+    with subprocess.Popen([*IN_TERMINAL_SESSION, "bash", "-mc", script], **ends) as shell, closing(terminal):
+        terminal.shows(b">")
+        for count in (1, 2, 3):
+            terminal.type(b"\x1a")
+            until(partial(is_editing, count), SECONDS, "the editor to resume")
+            arrives(b"x" * 6000 + b"\r", b"x" * 6000)
+        terminal.type(b"\x04")
+        assert shell.wait(SECONDS) == 0
+
+
+@pytest.mark.parametrize("signals", ["kill %1", "kill -HUP %1; kill %1"], ids=["kill", "hang-up"])
+def test_a_suspended_producer_sends_its_records_and_ends_on_a_signal(kcli, terminal, signals):
+    produce = f"{shlex.quote(sys.executable)} -m kcli produce new --timeout 600000 -b {kcli.cluster.bootstrap}"
+    script = f"{produce}; {signals}; kill -CONT %1; while kill -0 %1; do sleep 0.05; done; exit 0"
+    ends = {"stdin": terminal.theirs, "stdout": terminal.theirs, "stderr": terminal.theirs}
+    kcli.cluster._auto_create = True
+    with subprocess.Popen([*IN_TERMINAL_SESSION, "bash", "-mc", script], **ends) as shell, closing(terminal):
+        terminal.shows(b">")
+        terminal.type(b"line\r")
+        # The notice proves that the line was read, and the next prompt that the editor has the terminal again.
+        until(lambda: b">" in terminal.look().partition(b"was created")[2], SECONDS, "a prompt after the notice")
+        terminal.type(b"\x1a")
+        assert shell.wait(SECONDS) == 0
+    assert kcli.cluster.values("new") == [b"line"]
 
 
 @pytest.mark.parametrize("stop", [b"\x03", signal.SIGTERM, signal.SIGHUP])
