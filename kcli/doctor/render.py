@@ -11,7 +11,7 @@ from kcli.client.connection import Connection
 from kcli.command_line.advice_lines import shortened
 from kcli.doctor.model import CRITICAL, SEVERITIES, ByteSize, Count, Duration, Fact, Finding, Name, Snapshot, Timestamp
 from kcli.doctor.plan import checks_needing
-from kcli.errors import few_of
+from kcli.errors import FEW, few_of
 from kcli.report import printable
 from kcli.text.format_timestamps import format_utc
 from kcli.text.shell_commands import line
@@ -93,10 +93,31 @@ def text(
     cluster_options: Sequence[str],
     columns: int | None = None,
 ) -> str:
-    lines = [line for finding in findings for line in finding_lines(finding, cluster_options, columns)]
+    lines = []
+    for finding, other_brokers in _summarized(findings) if columns else [(finding, []) for finding in findings]:
+        lines += finding_lines(finding, cluster_options, columns)
+        if other_brokers:
+            sentence = f"The same applies to brokers {few_of(other_brokers)}. To list all, add '| cat'."
+            lines += wrap_sentence(INDENT + sentence, columns, INDENT)
     if snapshot.not_offered:
         lines += wrap_sentence(not_offered(snapshot, checks), columns)
     return "".join(f"{line}\n" for line in (*lines, *wrap_sentence(summary(findings, snapshot, checks), columns)))
+
+
+def _summarized(findings: Sequence[Finding]) -> list[tuple[Finding, list[Fact]]]:
+    """If many brokers are unreachable in the same way, keep the first one's finding, with the ids of the others."""
+    brokers_by_text: dict[tuple[str, str | None], list[Fact]] = {}
+    for finding in findings:
+        if finding.facts.keys() == {"broker", "address"}:
+            brokers_by_text.setdefault((finding.message, finding.advice), []).append(finding.facts["broker"])
+    shown: list[tuple[Finding, list[Fact]]] = []
+    for finding in findings:
+        brokers = brokers_by_text.get((finding.message, finding.advice), [])
+        if len(brokers) <= FEW:
+            shown.append((finding, []))
+        elif finding.facts["broker"] == brokers[0]:
+            shown.append((finding, brokers[1:]))
+    return shown
 
 
 def not_offered(snapshot: Snapshot, checks: Collection[str]) -> str:
