@@ -27,20 +27,26 @@ class LeaderWatch:
         network.silence_ms = SILENCE_MS
         self._acknowledged_ms: dict[int, float] = {}  # by leader
         self._checked_metadata_ms = network.metadata_at
+        self._has_new_progress = False  # a batch was acknowledged since the last check
         self.next_ms = 0.0
 
     def on_acknowledged(self, leader: int) -> None:
         self._acknowledged_ms[leader] = self._network.now_ms()
+        self._has_new_progress = True
 
     def check(self, queues: Collection[PartitionQueue]) -> None:
         """Apply both rules to the queues that have pending batches, if that is due or the metadata is new."""
         network = self._network
         now_ms = network.now_ms()
-        if now_ms < self.next_ms and network.metadata_at == self._checked_metadata_ms:
+        has_new_metadata = network.metadata_at != self._checked_metadata_ms
+        if now_ms < self.next_ms and not has_new_metadata:
             return
         self.next_ms = now_ms + CHECK_INTERVAL_MS
         self._checked_metadata_ms = network.metadata_at
         silent_nodes = network.silent_nodes()
+        if not (silent_nodes or has_new_metadata or self._has_new_progress):
+            return
+        self._has_new_progress = False
         current_leaders = defaultdict[int, set[int]](set)  # of the partitions that wait for each silent node
         for queue in queues:
             leader = network.topology.leader(queue.topic, queue.partition)

@@ -34,6 +34,7 @@ from kcli.client.pipeline import decoding
 from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.pipeline.encoding import NO_PRODUCER, Batch, OpenBatch, marks_between
 from kcli.client.pipeline.topology import NO_LEADER, STALE_METADATA
+from kcli.client.producer.queue_index import QueueIndex
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import HEADER_SIZE, MAX_SEQUENCE
 
@@ -106,9 +107,11 @@ class BufferUse:
 
 
 class PartitionQueue:
-    """The queue of one partition. All queues of a producer share its `BufferUse`."""
+    """The queue of one partition. All queues of a producer share its `BufferUse` and its `QueueIndex`."""
 
-    def __init__(self, topic: str, partition: int, config: ProducerConfig, buffer_use: BufferUse) -> None:
+    def __init__(
+        self, topic: str, partition: int, config: ProducerConfig, buffer_use: BufferUse, index: QueueIndex
+    ) -> None:
         self.topic = topic
         self.partition = partition
         self._config = config
@@ -120,6 +123,7 @@ class PartitionQueue:
         self._opened_ms = 0.0
         self._queue: deque[QueuedBatch] = deque()
         self._buffer_use = buffer_use
+        self._index = index
         self._batch_size = min(config.batch_size, config.max_request)
         self.target_size = self._batch_size  # of the records of a batch before compression
         self._in_flight_count = 0
@@ -135,13 +139,17 @@ class PartitionQueue:
         if self.current is None:
             self.current = OpenBatch(timestamp_ms)
             self._opened_ms = now_ms
+            self._index.on_opened(self, now_ms)
         return self.current
 
     def close(self) -> None:
         """Close the record batch that is being filled, and queue it for sending."""
-        if self.current and self.current.count:
+        if self.current is None:
+            return
+        if self.current.count:
             self.append(self.current.close(self._config.codec, self._config.level), self._opened_ms)
         self.current = None
+        self._index.on_closed(self)
 
     def append(self, closed_batch: Batch, opened_ms: float) -> None:
         """Queue a closed batch after all others; no batch may be open."""
@@ -150,6 +158,7 @@ class PartitionQueue:
         queued = QueuedBatch(closed_batch, opened_ms)
         self._queue.append(queued)
         self._buffer_use.held_bytes += queued.size
+        self._index.on_waiting(self)
 
     def _adjust_size(self, ratio: float) -> None:
         """Adjust the target size so that batches reach batch.size when compressed at this batch's ratio."""
@@ -269,6 +278,7 @@ class PartitionQueue:
         batch.in_flight = False
         batch.may_be_in_log |= error in UNCERTAIN
         self._in_flight_count -= 1
+        self._index.on_waiting(self)
         self._recovering = True
         if self._config.transactional_id and (
             error in FENCED or (error in UNKNOWN_SEQUENCE and self._queue[0] is batch)

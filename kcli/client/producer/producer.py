@@ -34,7 +34,7 @@ from kcli_protocol.records.batch import HEADER_SIZE
 FULL = 7 / 8
 PATIENCE = 1 / 4  # of the delivery timeout: how long records may stay in the buffer while throttled
 BURST_BYTES = 1 << 18  # closed batches are sent when they have this size, or when there are enough of them
-QUEUES_PER_BATCH = 4  # sending examines every active queue, so a burst needs more batches when there are many
+QUEUES_PER_BATCH = 4  # with many active queues a burst needs more batches, so that they share requests
 # Grouping a chunk by partition pays from this many records in all, and this many for each partition.
 MIN_GROUPED_RECORDS = 200
 MIN_GROUP_SIZE = 3
@@ -64,6 +64,7 @@ class Producer(Sender):
         self._rng = rng or random.Random()
         self._hashes_null_keys = not config.partitioner.endswith("random")
         self._sticky: dict[str, StickyPartitioner] = {}
+        self._queues_by_topic: dict[str, dict[int, PartitionQueue]] = {}  # for the lookup that each record needs
         self._partitions = AvailablePartitions(network, config.max_block_ms, config.rack)
         self._burst_batches = self._burst_bytes = 0  # closed since the last burst was sent
         # Since when a quota throttles, and the bytes delivered before
@@ -136,7 +137,7 @@ class Producer(Sender):
         timestamps_ms = self._timestamps_ms(chunk)
         sticky = self._sticky_partitioner(topic)
         max_content_size = self._largest - SINGLE_RECORD_OVERHEAD
-        queues: dict[int, PartitionQueue] = {}
+        queues = self._queues_by_topic.setdefault(topic, {})
         now_ms = self._network.now_ms()
         for index, content in enumerate(chunk.contents()):
             partition = partitions[index]

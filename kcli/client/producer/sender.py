@@ -30,6 +30,7 @@ from kcli.client.producer.partition_queue import (
 from kcli.client.producer.partition_sender import PartitionSender, ProduceOptions, send_together
 from kcli.client.producer.produce_request import EXPIRED, ProduceResult
 from kcli.client.producer.producer_id import ProducerIdSource
+from kcli.client.producer.queue_index import QueueIndex
 from kcli.errors import error_message
 from kcli.system import cpus
 from kcli_protocol.api_keys import ApiKey
@@ -87,7 +88,8 @@ class Sender:
         self._failed = failed
         self._delivered = delivered
         self._queues: dict[tuple[str, int], PartitionQueue] = {}  # a plain tuple is cheaper to create
-        self._active: dict[PartitionQueue, None] = {}  # queues that are not empty, in the order in which they last sent
+        self._active: dict[PartitionQueue, None] = {}  # queues that are not empty
+        self._index = QueueIndex()
         self._buffer_use = BufferUse()
         self._partition_senders: dict[PartitionQueue, PartitionSender] = {}
         self._senders_made_for = 0, 0  # the state that the senders were created for
@@ -134,7 +136,8 @@ class Sender:
     def _queue_of(self, topic: str, partition: int) -> PartitionQueue:
         queue = self._queues.get((topic, partition))
         if queue is None:
-            queue = self._queues[topic, partition] = PartitionQueue(topic, partition, self._configs, self._buffer_use)
+            queue = PartitionQueue(topic, partition, self._configs, self._buffer_use, self._index)
+            self._queues[topic, partition] = queue
         self._active.setdefault(queue)
         return queue
 
@@ -153,7 +156,8 @@ class Sender:
                 if not self._network.has_unsent_data:
                     return set()
             self._expire()
-            wake_times = [time_ms for queue in self._active for time_ms in queue.wake_times()]
+            queues = self._index.with_next_timers(now_ms, min(self._configs.linger_ms, self._configs.delivery_ms))
+            wake_times = [time_ms for queue in queues for time_ms in queue.wake_times()]
             wake_times.append(self._producer_ids.next_ms)
             if self._leader_watch and self._active:
                 wake_times.append(self._leader_watch.next_ms)
@@ -179,6 +183,8 @@ class Sender:
         self._flushing = True
         deadline_ms = self._network.now_ms() + timeout_ms
         self._linger_ms = 0.0
+        # A queue is active but empty if its records could not be encoded. No response would remove it.
+        self._active = {queue: None for queue in self._active if not queue.is_empty}
         try:
             while self._active or self._network.has_unsent_data:
                 remaining_ms = deadline_ms - self._network.now_ms()
@@ -247,7 +253,7 @@ class Sender:
         self._expire_ms = now_ms + EXPIRE_MS
         if self._leader_watch:
             self._leader_watch.check(self._active)
-        for queue in list(self._active):
+        for queue in self._index.with_next_timers(now_ms, self._configs.delivery_ms):
             for batch in queue.remove_expired(now_ms):
                 waited_ms = round(now_ms - batch.created_ms)
                 self._give_up(
@@ -272,7 +278,7 @@ class Sender:
             self._leader_watch.check(self._active)
         if len(self._active) == 1:
             (queue,) = self._active
-            sender = self._ready_sender(queue, now_ms)
+            sender = None if queue.has_nothing_to_send(now_ms, self._linger_ms) else self._ready_sender(queue)
             while sender and (room := sender.room) and (batches := self._next_batches(sender, now_ms, room)):
                 sender.send(batches, now_ms)
                 any_sent = True
@@ -288,15 +294,15 @@ class Sender:
         """
         requests: dict[BrokerConnection, list[tuple[PartitionSender, QueuedBatch]]] = {}
         sizes: dict[BrokerConnection, int] = {}
-        for queue in list(self._active):
-            sender = self._ready_sender(queue, now_ms)
+        for queue in self._index.due(now_ms, self._linger_ms):
+            sender = self._ready_sender(queue)
             if sender is None:
                 continue
             size = sizes.get(sender.connection, 0) + queue.next_size + BATCH_OVERHEAD_BYTES + len(queue.topic)
             if size > self._configs.max_request and sender.connection in requests:
                 continue
             for batch in self._next_batches(sender, now_ms, 1):
-                self._active[queue] = self._active.pop(queue)
+                self._index.on_sent(queue)
                 requests.setdefault(sender.connection, []).append((sender, batch))
                 sizes[sender.connection] = size
         for batches in requests.values():
@@ -308,6 +314,8 @@ class Sender:
 
     def _next_batches(self, sender: PartitionSender, now_ms: float, max_batches: int) -> list[QueuedBatch]:
         batches = sender.queue.next_batches(now_ms, max_batches, self._linger_ms)
+        if not batches and sender.queue.is_empty:  # its open batch had no records
+            self._active.pop(sender.queue, None)
         for batch in batches:
             batch.leader = sender.leader
             if batch.may_be_in_log and not (self._configs.idempotence or batch.is_repeated):
@@ -317,10 +325,8 @@ class Sender:
                 self._network.meter.add(CLIENT, "queue", now_ms - batch.created_ms)
         return batches
 
-    def _ready_sender(self, queue: PartitionQueue, now_ms: float) -> PartitionSender | None:
-        """Return a queue's PartitionSender if the queue has a batch that may be sent now, or else None."""
-        if queue.has_nothing_to_send(now_ms, self._linger_ms):
-            return None
+    def _ready_sender(self, queue: PartitionQueue) -> PartitionSender | None:
+        """Return the PartitionSender of a queue that has something to send, or None if it has to wait."""
         state = self._network.changes, self._producer_ids.produce_version
         if self._senders_made_for != state:
             self._senders_made_for = state

@@ -2,6 +2,7 @@
 
 from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.producer.partition_queue import BufferUse, Outcome, PartitionQueue
+from kcli.client.producer.queue_index import QueueIndex
 
 INVALID_RECORD = 87
 CONFIGS = ProducerConfig(linger_ms=0, retry_backoff_ms=10, retry_backoff_max_ms=40)
@@ -10,15 +11,19 @@ AGAIN, FAILED = Outcome.RETRY, Outcome.FAILED
 
 
 def outbox(
-    *batches: int, config: ProducerConfig = CONFIGS, known: bool = True, stock: BufferUse | None = None
+    *batches: int,
+    config: ProducerConfig = CONFIGS,
+    known: bool = True,
+    stock: BufferUse | None = None,
+    index: QueueIndex | None = None,
 ) -> PartitionQueue:
     """Return a partition queue that holds batches with these record counts."""
-    queue = PartitionQueue("t", 0, config, stock or BufferUse())
+    queue = PartitionQueue("t", 0, config, stock or BufferUse(), index or QueueIndex())
     if config.idempotence:
         queue.set_producer(ID, 0)
         queue._epoch_is_known = known
     for number, count in enumerate(batches):
-        add(queue, [b"%d.%d" % (number, index) for index in range(count)])
+        add(queue, [b"%d.%d" % (number, record) for record in range(count)])
     return queue
 
 

@@ -9,6 +9,7 @@ from kcli.client.model.uncertain_errors import UNCERTAIN
 from kcli.client.pipeline.decoding import own_records
 from kcli.client.producer.partition_queue import IN_THE_LOG, QueuedBatch
 from kcli.client.producer.produce_request import NO_RESPONSE
+from kcli.client.producer.queue_index import QueueIndex
 from kcli_protocol.errors import ErrorCode
 from tests.support.fake_brokers.partition_log import PartitionLog
 from tests.support.fake_brokers.partition_queues import CONFIGS, FAILED, ID, INVALID_RECORD, add, outbox
@@ -22,7 +23,8 @@ class World:
         self.rng = random.Random(seed)
         self.log = PartitionLog()
         configs = CONFIGS._replace(delivery_ms=10**9, batch_size=200, in_flight=self.rng.randint(1, 5))
-        self.box = outbox(config=configs, known=False)
+        self.index = QueueIndex()
+        self.box = outbox(config=configs, known=False, index=self.index)
         self.forgetful = forgetful
         self.trouble = self.rng.choice([0.0, 0.1, 0.5])
         self.now = 0.0
@@ -56,6 +58,7 @@ class World:
             self.arrive()
         else:
             self.respond()
+        assert self.index.due(self.now, linger_ms=0) == ([self.box] if self.box.waiting_count else [])
 
     def send(self) -> None:
         if self.box.needs_producer_id:
@@ -63,6 +66,7 @@ class World:
             self.box.set_producer(self.ids, 0)
         for batch in self.box.next_batches(self.now, self.rng.randint(1, 5), linger_ms=0):
             self.under_way.append((batch, b"".join(batch.pieces(0))))
+            self.index.on_sent(self.box)
 
     def arrive(self) -> None:
         """Deliver the next request to the broker, which may reject it, or break the connection."""

@@ -1,0 +1,58 @@
+"""Which partition queues of a producer have something to do. Pure: time is an argument.
+
+With keys and thousands of partitions, nearly all queues only wait: for linger.ms to end, or for a response. The sender
+visits none of them. Each queue reports its own changes, so no caller can add a batch that is never sent.
+"""
+
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from kcli.client.producer.partition_queue import PartitionQueue
+
+
+class QueueIndex:
+    """The queues that have a batch which is not in flight. Only those can send, or have batches that expire."""
+
+    def __init__(self) -> None:
+        self._opened_ms: dict[PartitionQueue, float] = {}  # of the open batches, the oldest first
+        self._due: dict[PartitionQueue, None] = {}  # the queue that has waited longest for its turn is first
+
+    def on_opened(self, queue: "PartitionQueue", now_ms: float) -> None:
+        self._opened_ms[queue] = now_ms
+
+    def on_closed(self, queue: "PartitionQueue") -> None:
+        del self._opened_ms[queue]
+
+    def on_waiting(self, queue: "PartitionQueue") -> None:
+        """Note that a queue has a closed batch to send, or to send again."""
+        self._due[queue] = None
+
+    def on_sent(self, queue: "PartitionQueue") -> None:
+        """Let the other queues go first, since a request may not have room for all."""
+        self._due.pop(queue, None)
+        if queue.waiting_count:
+            self._due[queue] = None
+
+    def due(self, now_ms: float, linger_ms: float) -> list["PartitionQueue"]:
+        """Return the queues that have a closed batch to send, or a batch that has been open for `linger_ms`."""
+        due = self._due
+        for queue, opened_ms in self._opened_ms.items():
+            if now_ms - opened_ms < linger_ms:
+                break
+            due[queue] = None
+        queues = [queue for queue in due if not queue.has_nothing_to_send(now_ms, linger_ms)]
+        if len(queues) < len(due):
+            self._due = dict.fromkeys(queues)
+        return queues
+
+    def with_next_timers(self, now_ms: float, open_ms: float) -> list["PartitionQueue"]:
+        """Return the queues whose timers may have ended, or end next.
+
+        open_ms  the time from opening a batch to its first timer
+        """
+        queues = self._due.copy()
+        for queue, opened_ms in self._opened_ms.items():
+            queues[queue] = None
+            if opened_ms + open_ms > now_ms:
+                break
+        return [*queues]
