@@ -214,6 +214,9 @@ class OffsetCalls(Protocol):
         whole  whether the first batch must be complete, however large it is
         """
 
+    def recent_leaders(self, partitions: Collection[TopicPartition]) -> Mapping[TopicPartition, int]:
+        """The brokers that a call for these partitions would try first; partitions without a leader are omitted."""
+
     def read_replicas(
         self, offsets: Mapping[int, Mapping[TopicPartition, int]], *, max_bytes: int, wait_ms: int
     ) -> ByBroker[Mapping[TopicPartition, ReplicaData | BrokerError]]:

@@ -11,9 +11,9 @@ from kcli.client.admin import response_values
 from kcli.client.admin.retries import RequestKeys, Result, chunks
 from kcli.client.admin.routing import LEADER_ERRORS, MAX_PARTITIONS, Routing, partitions_by_topic
 from kcli.client.model import TopicPartition
-from kcli.client.model.offsets import LogPosition, Lookup, Place
+from kcli.client.model.offsets import SAMPLE_BYTES, LogPosition, Lookup, Place
 from kcli.client.model.replicas import ReplicaData
-from kcli.client.model.results import ByBroker
+from kcli.client.model.results import ByBroker, successes
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import (
@@ -32,7 +32,6 @@ SINCE = {MAX_TIMESTAMP: 7, EARLIEST_LOCAL: 8, LATEST_TIERED: 9, EARLIEST_PENDING
 MAX_TIME_LOOKUPS = 50
 TIME_LOOKUP_ATTEMPTS = 3
 ALL = -1  # instead of an offset: up to the high watermark
-SAMPLE_BYTES = 64 * 1024  # read at each sampled offset: enough for most batches
 SAMPLES = 100  # the number of sampled offsets in one request
 CONSUMER = -1  # the replica id of consumers
 DEBUGGING = -2  # the replica id for debugging: followers also respond, up to their log end offsets
@@ -205,6 +204,11 @@ def read_records(
         return batches
 
     return _at_leaders(kafka, places, send)
+
+
+def recent_leaders(kafka: Routing, partitions: Collection[TopicPartition]) -> Mapping[TopicPartition, int]:
+    leaders = kafka.remembered_leaders(partitions)
+    return leaders | successes(kafka.leaders(partition for partition in partitions if partition not in leaders))
 
 
 def read_replicas(

@@ -4,9 +4,9 @@ The difference of offsets is not exact: transaction markers have offsets, too, a
 visible where the log is read, and for groups that are close to the end, a short piece of it is enough.
 """
 
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
-from itertools import accumulate
+from itertools import accumulate, pairwise
 from typing import NamedTuple
 
 FIRST_PLAUSIBLE_MS = 946_684_800_000  # the year 2000; a time in seconds, read as milliseconds, is in January 1970
@@ -41,6 +41,18 @@ class LogBatch(NamedTuple):
         times = [ms for record_offset, ms in self.records if record_offset >= offset]
         return len(times), times[0] if times else self.first_ms
 
+    def split(self, offsets: Sequence[int]) -> list["LogBatch"]:
+        """Cut the batch at these ascending offsets. The parts need no `records`, which can take megabytes."""
+        records = self.records
+        if records is None:
+            return [self]
+        bounds = [self.start, *(offset for offset in offsets if self.start < offset < self.end), self.end]
+        parts = []
+        for start, end in pairwise(bounds):
+            first, stop = (bisect_left(records, offset, key=lambda record: record[0]) for offset in (start, end))
+            parts.append(LogBatch(start, end, stop - first, records[first][1] if first < stop else self.first_ms))
+        return parts
+
 
 class LogPiece:
     """A run of consecutive record batches that was fetched from a partition, beginning at offset `start`."""
@@ -48,17 +60,17 @@ class LogPiece:
     def __init__(self, start: int, batches: Sequence[LogBatch]) -> None:
         self.start = start
         self.end = batches[-1].end if batches else start
-        self._batches = batches
+        self.batches = batches
         self._ends = [batch.end for batch in batches]
         self._records_from = [*accumulate((batch.size for batch in reversed(batches)), initial=0)][::-1]
 
     def unread(self, offset: int) -> tuple[int, int | None]:
         """Return the number of records at or after `offset`, and the first such record's timestamp (None if none)."""
         index = bisect_right(self._ends, offset)
-        count, first_ms = self._batches[index].rest(offset)
+        count, first_ms = self.batches[index].rest(offset)
         if count:
             return count + self._records_from[index + 1], first_ms
-        next_ms = next((batch.first_ms for batch in self._batches[index + 1 :] if batch.size), None)
+        next_ms = next((batch.first_ms for batch in self.batches[index + 1 :] if batch.size), None)
         return self._records_from[index + 1], next_ms
 
 

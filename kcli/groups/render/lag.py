@@ -100,8 +100,9 @@ def uncommitted_partitions(lags: Sequence[GroupLag]) -> str | None:
     names = [
         f"{lag.group} at {partition.topic}-{partition.partition}"
         for lag in lags
+        if lag.lag is not None
         for partition in lag.partitions or ()
-        if lag.lag is not None and partition.lag is None and partition.committed is None
+        if partition.lag is None and partition.committed is None
     ]
     return f"The lag omits partitions without a committed offset: {few_of(names)}." if names else None
 

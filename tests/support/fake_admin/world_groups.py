@@ -187,6 +187,14 @@ class GroupsWorld:
                 self.committed.pop(name, None)
         return results
 
+    def recent_leaders(self, partitions):
+        return {
+            TopicPartition(name, partition.id): partition.leader
+            for name, topic in self.topics.items()
+            for partition in topic.partitions
+            if (name, partition.id) in partitions and partition.leader is not None
+        }
+
     def read_replicas(self, offsets, **limits):
         return result_of_each(offsets, lambda broker: self._read_replicas(broker, offsets[broker], **limits))
 

@@ -90,7 +90,7 @@ def test_timestamp_of_the_first_unread_record_is_exact_within_a_batch(world: Wor
 
 def test_truncated_batch_uses_its_base_timestamp_for_the_lag(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
     data = Log(0, 9, 1000, 5).batch(0)
-    monkeypatch.setattr(world, "read_records", lambda places: {(ONE, 5): data[:70]})
+    monkeypatch.setattr(world, "read_records", lambda places, whole: {(ONE, 5): data[:70]})
     known, _ = pieces(world, 5)
     assert count_unread(known, 5) == UnreadRecords(4, True, 1000)
 
@@ -110,7 +110,7 @@ def test_messages_of_old_formats_are_supported(world: World, monkeypatch: pytest
     new.add(None, b"x", (), 9000)
     header, body = new.close(0).pieces()
     data = message(5, 0, 0) + message(6, 1, 7000) + message(7, 1, 8000) + struct.pack(">q", 8) + header[8:] + body
-    monkeypatch.setattr(world, "read_records", lambda places: {(ONE, 5): data})
+    monkeypatch.setattr(world, "read_records", lambda places, whole: {(ONE, 5): data})
     known, failed = pieces(world, 5, 6, 8)
     assert [count_unread(known, offset) for offset in (5, 6, 8)] == [
         UnreadRecords(4, True, None),
@@ -124,7 +124,7 @@ def test_messages_of_old_formats_are_supported(world: World, monkeypatch: pytest
 def test_without_read_access_the_lag_is_in_offsets_only(
     limit: str, message: str, world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(world, "read_records", lambda places: dict.fromkeys(places, BrokerError(29)))
+    monkeypatch.setattr(world, "read_records", lambda places, whole: dict.fromkeys(places, BrokerError(29)))
     out, err, code = run(f"lag --interval 0 --output json{limit}".split(), world, tmp_path)
     (partition,) = json.loads(out)["groups"][0]["partitions"]
     assert (partition["lag"], partition["lagIsExact"], partition["lagSeconds"]) == (4, False, None)
@@ -134,7 +134,9 @@ def test_without_read_access_the_lag_is_in_offsets_only(
 def test_an_unreadable_partition_is_reported_and_the_others_are_shown(
     world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(world, "read_records", lambda places: dict.fromkeys(places, bytes(16) + b"\2" + bytes(80)))
+    monkeypatch.setattr(
+        world, "read_records", lambda places, whole: dict.fromkeys(places, bytes(16) + b"\2" + bytes(80))
+    )
     out, err, code = run(["lag", "--interval", "0", "--output", "json"], world, tmp_path)
     (group,) = json.loads(out)["groups"]
     assert (group["lag"], group["lagSeconds"], code) == (4, None, 1)

@@ -250,6 +250,14 @@ def fetched(request: fetching.FetchRequest) -> fetching.FetchResponse:
     return fetching.FetchResponse(responses=(fetching.FetchableTopicResponse("t", partitions=partitions),))
 
 
+def test_recent_leaders_are_looked_up_only_if_they_are_not_remembered() -> None:
+    with_leader, offline = TopicPartition("t", 0), TopicPartition("t", 1)
+    with ScriptedBroker({"Metadata": lambda _: led(broker, 1, -1)}) as broker, admin(broker) as kafka:
+        assert kafka.recent_leaders([with_leader, offline]) == {with_leader: 1}
+        broker.requests.clear()
+        assert (kafka.recent_leaders([with_leader]), broker.requests) == ({with_leader: 1}, [])
+
+
 def test_read_records_fetches_each_offset_from_the_leader() -> None:
     positions = [
         (TopicPartition("t", 0), 7),
