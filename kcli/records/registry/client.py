@@ -269,15 +269,8 @@ class RegistryClient:
                     break
         if response is not None:
             return response
-        is_untrusted = any("CERTIFICATE_VERIFY_FAILED" in problem for problem in problems)
-        advice = (
-            untrusted_advice(
-                "Set schema.registry.ssl.truststore.location to a truststore with the registry's CA certificate."
-            )
-            if is_untrusted
-            else "Check schema.registry.url, and that the registry is running."
-        )
-        raise RegistryUnreachable(f"The schema registry at {'; '.join(problems)}", advice)
+        problem = "; ".join(problems)
+        raise RegistryUnreachable(f"The schema registry at {problem}", _connection_advice(problem))
 
     @functools.cached_property
     def _tls_context(self) -> ssl.SSLContext:
@@ -311,6 +304,19 @@ class RegistryClient:
     def _not_a_registry(self, reason: str) -> RegistryUnreachable:
         advice = "Check schema.registry.url. Apicurio serves this API under /apis/ccompat/v7."
         return RegistryUnreachable(f"{self.url} does not respond like a schema registry: {reason}", advice)
+
+
+def _connection_advice(problem: str) -> str:
+    """Say what to do about a failed connection. OpenSSL's message has the reason for a rejected certificate."""
+    if "CERTIFICATE_VERIFY_FAILED" not in problem:
+        return "Check schema.registry.url, and that the registry is running."
+    if "has expired" in problem or "not yet valid" in problem:
+        return "Check the dates of the registry's certificate, and this machine's clock."
+    if "is not valid for" in problem:
+        return "In schema.registry.url, use a host name that is in the registry's certificate."
+    return untrusted_advice(
+        "Set schema.registry.ssl.truststore.location to a truststore with the registry's CA certificate."
+    )
 
 
 def _describe_proxy(sent_request: Request) -> str:

@@ -20,7 +20,7 @@ from kcli.errors import ConfigurationError
 from kcli.system.blocking_calls import interruptible
 from kcli_security import jaas, tls, token_sources
 from kcli_security.http_exchange import Connect
-from kcli_security.security_error import SecurityError
+from kcli_security.security_error import ProviderUnavailable, SecurityError
 
 BASIC_SOURCE = "basic.auth.credentials.source"
 USER_INFO = "basic.auth.user.info"
@@ -155,15 +155,24 @@ class RegistryConnection:
             case "OAUTHBEARER":
                 for name in (ISSUER, "bearer.auth.client.id", "bearer.auth.client.secret"):
                     self._required(name)
-                configs = {token_sources.HANDLER: token_sources.KAFKAS, **self._oauth_configs()}
-                options = self._tls_configs
+                return self._own_oauth_token
             case "SASL_OAUTHBEARER_INHERIT":
                 configs = {**self._client_configs, **self._oauth_configs()}
                 options = self._jaas_options()
+                return lambda: f"Bearer {token_sources.TOKENS.get(configs, options)}"
             case source:
                 advice = "Choose from STATIC_TOKEN, OAUTHBEARER, SASL_OAUTHBEARER_INHERIT."
                 raise ConfigurationError(f"{BEARER_SOURCE}={source} is not supported", advice)
-        return lambda: f"Bearer {token_sources.TOKENS.get(configs, options)}"
+
+    def _own_oauth_token(self) -> str:
+        """Request a token with the registry's TLS configs, which take the place of the brokers' JAAS options."""
+        configs = {token_sources.HANDLER: token_sources.KAFKAS, **self._oauth_configs()}
+        try:
+            return f"Bearer {token_sources.TOKENS.get(configs, self._tls_configs)}"
+        except ProviderUnavailable as error:
+            if librdkafka.JAAS in (error.advice or ""):
+                error.advice = f"Check {ISSUER}. If the endpoint has a private CA, set {PREFIX}ssl.truststore.location."
+            raise
 
     def _oauth_configs(self) -> dict[str, str]:
         return {ours: self._configs[theirs] for theirs, ours in _OAUTH_CONFIGS.items() if theirs in self._configs}
