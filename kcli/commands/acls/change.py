@@ -92,7 +92,7 @@ def remove(admin: Admin, requested: plan.Entries, *, force: bool, dry_run: bool)
     if removals and not removed:
         print_message("There is no such ACL: nothing was removed.")
         existing = if_allowed(lambda: {pattern: admin.describe_acls(pattern) for pattern in requested})
-        for line in () if isinstance(existing, Unknown) else render.others(plan.others(removals, existing)):
+        for line in () if isinstance(existing, Unknown) else render.others(plan.others(removals, existing), requested):
             print_message(line)
     data = {"changed": not dry_run, "removed": render.data(removed)}
     return Report(render.outlook("removed", plan.by_pattern(removed)) if dry_run else "", data)

@@ -1,5 +1,6 @@
 """Formats ACLs as kafka-acls.sh does, with Java's notation for patterns and entries, and kcli's own ACL messages."""
 
+import itertools
 from collections.abc import Iterable, Mapping, Sequence
 
 from kcli.client.model.acls import (
@@ -15,6 +16,7 @@ from kcli.client.model.acls import (
     ResourcePattern,
 )
 from kcli.errors import few_of
+from kcli.system.shell import SHELL
 
 Entries = Mapping[ResourcePattern, Sequence[AclEntry]]
 
@@ -78,13 +80,15 @@ def undo_lines(added: Iterable[Acl], removed: Iterable[Acl]) -> list[str]:
     return [*(f"  add     {_short(acl)}" for acl in added), *(f"  remove  {_short(acl)}" for acl in removed)]
 
 
-def others(acls: Sequence[Acl]) -> list[str]:
-    """Return lines that list similar ACLs, and the --operation options that select them."""
+def others(acls: Sequence[Acl], requested: Entries) -> list[str]:
+    """Return lines that list ACLs similar to the requested ones, and the options that select them."""
     if not acls:
         return []
-    operations = dict.fromkeys(_typed(acl.entry.operation) for acl in acls)
-    names = " ".join(f"--operation {name}" for name in operations)
-    return ["There is:", *(f"  {_short(acl)}" for acl in acls), f"To name these: {names}"]
+    entries = [acl.entry for acl in acls]
+    options = [f"--operation {_typed(entry.operation)}" for entry in entries]
+    if any(entry.host != EVERY for entry in itertools.chain(entries, *requested.values())):
+        options += [f"--{entry.permission.lower()}-host {SHELL.quote_untrusted(entry.host)}" for entry in entries]
+    return ["There is:", *(f"  {_short(acl)}" for acl in acls), f"To name these: {' '.join(dict.fromkeys(options))}"]
 
 
 def history(previous: Sequence[Acl], new: Sequence[Acl]) -> str:
