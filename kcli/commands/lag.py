@@ -22,6 +22,7 @@ from kcli.command_line.options import GivenOptions
 from kcli.errors import UsageError
 from kcli.groups import lag as group_lag
 from kcli.groups.plan import lag as plan
+from kcli.groups.plan.patterns import wildcard_advice
 from kcli.groups.plan.stuck import StuckPartition
 from kcli.groups.render import lag as render
 from kcli.groups.render import stuck as stuck_render
@@ -147,17 +148,19 @@ def command(
             failures, window = render.footer(failures, window)
         text = render.partitions(lags, _utc, window) if partitions else render.groups(lags, window)
         data = render.data(lags, exceeded, polled.failed)
+        pattern_note = wildcard_advice(name for name in group if name not in polled.groups)
         # With a limit, partitions without a committed offset are among the failures.
         notes = (
             render.unreadable_topics(lags, polled.failed),
             None if uncertain else render.uncommitted_partitions(lags),
+            pattern_note,
         )
         report = Report(
             text,
             data,
             failures,
             exit_code=EXCEEDED if exceeded else 0,
-            advice="\n".join(filter(None, notes)) if presentation.is_text else None,
+            advice="\n".join(filter(None, notes)) if presentation.is_text else pattern_note,
             alarms=(render.NEVER,),
         )
         if explains:
@@ -165,6 +168,8 @@ def command(
         if not watch or number == times:
             return report
         _print_table(report, presentation)
+        if pattern_note and (number == 1 or window):  # each update clears a terminal
+            print_message(pattern_note)
         _add_sample(history, polled.offsets)
         time.sleep(interval)
     raise AssertionError("the count does not end")

@@ -9,8 +9,14 @@ import warnings
 from contextlib import suppress
 from typing import AnyStr
 
+WILDCARD_ADVICE = "This is a regular expression: for any text, write .* instead of *."
 _ESCAPE = r"\\."
 _NESTED_SET = r"\[[^][]*\[(?!:)"
+
+
+def has_shell_wildcard(pattern: str) -> bool:
+    r"""Whether a star is probably meant as in a shell: in `test-*` and `*test`, but not in `test-.*` or `test-\d*`."""
+    return bool(re.search(r"(?:^|(?<!\\)[\w-])\*", pattern))
 
 
 def compile_pattern(pattern: AnyStr, flags: int = 0) -> re.Pattern[AnyStr]:

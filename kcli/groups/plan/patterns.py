@@ -1,8 +1,11 @@
 """Selects groups by name or regular expression."""
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
 
+from kcli.errors import Failure
+from kcli.text.patterns import WILDCARD_ADVICE, compile_pattern, has_shell_wildcard
 from kcli.topics.plan.selection import topic_matcher
 
 # Characters of regular expressions, which are rare in the names of groups.
@@ -16,6 +19,24 @@ def select_groups(names: Sequence[str], group_ids: Sequence[str]) -> list[str]:
     """
     selected: set[str] = set()
     for name in names:
-        matches = topic_matcher(name) if EXPRESSION.search(name) and name not in group_ids else None
-        selected.update(filter(matches, group_ids) if matches and any(map(matches, group_ids)) else [name])
+        is_expression = EXPRESSION.search(name) and name not in group_ids
+        matches = _matching_groups(name, group_ids) if is_expression else []
+        selected.update(matches or [name])
     return sorted(selected)
+
+
+def _matching_groups(expression: str, group_ids: Sequence[str]) -> list[str]:
+    """Match an expression as it is written, or else as a comma-separated list. Raises Failure if it is invalid."""
+    with suppress(re.error):  # it may be valid as a list
+        if matches := [*filter(compile_pattern(expression).fullmatch, group_ids)]:
+            return matches
+    try:
+        return [*filter(topic_matcher(expression), group_ids)]
+    except Failure as failure:
+        failure.advice = wildcard_advice([expression])
+        raise
+
+
+def wildcard_advice(expressions: Iterable[str]) -> str | None:
+    """Explain a shell's wildcard. It can select a wrong group: `billing-*` matches `billing`, but not `billing-eu`."""
+    return WILDCARD_ADVICE if any(map(has_shell_wildcard, expressions)) else None
