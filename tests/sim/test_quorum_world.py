@@ -1,6 +1,7 @@
 """Seeded simulations of whole nodes: the metadata quorum, the controller, and the durability of their state."""
 
 import asyncio
+import re
 from collections.abc import Callable, Coroutine
 from random import Random
 from typing import TypeVar
@@ -24,6 +25,7 @@ from tests.sim import quorum_world
 from tests.sim.inodes import Temper
 from tests.sim.loop import simulate
 from tests.sim.nodes import DATA, SimNodes
+from tests.support import ROOT
 from tests.support.server_parts.simulated_waiting import until
 from tests.support.servers.nodes import CLUSTER_ID
 from tests.support.thorough import seeds
@@ -95,6 +97,22 @@ def test_crashed_active_controllers_broker_is_fenced_by_the_next_controller() ->
         assert took < 1
 
     play(main)
+
+
+@pytest.mark.parametrize("is_active_controller", [False, True])
+async def test_the_manuals_recipe_fences_a_killed_broker_only_when_its_session_ends(is_active_controller: bool) -> None:
+    page = (ROOT / "docs/reference/broker-compatibility.md").read_text()
+    configs = dict(re.findall(r"--config ([\w.]+)=(\d+)", page))
+    assert configs == dict(re.findall(r'config=\{"([\w.]+)": "(\d+)"\}', page))
+    nodes = SimNodes(Random(7), combined=3, properties=configs)
+    await nodes.up()
+    leader = nodes.leader()
+    assert leader is not None
+    victim = leader if is_active_controller else (leader + 1) % 3
+    nodes.crash(victim)
+    took = await fenced_after(nodes, victim, 10)
+    assert took is not None
+    assert took >= 7, "broker.session.timeout.ms, less one broker.heartbeat.interval.ms"
 
 
 @pytest.mark.parametrize("seed", range(10))
