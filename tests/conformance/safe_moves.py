@@ -5,7 +5,7 @@ The client is a separate process, as it is for a user. The remaining scenarios r
 
 import json
 import signal
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from subprocess import CompletedProcess
 from typing import Any
@@ -31,8 +31,8 @@ class Moved(Cluster):
     `orders` has 2 MB per partition and a replica of each partition on broker 3; `audit` has none.
     """
 
-    def __init__(self, directory: Path, make: type[Node]) -> None:
-        super().__init__(directory / "nodes", brokers=NODES, properties=SMALL_INTERNAL_TOPICS, make=make)
+    def __init__(self, directory: Path, make: type[Node], configs: Mapping[str, str] = {}) -> None:
+        super().__init__(directory / "nodes", brokers=NODES, properties={**SMALL_INTERNAL_TOPICS, **configs}, make=make)
         self.directory = directory
 
     def fill(self) -> None:

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.servers.described_cluster import DescribedCluster
+from tests.support.servers.nodes import SLOW_FENCING
 from tests.support.waiting import SLOW_STEP_S, until
 
 NODES = 3
@@ -13,7 +14,7 @@ NODES = 3
 
 @pytest.fixture
 def cluster(tmp_path: Path) -> Iterator[DescribedCluster]:
-    with DescribedCluster(tmp_path, brokers=NODES) as running:
+    with DescribedCluster(tmp_path, brokers=NODES, properties=SLOW_FENCING) as running:
         yield running
 
 

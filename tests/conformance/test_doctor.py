@@ -6,7 +6,7 @@ from typing import Any
 
 from tests.support.servers.broker import kcli
 from tests.support.servers.cluster import Cluster
-from tests.support.servers.nodes import Node
+from tests.support.servers.nodes import SLOW_FENCING, Node
 from tests.support.waiting import SLOW_STEP_S, until
 
 STARTED_S = 60
@@ -23,7 +23,7 @@ def findings(bootstrap: str, *words: str) -> dict[str, Any]:
 
 
 def test_doctor_reports_a_killed_broker_and_its_recovery(tmp_path: Path, broker_kind: type[Node]) -> None:
-    with Cluster(tmp_path, make=broker_kind) as cluster:
+    with Cluster(tmp_path, properties=SLOW_FENCING, make=broker_kind) as cluster:
         bootstrap = cluster.nodes[0].bootstrap
 
         def topic(name: str, *words: str) -> None:
@@ -37,6 +37,7 @@ def test_doctor_reports_a_killed_broker_and_its_recovery(tmp_path: Path, broker_
         assert [*findings(bootstrap, "replication")] == ["replication"]
 
         cluster.nodes[2].kill()
+        assert findings(bootstrap), "the cluster is not healthy, even before the broker is fenced"
         until(
             lambda: "brokers" in findings(bootstrap, "brokers"), STARTED_S, "the cluster misses broker 2", SLOW_STEP_S
         )

@@ -8,6 +8,7 @@ import confluent_kafka
 
 from tests.support.running.running_consumer import Consumer
 from tests.support.servers.cluster import Cluster
+from tests.support.servers.nodes import SLOW_FENCING
 from tests.support.waiting import until
 from tests.support.workloads.clients import create_topic, produce
 from tests.support.workloads.librdkafka_groups import Rd, share, shared
@@ -74,7 +75,7 @@ def test_group_survives_a_coordinator_kill_without_a_rebalance(tmp_path: Path) -
 
 def test_console_consumers_survive_a_coordinator_kill(tmp_path: Path) -> None:
     """No record is printed twice, and none is skipped."""
-    with Cluster(tmp_path, brokers=3, properties=PROPERTIES) as cluster:
+    with Cluster(tmp_path, brokers=3, properties=PROPERTIES | SLOW_FENCING) as cluster:
         topic = create_topic(cluster.bootstrap, partitions=2, replicas=3)
         with Consumer(cluster, topic, SLOW) as a, Consumer(cluster, topic, SLOW) as b:
 

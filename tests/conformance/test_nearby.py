@@ -9,7 +9,7 @@ import confluent_kafka
 import pytest
 
 from tests.support.servers.described_cluster import DescribedCluster
-from tests.support.servers.nodes import SMALL_INTERNAL_TOPICS
+from tests.support.servers.nodes import SLOW_FENCING, SMALL_INTERNAL_TOPICS
 from tests.support.waiting import SLOW_STEP_S, until
 from tests.support.workloads.clients import produce
 
@@ -66,9 +66,14 @@ class Reader:
 
 
 @pytest.fixture
-def cluster(tmp_path: Path) -> Iterator[DescribedCluster]:
+def configs() -> dict[str, str]:
+    return {}
+
+
+@pytest.fixture
+def cluster(tmp_path: Path, configs: dict[str, str]) -> Iterator[DescribedCluster]:
     """A cluster whose topic holds FIRST and has a replica in every rack."""
-    cluster = DescribedCluster(tmp_path, properties=RACKS | SMALL_INTERNAL_TOPICS)
+    cluster = DescribedCluster(tmp_path, properties=RACKS | SMALL_INTERNAL_TOPICS | configs)
     for node in cluster.nodes:
         node.properties["broker.rack"] = f"rack-{node.node_id}"
     with cluster:
@@ -97,6 +102,7 @@ def test_librdkafka_fetches_from_its_rack_and_fails_over_to_another_replica(
     cluster.nodes[NEAR].start()
 
 
+@pytest.mark.parametrize("configs", [SLOW_FENCING])
 def test_kcli_fetches_from_its_rack_and_falls_back_to_the_leader(
     cluster: DescribedCluster,
 ) -> None:

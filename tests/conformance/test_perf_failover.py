@@ -7,13 +7,14 @@ import pytest
 
 from tests.support.servers.broker import RunningKcli, kcli
 from tests.support.servers.cluster import Cluster
+from tests.support.servers.nodes import SLOW_FENCING
 from tests.support.waiting import SLOW_STEP_S, until
 
 pytestmark = pytest.mark.long
 
 RATE, RECORDS_PER_KILL = 5_000, 12_000
 SECONDS = 100
-PROPERTIES = {
+PROPERTIES = SLOW_FENCING | {
     "transaction.state.log.num.partitions": "1",
     "transaction.state.log.replication.factor": "3",
     "transaction.state.log.min.isr": "2",

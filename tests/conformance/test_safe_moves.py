@@ -9,12 +9,17 @@ from tests.conformance import safe_moves
 from tests.conformance.safe_moves import Moved
 from tests.conformance.walking import SmallKafkaBroker
 from tests.support.apache_kafka.kafka import KafkaBroker
-from tests.support.servers.nodes import Node
+from tests.support.servers.nodes import SLOW_FENCING, Node
 
 
 @pytest.fixture
-def cluster(tmp_path: Path, broker_kind: type[Node]) -> Iterator[Moved]:
-    with Moved(tmp_path, SmallKafkaBroker if broker_kind is KafkaBroker else broker_kind) as running:
+def configs() -> dict[str, str]:
+    return {}
+
+
+@pytest.fixture
+def cluster(tmp_path: Path, broker_kind: type[Node], configs: dict[str, str]) -> Iterator[Moved]:
+    with Moved(tmp_path, SmallKafkaBroker if broker_kind is KafkaBroker else broker_kind, configs) as running:
         running.fill()
         yield running
 
@@ -24,6 +29,7 @@ def test_drain_completes_although_its_client_is_killed_and_interrupted(cluster: 
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("configs", [SLOW_FENCING])
 def test_abort_on_stops_a_run_when_a_broker_of_other_partitions_dies(cluster: Moved) -> None:
     safe_moves.stopped(cluster)
 

@@ -41,6 +41,7 @@ from tests.sim.loop import simulate
 from tests.sim.nodes import PORT, SimNodes
 from tests.sim.story import no_trace
 from tests.sim.turns import Turns
+from tests.support.servers.nodes import SLOW_FENCING
 
 TOPIC, PARTITIONS = "t", 4
 PIPE_BYTES = 1 << 16
@@ -122,7 +123,9 @@ class World:
         self.rng, self.report, self._trace = Random(seed), Report(seed), trace
         self._loop = asyncio.get_running_loop()
         shape = self.rng.choice([{"combined": 1}, {"combined": 1, "brokers": 2}])
-        self.nodes = SimNodes(self.rng, **shape, properties=PROPERTIES)
+        # With slow fencing, a killed broker is usually back before its partitions have lost their leader.
+        fencing = SLOW_FENCING if seed % 4 == 3 else {}
+        self.nodes = SimNodes(self.rng, **shape, properties=PROPERTIES | fencing)
         self._manner = self.rng.choice(MANNERS)
         self._fragile, self._static = self.rng.random() < 0.3, self.rng.random() < 0.2
         self.expected: list[bytes] = []

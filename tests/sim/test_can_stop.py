@@ -15,12 +15,13 @@ from kcli_protocol.records import batch, build
 from tests.sim.doors import BIRTH_MS
 from tests.sim.loop import simulate
 from tests.sim.nodes import SimNodes
+from tests.support.servers.nodes import SLOW_FENCING
 
 BROKERS = (1, 2, 3, 4)
 TOPIC_COUNT = 12
 RECORDS = build.build([batch.Record(0, BIRTH_MS, None, b"value")])
-# A broker that has died is fenced after 9 s.
-SETTLE_S = 12
+# A broker that has died is fenced after 3 s.
+SETTLE_S = 6
 
 
 async def create_random_topics(nodes: SimNodes, rng: Random) -> dict[str, TopicRules]:
@@ -80,7 +81,7 @@ def test_can_stop_prediction_matches_produce_results(seed: int) -> None:
     rng = Random(seed)
 
     async def predict_and_stop() -> None:
-        nodes = SimNodes(rng, controllers=1, brokers=len(BROKERS))
+        nodes = SimNodes(rng, controllers=1, brokers=len(BROKERS), properties=SLOW_FENCING)
         await nodes.up()
         rules = await create_random_topics(nodes, rng)
         failed, *others = rng.sample(BROKERS, 3)

@@ -20,6 +20,7 @@ from tests.sim.kcli_admin import SimAdmin, without_threads
 from tests.sim.loop import SimLoop
 from tests.sim.nodes import DATA, SimNodes
 from tests.support.running.operator import Operator
+from tests.support.servers.nodes import SLOW_FENCING
 from tests.support.thorough import seeds
 
 BROKERS, TOPIC, PARTITIONS = (1, 2, 3, 4), "t", 6
@@ -29,7 +30,7 @@ MAX_DISK, THROTTLE = 0.9, 60_000
 OPTIONS = ApplyOptions(
     {"batch_size": 3, "abort_on": "none", "broker_timeout_ms": 40_000}, THROTTLE, disk_limit=MAX_DISK
 )
-CONFIGS = {"log.segment.delete.delay.ms": "3000", "replica.fetch.max.bytes": "30000"}
+CONFIGS = SLOW_FENCING | {"log.segment.delete.delay.ms": "3000", "replica.fetch.max.bytes": "30000"}
 MAX_ROUNDS = 300
 
 

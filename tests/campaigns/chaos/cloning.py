@@ -24,6 +24,7 @@ from kcli.cluster.local_cluster import CLONE_STATE, LocalCluster
 from kcli.testing import Cluster
 from kcli_protocol.special_timestamps import EARLIEST
 from tests.support.servers.broker import kcli
+from tests.support.servers.nodes import SLOW_FENCING
 from tests.support.waiting import until
 from tests.support.workloads import clones
 from tests.support.workloads.clones import RandomTopics, admin_of, ends
@@ -121,7 +122,7 @@ def main() -> int:
     directory, deadline, seed = Path(tempfile.mkdtemp(prefix="kcli-cloning-")), monotonic() + args.seconds, args.seed
     configs = clones.QUICK_CLEANER | {"offsets.topic.num.partitions": "2", "transaction.state.log.num.partitions": "2"}
     sys.stdout.write(f"The files stay in {directory} if a seed fails.\n")
-    with Cluster(directory / "source", brokers=3, config=configs) as source:
+    with Cluster(directory / "source", brokers=3, config=configs | SLOW_FENCING) as source:
         while seed == args.seed or monotonic() < deadline:
             sys.stdout.write(f"seed {seed}: {Trial(source, directory, seed).run()}: the same as the source\n")
             sys.stdout.flush()

@@ -23,6 +23,7 @@ from time import monotonic
 import confluent_kafka
 
 from tests.support.servers.cluster import Cluster
+from tests.support.servers.nodes import SLOW_FENCING
 from tests.support.waiting import until
 from tests.support.workloads.clients import consume, create_topic, produce
 
@@ -149,7 +150,10 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=Random().randrange(1 << 16))
     args = parser.parse_args()
     sys.stdout.write(f"Seed {args.seed}\n")
-    with tempfile.TemporaryDirectory(prefix="kcli-copying-") as directory, Cluster(Path(directory)) as cluster:
+    with (
+        tempfile.TemporaryDirectory(prefix="kcli-copying-") as directory,
+        Cluster(Path(directory), properties=SLOW_FENCING) as cluster,
+    ):
         campaign, deadline = Campaign(cluster, Path(directory), Random(args.seed)), monotonic() + args.seconds
         copies = 0
         while monotonic() < deadline:

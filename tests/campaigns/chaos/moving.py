@@ -30,7 +30,7 @@ from tests.campaigns.chaos.campaign import TOPIC, Campaign, Plan, Report
 from tests.campaigns.chaos.faults import Fault
 from tests.support.servers.broker import kcli
 from tests.support.servers.cluster import Cluster
-from tests.support.servers.nodes import HOST
+from tests.support.servers.nodes import HOST, SLOW_FENCING
 from tests.support.servers.throttles import has_throttles
 from tests.support.waiting import until
 from tests.support.workloads.clients import consume, create_topic, produce
@@ -144,7 +144,7 @@ def measured(directory: Path, rate: int) -> int:
 def applied(directory: Path, seed: int) -> int:
     """Drain a broker with an automatic throttle and one move per broker, despite Ctrl-C and kill -9; then roll back."""
     os.environ["XDG_STATE_HOME"] = str(directory)
-    with Cluster(directory, brokers=BROKERS, controllers=1) as cluster:
+    with Cluster(directory, brokers=BROKERS, controllers=1, properties=SLOW_FENCING) as cluster:
         create_topic(cluster.bootstrap, TOPIC, DRAINED_PARTITIONS, 2)
         values = [b"%09d" % n + bytes(VALUE_BYTES) for n in range(MOVED_BYTES // VALUE_BYTES // 4)]
         for partition in range(DRAINED_PARTITIONS):
