@@ -63,8 +63,8 @@ def parse_duration_ms(text: str) -> int:
         if unit == "M" or unit.lower() not in MILLISECONDS:
             raise ValueError(text)
         scaled_ms += int(whole + fraction.ljust(FRACTION_DIGITS, "0")) * MILLISECONDS[unit.lower()]
-    duration_ms: int
-    duration_ms, rest = divmod(scaled_ms, 10**FRACTION_DIGITS)
+    scale: int = 10**FRACTION_DIGITS
+    duration_ms, rest = divmod(scaled_ms, scale)
     if rest:
         raise ValueError(text)
     return duration_ms

@@ -112,7 +112,8 @@ def _pairs(old_branches: list[Type], new_branches: list[Type]) -> Iterator[tuple
     """Yield (old, new) pairs of Avro union branches, where the new branch reads data written with the old."""
     new_by_name: dict[str, Type] = {}
     for branch in new_branches:
-        for name in (branch.get("name", branch["type"]), *branch.get("aliases", ())):
+        names: list[Any] = [branch.get("name", branch["type"]), *branch.get("aliases", ())]
+        for name in names:
             new_by_name.setdefault(name.rpartition(".")[2], branch)
     for branch in old_branches:
         name = str(branch.get("name", branch["type"])).rpartition(".")[2]

@@ -25,7 +25,9 @@ ANY = 1  # the code in a filter
 def describe_acls(
     kafka: Routing, pattern: ResourcePattern | None = None, principal: str | None = None
 ) -> tuple[Acl, ...]:
-    response = kafka.request(DescribeAclsRequest(**_filter(pattern, None) | {"principal_filter": principal}))
+    fields = _filter(pattern, None)
+    fields["principal_filter"] = principal
+    response = kafka.request(DescribeAclsRequest(**fields))
     response_values.raise_error(response)
     return tuple(sorted(_acl(resource, acl) for resource in response.resources for acl in resource.acls))
 

@@ -59,7 +59,7 @@ def _describe_configs(
         existing = _all_names(admin, kind, controllers=controllers) if kind in SUGGESTED else ()
         suggest = similar_topics if kind == "topics" else did_you_mean
         suggestion = suggest(entities.names[0], existing)
-        failures = (suggestion,) if suggestion else ()
+        failures: tuple[str, ...] = (suggestion,) if suggestion else ()
         if kind == "topics" and presentation.is_terminal_view and is_any_topic_hidden(admin, entities.names[:1]):
             failures = ("It may exist: this user is not authorized to describe a topic with that name.", *failures)
         return Report(render.entity_not_found(kind, entities.names[0]), {"configs": []}, failures, failed=True)

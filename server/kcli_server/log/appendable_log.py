@@ -127,7 +127,8 @@ class AppendableLog(TruncatableLog):
         self.leo = base + count
         if producer is not None:
             producer.note_batch(sequence, delta, base, max_timestamp)
-        return self.leo - base
+        staged_records: int = self.leo - base
+        return staged_records
 
     def _stage_marker(self, data: Buffer, head: Header, leader_epoch: int, timestamp_ms: int) -> int:
         marker = read_marker(data, 0, head)

@@ -253,8 +253,8 @@ class _Loader:
                 try:
                     next(reading)
                 except StopIteration as ended:
-                    end: int
-                    end, self.leo = ended.value
+                    position_and_offset: tuple[int, int] = ended.value
+                    end, self.leo = position_and_offset
                     return end
                 yield None
         location = SegmentLocation.of(self.directory, segment)
