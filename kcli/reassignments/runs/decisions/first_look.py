@@ -92,6 +92,7 @@ def goal_of(plan: ReassignmentPlan, cluster: Observation, *, force: bool, is_beg
         former={partition: plan.former.get(partition, replicas[partition]) for partition in replicas},
         topic_ids={**{topic: cluster.topic_ids[topic] for topic, _ in cluster.partitions}, **plan.topic_ids},
         to_cancel=to_cancel,
+        left_out=frozenset(foreign),
         alive_at_start=frozenset(cluster.controller.alive),
     )
 

@@ -22,6 +22,7 @@ class Goal(NamedTuple):
     former          the replicas before the first attempt; a preferred leader that has changed since is elected
     topic_ids       the IDs that the topics had when the plan was made
     to_cancel       the conflicting reassignments to cancel first, with their target replicas
+    left_out        the partitions that others had reassigned, or were reassigning, at the start
     may_copy        False: the targets only undo moves in progress
     alive_at_start  a move that has not begun waits only for these brokers
     demoted         the brokers that were demoted after the run had begun; they become the last replica of each target
@@ -38,6 +39,7 @@ class Goal(NamedTuple):
     elect: bool = True
     min_isr: Mapping[str, int] = {}
     demoted: frozenset[int] = frozenset()
+    left_out: frozenset[TopicPartition] = frozenset()
 
 
 class Submission(NamedTuple):
